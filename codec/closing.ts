@@ -1,5 +1,6 @@
 // Lets `using` close what has a `close` method, as Python's contextlib.closing does.
 
+/** Makes a resource with a `close` method disposable, so that `using` or `await using` closes it. */
 export function closing<T extends { close(): Promise<unknown> } | null>(resource: T): Disposing<T, AsyncDisposable>;
 export function closing<T extends { close(): unknown }>(resource: T): T & Disposable;
 export function closing(resource: { close(): unknown } | null): object | null {

@@ -21,6 +21,7 @@ const PLAIN_LETTERS: Readonly<Record<string, string>> = {
   ς: 'σ',
 };
 
+/** A path whose length alone is checked, so it may be empty or invalid in a group. */
 export const pathTextSchema = v.pipe(v.string(), v.maxLength(TREE_PATH_BYTES_MAX));
 
 /** An entry's position in a sorted listing. `value` is the sorted column, and 0 when sorting by name. */
@@ -31,6 +32,7 @@ export const sortKeySchema = v.strictObject({
 });
 export type SortKey = v.InferOutput<typeof sortKeySchema>;
 
+/** The schema fields of `EntryQuery`. */
 export const entryQueryEntries = {
   /** `text` is a directory ('' for the top), words to search the whole group for, or the path of one entry. */
   scope: v.picklist(['directory', 'search', 'entry']),
@@ -40,8 +42,10 @@ export const entryQueryEntries = {
   /** The `next` of the page before. */
   after: v.nullable(sortKeySchema),
 };
+/** The scope, order and cursor of a request for a page of a group's entries. */
 export type EntryQuery = v.InferOutput<v.StrictObjectSchema<typeof entryQueryEntries, undefined>>;
 
+/** The fields of an entry by which a listing can be sorted. */
 export interface Sortable {
   readonly path: string;
   readonly kind: string;

@@ -100,10 +100,12 @@ export interface Advice {
   readonly command: string;
 }
 
+/** Builds advice that contains a command, and records that command separately for clients. */
 export function withCommand(before: string, command: string, after = ''): Advice {
   return { text: before + command + after, command };
 }
 
+/** The serialised form of an MtError. */
 export interface ErrorWire extends Reason {
   code: ErrorCode;
   message: string;

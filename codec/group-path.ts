@@ -62,6 +62,7 @@ export function isAscii(text: string): boolean {
   return ASCII.test(text);
 }
 
+/** Reports whether `path` is strictly inside `directory`. Every path is below the root, ''. */
 export function isBelow(path: string, directory: string): boolean {
   return (
     directory === '' || (path.length > directory.length && path[directory.length] === '/' && path.startsWith(directory))

@@ -109,12 +109,14 @@ export const fingerprintSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
 /** 16 random bytes in lower-case hex: sessions, exactly-once clients, clusters, incarnations. */
 export const tokenSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/));
 
+/** A non-negative safe integer. */
 export const countSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 export const portSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(65_535));
 export const addressSchema = v.strictObject({
   host: v.pipe(v.string(), v.minLength(1), v.maxLength(HOST_LENGTH_MAX), v.regex(/^[0-9A-Za-z.:_-]+$/)),
   port: portSchema,
 });
+/** A host name or IP address, with a port. */
 export type Address = v.InferOutput<typeof addressSchema>;
 /**
  * An IP address, which needs no DNS lookup. 45 characters fit an IPv6 address with an embedded IPv4 one (RFC 4291
@@ -135,6 +137,7 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+/** Validates a typed user or group name. @throws MtError INVALID_NAME */
 export function requireId(kind: 'user' | 'group', text: string): Id {
   if (v.is(idSchema, text)) return text;
   throw new MtError(
@@ -167,6 +170,7 @@ export function requireFileName(text: string): string {
   );
 }
 
+/** Checks only that a password's length is within the protocol's limits. @throws MtError INVALID_ARGUMENT */
 export function requirePassword(text: string): string {
   if (v.is(passwordSchema, text)) return text;
   throw new MtError('INVALID_ARGUMENT', `A password must have 1 to ${PASSWORD_BYTES_MAX} bytes`);

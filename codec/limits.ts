@@ -23,6 +23,7 @@ export const INVITATION_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 
 /** A year, as for an invitation. */
 export const LINK_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
+/** The default time until a public link expires. */
 export const LINK_DAYS_DEFAULT = 7;
 /** The most bytes that a folder copies to its archive for one link, so that creating the link takes seconds. */
 export const LINK_KEPT_BYTES_MAX = 2 ** 30;
@@ -31,14 +32,17 @@ export const LINKS_PER_GROUP_MAX = 10_000;
 export const LINKS_PER_USER_MAX = 1_000;
 /** Trackers keep app passwords in memory, and check those of a group whenever a directory is moved or removed. */
 export const APP_PASSWORDS_PER_USER_MAX = 100;
+/** The length limit of an app password's name. */
 export const APP_NAME_LENGTH_MAX = 64;
 export const APP_PASSWORD_TTL_MS_MAX = 10 * LINK_TTL_MS_MAX;
 /** An upload link's default limits, and the highest file limit that its creator may choose. */
 export const LINK_UPLOAD_FILES_DEFAULT = 1_000;
+/** The default limit on the total bytes that an upload link accepts. */
 export const LINK_UPLOAD_BYTES_DEFAULT = 10 * 1024 ** 3;
 export const LINK_UPLOAD_FILES_MAX = 100_000;
 /** The limit on a user's browser and WebDAV sessions together. Beyond it, the oldest idle session is evicted. */
 export const BROWSERS_PER_USER_MAX = 32;
+/** How long a browser's session at a gateway lasts. */
 export const BROWSER_TTL_MS = 30 * 24 * 60 * 60_000;
 /** The lifetime of a WebDAV session. A client sends its password with every request, so it logs in again by itself. */
 export const WEBDAV_TTL_MS = 7 * 24 * 60 * 60_000;
@@ -49,6 +53,7 @@ export const FRAME_TYPE_BYTES_MAX = 24;
  * The years 1 to 9999, in Unix ms. A disk may have other times, which no date format shows and no number holds exactly.
  */
 export const MTIME_MS_MIN = -62_135_596_800_000;
+/** The latest valid modification time: the last second of the year 9999. */
 export const MTIME_MS_MAX = 253_402_300_799_000;
 /** The most pieces of a file, so that a manifest stays small. Very large files get larger pieces. */
 export const PIECE_COUNT_MAX = 8_192;
@@ -136,6 +141,7 @@ export const FRAME_MS_MAX = 20_000;
 export const FRAME_BYTES_PER_MS_MIN = 8;
 /** The idle time before a keepalive probe, and before the connection is closed. */
 export const KEEP_ALIVE_MS = 5_000;
+/** How long a peer may be silent before its connection counts as lost. */
 export const KEEP_ALIVE_LOST_MS = 15_000;
 /** A connection that has not finished TLS and hello by then is closed. */
 export const HANDSHAKE_MS_MAX = 10_000;

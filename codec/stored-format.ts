@@ -23,6 +23,7 @@ type StoredKeys<T> = {
 type Direction = 'toStored' | 'fromStored';
 type Convert = (value: unknown, direction: Direction) => unknown;
 
+/** A JSON codec whose stored keys are fixed independently of the TypeScript field names. */
 export interface StoredFormat<T> {
   /** The stored keys at every depth, such as `intent.next`. A dictionary's keys are written `*`. */
   readonly keys: readonly string[];

@@ -13,6 +13,7 @@ import { type EventOf, type Params, type Result, RpcConnection } from '../../cod
 import { connectToOwnDaemon } from './own-socket.ts';
 import { VERSION } from './version.ts';
 
+/** The name of a method that the daemon serves on its control socket. */
 export type ControlMethod = keyof ControlApi & string;
 
 export interface ControlCallOptions<M extends ControlMethod> {
@@ -27,6 +28,7 @@ export interface ControlCallOptions<M extends ControlMethod> {
 /** The extra time in which the daemon may report its own timeout. Only a hung daemon is slower. */
 const RESPONSE_GRACE_MS = 3_000;
 
+/** One RPC connection to the daemon's control socket. It neither retries nor reconnects. */
 export class ControlClient {
   readonly #socketPath: string;
   readonly #connection: RpcConnection<ControlApi>;

@@ -11,6 +11,7 @@ export interface DaemonCallOptions<M extends ControlMethod> {
   readonly onEvent?: (event: EventOf<ControlApi, M>) => void;
 }
 
+/** A long-lived client of the control API, which connects on demand and again after the daemon restarts. */
 export class DaemonClient {
   readonly socketPath: string;
   readonly timeoutMs: number;

@@ -12,6 +12,7 @@ import { nullOnFailure } from './null-on-failure.ts';
 /** The timeout of optional lookups, so that a status does not wait out an election. */
 const COUNT_MS_MAX = 5_000;
 
+/** A function that calls one method of the daemon's control API. */
 export type DaemonRpc = <M extends ControlMethod>(
   method: M,
   params: Params<ControlApi, M>,

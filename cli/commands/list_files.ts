@@ -82,6 +82,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
   }
 }
 
+/** Returns the hint that replaces the listing of an empty group. */
 export function howToAddFiles(groupId: string): string {
   return `There are no files yet. Sync a folder with mt sync, or share one file with: mt upload_file <path> ${groupId}`;
 }

@@ -60,6 +60,7 @@ export function stopAtLogin(socket: string): string {
   return wasThere ? 'It no longer starts when you log in.' : 'It was not set to start at login.';
 }
 
+/** Reports whether the system starts the daemon of `socket` when the user logs in to the computer. */
 export function startsAtLogin(socket: string): boolean {
   return (
     hasAutostart(loginEntryName(socket), process.env) || (isUsual(socket) && hasAutostart(PACKAGED_UNIT, process.env))
@@ -106,6 +107,7 @@ export async function offerAtLogin({ after, flags, status, signal }: Offer): Pro
   }
 }
 
+/** Prompts until the user types yes or no. An empty line means yes. */
 export async function askYesOrNo(question: string, signal: AbortSignal): Promise<boolean> {
   for (;;) {
     const answer = await askLine(question, undefined, signal);
@@ -114,6 +116,7 @@ export async function askYesOrNo(question: string, signal: AbortSignal): Promise
   }
 }
 
+/** Returns the name of the autostart entry for the daemon of `socket`. */
 export function loginEntryName(socket: string): string {
   return autostartName('mini-torrent', isUsual(socket) ? null : socket);
 }

@@ -53,6 +53,7 @@ export interface MtCommandClass {
   errors: readonly ErrorCode[];
 }
 
+/** A command's parsed arguments and flags, including the global flags. */
 export interface ParsedLine<T extends MtCommandClass> {
   args: Interfaces.InferredArgs<T['args']>;
   flags: Interfaces.InferredFlags<T['flags']> & BaseFlags;

@@ -9,6 +9,7 @@ import { formatSize, plural } from '../render/numbers.ts';
 /** How long to wait for a source: the same as for a single download. */
 const NO_SOURCE_MS_MAX = 30_000;
 
+/** A request that a synced folder fetch one entry to its own path. */
 export interface InPlaceRequest {
   readonly group_id: string;
   readonly path: string;

@@ -34,6 +34,7 @@ export const INVITE_FLAGS = {
   qr: Flags.boolean({ description: 'Draw the web address, or else the code, for a camera too' }),
 };
 
+/** The base class of the commands that create and print an invitation. */
 export abstract class InvitingCommand extends OperatorCommand {
   /** Makes the invitation with `request`, and prints it. */
   protected async invite(

@@ -18,6 +18,7 @@ interface Departure {
   readonly user_id: string | null;
 }
 
+/** The base class of the commands that withdraw computers from a group. It prompts before a last copy is lost. */
 export abstract class LeavingCommand extends BaseCommand {
   static override flags = {
     yes: Flags.boolean({ description: 'Do not ask about files that no other computer has' }),

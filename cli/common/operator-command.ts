@@ -16,10 +16,13 @@ export const YES_FLAG = {
   }),
 };
 
+/** The error codes that an operator's listing can fail with. */
 export const LISTING_ERRORS = [...READ_ERRORS, 'FORBIDDEN', 'PROTOCOL_VERSION'] as const;
+/** The error codes that an operator's change can fail with. */
 export const ACTION_ERRORS = [...CHANGE_ERRORS, 'FORBIDDEN', 'PROTOCOL_VERSION', 'INVALID_NAME'] as const;
 export const OTP_ERRORS = ['SECOND_FACTOR_NEEDED', 'TOO_MANY_ATTEMPTS'] as const;
 
+/** The base class of the actions of `mt operator`. It adds paging and confirmation prompts. */
 export abstract class OperatorCommand extends OtpCommand {
   /** Returns the rows of all pages of a listing. */
   protected async listAll<P extends { next: string | null }, T>(

@@ -18,6 +18,7 @@ export interface Credentials {
   readonly otp?: string;
 }
 
+/** The base class of the commands that may prompt for a second-factor code. */
 export abstract class OtpCommand extends BaseCommand {
   override execute(): Promise<void> {
     this.argv = joinOtpWords(this.argv);

@@ -8,6 +8,7 @@ import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
 import { READ_ERRORS } from './error-sets.ts';
 
+/** The base class of `mt pin` and `mt free`, which choose the paths that a folder keeps on this disk. */
 export abstract class SelectionCommand extends BaseCommand {
   static override args = {
     group_id: groupArg,

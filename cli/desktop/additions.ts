@@ -6,6 +6,7 @@ import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import type { OwnGroup } from '../../codec/tracker/people-api.ts';
 import { announcementsOf, isRecent } from '../render/people.ts';
 
+/** Produces one notification each time that somebody adds the user to a group. */
 export class AdditionNotifier {
   readonly #file: string;
   #announced: readonly string[];

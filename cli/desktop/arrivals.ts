@@ -16,6 +16,7 @@ const REMEMBERED_MAX = 1_000;
 const LASTING = ['PERMISSION', 'DISK_FULL', 'TOO_LARGE'];
 const LOOSE = 'loose ';
 
+/** Produces each notification about the top folder once, such as a group's folder appearing there. */
 export class ArrivalNotifier {
   readonly #file: string;
   #announced: readonly string[];

@@ -7,6 +7,7 @@ import { asSentence } from '../../codec/text/sentence.ts';
 
 const SERVICE = 'org.freedesktop.Notifications';
 
+/** Shows an error as a desktop notification, except on Windows. */
 export async function showErrorNotice({ message, suggestion }: MtError): Promise<void> {
   // On Windows, the launcher shows the output in a dialog.
   if (SYSTEM === 'windows') return;

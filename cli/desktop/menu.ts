@@ -30,6 +30,7 @@ interface Extras {
   readonly serverTitles?: readonly string[];
 }
 
+/** Returns the status icon's shape, text and menu for the daemon's observed state. */
 export function iconViewOf(
   observation: Observation,
   { isStale, undecided, update, serverTitles = [] }: Extras = {},

@@ -17,6 +17,7 @@ import type { Observation } from './status.ts';
 /** Bounds the wait for the trackers, which would delay the next observation. */
 const TRACKER_MS_MAX = 2_000;
 
+/** The stored form of the sync stalls that must be remembered across a restart. */
 export const storedStallsSchema = v.array(
   v.object({
     path: v.string(),
@@ -27,6 +28,7 @@ export const storedStallsSchema = v.array(
   }),
 );
 
+/** Works out which desktop notifications are due, such as for stalls, conflict copies and join requests. */
 export class Notices {
   readonly #rpc: DaemonRpc;
   readonly #file: string;

@@ -14,6 +14,7 @@ interface Report {
   readonly update: Update | null;
 }
 
+/** Queries the daemon and the page, and returns the result of `mt desktop status`. */
 export async function reportStatus(rpc: DaemonRpc, socket: string): Promise<Report> {
   const observation = await observeDaemon(rpc);
   const { state, text } = summarize(observation, await undecidedGroups(rpc, observation));

@@ -15,6 +15,7 @@ const TRANSIENT_MS = 60 * MINUTE_MS;
 export const knownWarningsSchema = v.array(
   v.object({ code: v.string(), isPassing: v.boolean(), sinceMs: v.number(), announcedMs: v.nullable(v.number()) }),
 );
+/** A health warning of the server that has been seen, with the time of its last notification. */
 export type KnownWarning = v.InferOutput<typeof knownWarningsSchema>[number];
 
 /** Merges the current warnings into the known ones. @returns the new state, and the notifications that are due. */

@@ -28,6 +28,7 @@ export type Shares = Result<ControlApi, 'show_shares'>['shares'];
 /** `warning`: it works, but needs attention. `broken`: it does not work. */
 export type Level = 'good' | 'warning' | 'broken';
 
+/** The result of one check of `mt doctor`. */
 export interface Finding {
   check: string;
   level: Level;
@@ -60,14 +61,17 @@ const DISCARD_PORT = 9;
 /** Half of the clock skew that tickets tolerate. */
 const CLOCK_AHEAD_MS_GOOD = CLOCK_SKEW_MS / 2;
 
+/** Builds the finding of a check that passed. */
 export function good(check: string, detail: string): Finding {
   return { check, level: 'good', ok: true, detail, advice: null, code: null };
 }
 
+/** Builds a finding of level `warning`. */
 export function warn(check: string, code: ErrorCode, detail: string, advice: string): Finding {
   return { check, level: 'warning', ok: false, detail, advice, code };
 }
 
+/** Builds a finding of level `broken`. */
 export function bad(check: string, code: ErrorCode, detail: string, advice: string): Finding {
   return { check, level: 'broken', ok: false, detail, advice, code };
 }
@@ -81,6 +85,7 @@ export function checkSocket(path: string): Finding {
   return bad('socket', 'PERMISSION', `other users of this computer can use ${open}`, `Run: chmod go-rwx ${open}`);
 }
 
+/** Warns if `mt` and the daemon are of different releases. */
 export function checkVersion(status: DaemonStatus): Finding {
   if (status.version === VERSION) return good('version', VERSION);
   const detail = `mt has ${VERSION}, the daemon has ${status.version}`;
@@ -92,6 +97,7 @@ export function checkLogin(status: DaemonStatus): Finding {
   return bad('login', 'NOT_LOGGED_IN', 'nobody is logged in', HOW_TO_LOG_IN.text);
 }
 
+/** Checks that the daemon is connected to a tracker. */
 export function checkTracker({ tracker }: DaemonStatus): Finding {
   if (tracker.connected)
     return good('tracker', `connected to ${tracker.address}${tracker.tunnelled ? ', through the tunnel' : ''}`);
@@ -218,6 +224,7 @@ export function howToStartRelay({ is_server }: PortCheck): string {
   return is_server === false ? alone : `${alone}. With mt server, upgrade the server to 0.6.0 instead.`;
 }
 
+/** Checks the free space on the disk of the daemon's data directory. */
 export function checkDisk({ data_dir }: DaemonStatus): Finding {
   const free = freeBytes(statfsSync(data_dir));
   if (free === null) return good('disk', `the disk of ${data_dir} does not say how large it is`);
@@ -245,6 +252,7 @@ export function checkKeys({ data_dir }: DaemonStatus): Finding {
   return bad('keys', 'PERMISSION', `other users of this computer can read ${open}`, `Run: ${makePrivateCommand(open)}`);
 }
 
+/** Warns of single shares whose files are missing, changed or damaged. */
 export function checkShares(shares: Shares): Finding {
   const spoilt = shares.filter(({ state }) => state === 'missing' || state === 'changed' || state === 'damaged');
   if (spoilt.length === 0)
@@ -253,6 +261,7 @@ export function checkShares(shares: Shares): Finding {
   return warn('shares', 'PATH_NOT_FOUND', names, 'See what to do with each: mt show_shares');
 }
 
+/** Warns if the daemon has updates that it has not yet delivered to the trackers. */
 export function checkOutbox({ tracker }: DaemonStatus): Finding {
   if (tracker.outbox === 0) return good('updates', 'the trackers know everything');
   return warn('updates', 'NO_QUORUM', describePendingUpdates(tracker.outbox), 'The daemon sends them by itself.');

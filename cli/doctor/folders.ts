@@ -6,6 +6,7 @@ import { copyAdvice, copyWarnings } from '../render/copies.ts';
 import { detailsCommand, folderProblemText, statusSummary } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
+/** Returns the findings on each folder's sync status and on each group's copies. */
 export async function checkFolders(rpc: DaemonRpc): Promise<Finding[]> {
   const folders = (await foldersIfKnown(rpc)) ?? [];
   const groups = new Map(folders.map((folder) => [folder.group_id, folder]));

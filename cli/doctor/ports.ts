@@ -5,6 +5,7 @@ import { STORE_PORT_DEFAULT } from '../../codec/control/supervision.ts';
 import type { ServerStatus } from '../server/status.ts';
 import { type Finding, good } from './checks.ts';
 
+/** The addresses at which the daemon, the trackers and the gateway accept connections. */
 export interface Listeners {
   /** Each as `host:port`. */
   readonly daemon: string;
@@ -16,6 +17,7 @@ export interface Listeners {
   readonly server: (Pick<ServerStatus, 'url' | 'gateway_port'> & Partial<Pick<ServerStatus, 'store'>>) | null;
 }
 
+/** Returns a finding that lists which ports must be open, and for whom. It probes none of them. */
 export function listPorts({ daemon, trackers, gatewayUrl, hasTunnel, server }: Listeners): Finding {
   const isOwn = server !== null && server.url === gatewayUrl;
   const whom = trackers.length > 1 ? 'every member and the other trackers' : 'every member';

@@ -21,6 +21,7 @@ export interface CompletionSources {
   sessions(): Promise<readonly string[]>;
 }
 
+/** The completions for the next word of a command line. */
 export interface Candidates {
   words: readonly string[];
   /** A path of the local disk belongs here: the caller completes it. */

@@ -138,6 +138,7 @@ const TASKS: Readonly<Record<HelpSection, { readonly title: string; readonly fam
   },
 };
 
+/** A titled group of related commands in the help. */
 export interface Task {
   readonly title: string;
   readonly commands: readonly NamedCommand[];

@@ -12,6 +12,7 @@ import type { NamedIds } from './id-suggestions.ts';
 /** After this long, the user has typed the word anyway. */
 const TIMEOUT_MS = 1_500;
 
+/** Returns completion sources that query the daemon. Each is empty if the daemon does not respond. */
 export function daemonLists(socket: string): CompletionSources {
   return {
     groups: async () => (await rpc(socket, 'list_groups', {}))?.groups.map((row) => row.group_id) ?? [],
@@ -26,6 +27,7 @@ export function daemonLists(socket: string): CompletionSources {
   };
 }
 
+/** Returns lookups of group and user ids with their display names, which query the daemon. */
 export function daemonNames(socket: string): NamedIds {
   return {
     group_id: async () =>
@@ -41,6 +43,7 @@ export function daemonNames(socket: string): NamedIds {
   };
 }
 
+/** Returns the roots of the daemon's folders, or none if it does not respond. */
 export async function daemonFolders(socket: string): Promise<FolderRoot[]> {
   return (await rpc(socket, 'list_folder_roots', {}))?.folders ?? [];
 }

@@ -2,6 +2,7 @@
 // are made from this text. A code of codec/errors.ts that is missing here does not compile.
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 
+/** The help text of one error code: its meaning, cause and remedy. */
 export interface ErrorEntry {
   /** What happened, in one sentence. */
   readonly means: string;

@@ -7,11 +7,13 @@ import { quoteForShell } from '../render/quoted.ts';
 import { positionals } from './candidates.ts';
 import type { ResolvedLine } from './command-table.ts';
 
+/** A user's or group's id with its display name. */
 export interface NamedId {
   readonly id: string;
   readonly name: string | null | undefined;
 }
 
+/** For each kind of argument, a lookup of the ids that may be suggested. */
 export interface NamedIds {
   readonly group_id: () => Promise<readonly NamedId[]>;
   readonly user_id: (typed: string) => Promise<readonly NamedId[]>;

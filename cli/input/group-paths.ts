@@ -12,6 +12,7 @@ import { unescapeBidi } from '../../codec/text/bidi.ts';
 import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
 import { quoteForShell } from '../render/quoted.ts';
 
+/** A typed path, resolved to a path in a group's tree. */
 export interface GroupPath {
   /** With `/` as separator; '' is the top of the group. */
   readonly path: string;
@@ -32,6 +33,7 @@ export interface PathOptions {
   readonly outsideCode?: 'INVALID_NAME' | 'INVALID_ARGUMENT' | 'NO_SUCH_FILE';
 }
 
+/** What is needed to resolve a typed path to a path in a group. */
 export interface PathContext extends PathOptions {
   readonly groupId: string;
   /** The group's folders on this computer, absolute. */

@@ -9,6 +9,7 @@ import { entryExists, foldersContaining, isDiskPath, readGroupPath, workingDirec
 /** The most groups that an error lists. */
 const GROUPS_LISTED_MAX = 5;
 
+/** A command line that may have left out its group argument. */
 export interface GrouplessLine {
   /** The command. */
   readonly name: string;

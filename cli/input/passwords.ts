@@ -30,6 +30,7 @@ export interface Password {
   readonly askAgain?: () => Promise<Password>;
 }
 
+/** Where a password may be read from, and how to prompt for it. */
 export interface PasswordSource {
   argument?: string | undefined;
   fromStdin: boolean;

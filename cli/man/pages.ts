@@ -9,6 +9,7 @@ import { actionSummaries, commandsByTask, loadAllCommands, summaryOf, usageOf } 
 import { ERROR_GUIDE } from '../help/error-guide.ts';
 import { visible } from '../input/definitions.ts';
 
+/** A manual page in roff. */
 export interface Page {
   /** Such as mt-login.1. */
   readonly file: string;

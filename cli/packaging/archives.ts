@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { crc32, deflateRawSync } from 'node:zlib';
 
+/** A file, directory or symlink to write into an archive. */
 export interface Entry {
   /** Below the root of the archive; a directory ends with "/". */
   readonly path: string;

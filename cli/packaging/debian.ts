@@ -24,6 +24,7 @@ mini-torrent: hardening-no-pie
 mini-torrent: unstripped-binary-or-object
 `;
 
+/** The inputs for building a .deb file. */
 export interface DebianPackage {
   readonly version: string;
   readonly architecture: string;

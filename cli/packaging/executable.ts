@@ -7,6 +7,7 @@ import { sealOf } from '../../codec/system/packages/seal.ts';
 
 /** Node's sentinel fuse: it looks for embedded programs only if this text was changed. */
 export const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
+/** The name of the resource from which Node loads a single executable's scripts. */
 export const BLOB_NAME = 'NODE_SEA_BLOB';
 
 /**

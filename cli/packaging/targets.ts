@@ -6,6 +6,7 @@ import type { System } from '../../codec/system/base/kind.ts';
 import { ffiAddonOf } from '../../codec/system/process/addons.ts';
 import manifest from '../../package.json' with { type: 'json' };
 
+/** An operating system and processor that a release is built for. */
 export interface Target {
   readonly name: string;
   readonly system: System;

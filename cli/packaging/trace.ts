@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers';
 /** A file below dist/, or a bundle of the single executable, which has no directory. A JSON log doubles backslashes. */
 const POSITION = /(?<=[\s(])(?:[^\s()]*dist[\\/]+(\w+)[\\/]+)?([\w-]+\.cjs):(\d+):(\d+)/g;
 
+/** Replaces the bundle positions in a stack trace with source positions, using the source maps in `directory`. */
 export function resolveTrace(trace: string, directory: string): string {
   const maps = new Map<string, SourceMap>();
   return trace.replaceAll(

@@ -14,6 +14,7 @@ export const cacheFlag = Flags.string({
   helpValue: 'SIZE',
 });
 
+/** The error codes of the commands that read a group's tree without syncing it. */
 export const TREE_ERRORS = [
   ...READ_ERRORS,
   'INVALID_NAME',
@@ -23,6 +24,7 @@ export const TREE_ERRORS = [
   'NOT_MEMBER',
 ] as const;
 
+/** The values of `--at` and `--cache`, which `mt cat` and `mt mount` share. */
 export interface TreeFlags {
   readonly at?: string | undefined;
   readonly cache?: string | undefined;

@@ -10,11 +10,13 @@ const FURTHER_CALLS_MAX = 40;
 /** The feed reloads after this many polled rows, so that an open page does not grow. */
 const POLLED_ROWS_MAX = 2_000;
 
+/** A burst of related changes, shown as one line of a group's history. */
 export interface FeedLine extends Burst<Activity> {
   /** Whether the burst may begin in the history that was not read. */
   readonly isCut: boolean;
 }
 
+/** The loaded part of a group's history. */
 export interface FeedState {
   /** Newest first. */
   readonly lines: readonly FeedLine[];
@@ -23,6 +25,7 @@ export interface FeedState {
 
 type Read = (range: Pick<ActivityQuery, 'before' | 'after'>) => Promise<ActivityPage>;
 
+/** Loads a group's history backwards on demand, and polls for newer events. */
 export class ActivityFeed {
   readonly #read: Read;
   #loaded: ActivityPage | null = null;

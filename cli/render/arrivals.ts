@@ -26,11 +26,13 @@ export function whyWaiting({
   }
 }
 
+/** Returns the warning about files in the top folder that are in no group's folder. */
 export function looseFilesText(names: readonly string[]): string {
   const named = names.slice(0, LOOSE_LISTED_MAX).join(', ') + (names.length > LOOSE_LISTED_MAX ? ' and more' : '');
   return `Not in a group's folder, and so not synced: ${named}`;
 }
 
+/** Returns the warning about folders that still sync in a previous top folder. */
 export function leftBehindText(paths: readonly string[]): string {
   return `Still syncing at the earlier place, where deleting a file deletes it for everybody: ${paths.join(', ')}`;
 }

@@ -27,6 +27,7 @@ export interface HistoryRow {
   readonly is_directory?: boolean;
 }
 
+/** A run of one user's history events of the same type, summarised as one line. */
 export interface Burst<Row = HistoryRow> {
   /** One row for each change, oldest first. */
   readonly rows: readonly Row[];

@@ -4,10 +4,12 @@ import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { SPOOL_NAME } from '../../codec/tracker/link-api.ts';
 import { plural } from './numbers.ts';
 
+/** Returns a computer's name, or its id if it has none. */
 export function computerLabelOf({ name, computer_id }: Pick<ComputerRow, 'name' | 'computer_id'>): string {
   return name || computer_id;
 }
 
+/** Returns a computer's state for display: online, offline, logged out, or app password. */
 export function presenceOf({ online, logged_in, app_password }: ComputerRow): string {
   return app_password ? 'app password' : online ? 'online' : logged_in ? 'offline' : 'logged out';
 }
@@ -38,6 +40,7 @@ export function revokedAppPasswordLines(count = 0): string[] {
   return count === 0 ? [] : [`${plural(count, 'app password')} made on it ${count === 1 ? 'has' : 'have'} ended.`];
 }
 
+/** Formats the group, path and number of a version that has no other copy. */
 export function describeOnlyCopy({ group_id, path, version }: OnlyCopy): string {
   return `${group_id}: ${path} (version ${version})`;
 }

@@ -21,6 +21,7 @@ export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
   ];
 }
 
+/** Returns the advice on finding and replicating files that have too few copies. */
 export function copyAdvice(groupId: string): string {
   return `Find them with mt ls ${groupId} /, and have another computer run mt pin or mt keep.`;
 }

@@ -64,6 +64,7 @@ function gitignoreAdvice(
   ];
 }
 
+/** Describes how much a first sync would download, and whether that fits on the disk. */
 export function firstFetchText(groupId: string, { files, size, room, fits }: FirstFetchPreview): string {
   const contents = `${plural(files, 'file')} (${formatSize(size)})`;
   if (room === null) return `${groupId} has ${contents} to sync.`;
@@ -74,6 +75,7 @@ export function firstFetchText(groupId: string, { files, size, room, fits }: Fir
     : `${groupId} has ${contents} to sync, and ${disk}.`;
 }
 
+/** Describes the proposed subset of a group that fits on the disk. */
 export function selectionOfferText({
   selection: { only, skip },
   files,
@@ -88,6 +90,7 @@ export function gitignoreOffer(groupId: string, directory: string): string {
   return `${directory} has a .gitignore. ${groupId} can leave out what such files list, on every member's computer.`;
 }
 
+/** The display text for one category of files in the comparison of a directory with its group. */
 export interface FindingText {
   /** The heading, such as "8 different". */
   readonly title: string;
@@ -98,6 +101,7 @@ export interface FindingText {
 
 const OLD_COPY_TITLES: Partial<Record<ComparisonFinding['kind'], string>> = { new: 'outdated', different: 'older' };
 
+/** Describes one category of files in the comparison before a first sync, with examples. */
 export function describeFinding(finding: ComparisonFinding, { has_synced }: DirectoryComparison): FindingText {
   const { kind, outcome, files, paths } = finding;
   const rest = files - paths.reduce((sum, example) => sum + example.files, 0);
@@ -158,6 +162,7 @@ export function comparisonNotes(comparison: DirectoryComparison): string[] {
   return [...notes, ...purgeWarnings(comparison)];
 }
 
+/** Returns the warning, if it applies, that a first sync deletes local copies of purged files. */
 export function purgeWarnings({ findings, has_purges }: DirectoryComparison): string[] {
   if (!has_purges || findings.every(({ kind }) => kind === 'equal')) return [];
   return [

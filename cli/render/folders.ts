@@ -19,6 +19,7 @@ type Fact = [name: string, value: string];
 const PROBLEMS_LISTED_MAX = 10;
 const MODE_NAMES: Readonly<Record<FolderRow['mode'], string>> = { 'two-way': 'sync', send: 'watch', receive: 'keep' };
 
+/** Formats the table of folders that `mt sync` prints, followed by their problems and warnings. */
 export function folderList(folders: readonly FolderRow[], copies: readonly (CopyCounts | null)[]): string {
   const columns = [
     'group',
@@ -40,6 +41,7 @@ export function folderList(folders: readonly FolderRow[], copies: readonly (Copy
   return [table(columns, rows), ...remarks].join('\n');
 }
 
+/** Formats the full status of one folder for `mt sync`. */
 export function folderDetails(folder: FolderDetails, copies: CopyCounts | null): string {
   const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
   const summary = keyValueTable([
@@ -93,6 +95,7 @@ function behindText(status: FolderDetails['devices'][number]['status']): string 
   return reason ? `behind: ${reason}` : 'behind';
 }
 
+/** Returns the label and value rows that `mt status` prints for the folders. */
 export function folderFacts(folders: readonly FolderRow[]): Fact[] {
   return folders.flatMap((folder): Fact[] => [
     [MODE_NAMES[folder.mode], `${folder.group_id} in ${folder.path}: ${statusSummary(folder)}`],
@@ -100,6 +103,7 @@ export function folderFacts(folders: readonly FolderRow[]): Fact[] {
   ]);
 }
 
+/** Describes which paths a folder syncs, such as "everything except videos". */
 export function selectionText({ only, skip, pinned = [] }: Selection): string {
   const named = only.filter((path) => path !== NO_PATH);
   if (only.length > 0 && named.length + pinned.length === 0) return 'nothing';

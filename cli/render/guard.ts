@@ -15,6 +15,7 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   moved: "moved into another group's folder, which may not publish them",
 };
 
+/** Formats the result of `mt sync --guard`, `--confirm` or `--undo`. */
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
   const { group_id, released, held, archived = [] } = answer;
   const where = escapeForTerminal(answer.path);

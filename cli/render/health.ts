@@ -4,6 +4,7 @@ import { formatSize, formatTime } from './units.ts';
 
 type Shown = Pick<Health, 'offsite' | 'disk_free' | 'disk_size' | 'certificate_until'>;
 
+/** Returns the label and value rows for the server's off-site copy, disk and certificate. */
 export function healthFacts({
   offsite,
   disk_free,

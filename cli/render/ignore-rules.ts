@@ -20,6 +20,7 @@ export function ruleRemovalWarning(groupId: string, patterns: readonly string[])
   return `Every member's computer will publish to ${groupId} the files that match ${patterns.join(' or ')}, without asking. Files that a member's own rule or a .gitignore has covered stay private.`;
 }
 
+/** Returns the suffix that counts the paths that an ignore rule matches, or '' if there are none. */
 export function matchesText(count: number | null): string {
   return count ? ` (matches ${plural(count, 'path')})` : '';
 }

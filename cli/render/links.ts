@@ -3,6 +3,7 @@ import type { CreatedLink, Disclosure, IgnoredUpload } from '../../codec/control
 import type { LinkMakers, LinkRow, LinkSuspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 
+/** The label for each setting of who may create public links. */
 export const LINK_MAKER_LABELS: Readonly<Record<LinkMakers, string>> = {
   members: 'Every member except readers',
   admins: 'Only the owner and admins',
@@ -23,6 +24,7 @@ export function withKindAndState(row: LinkRow): LinkRow {
   return { ...row, kind: row.kind ?? (row.newest || row.upload ? 'newest' : 'fixed'), state: row.state ?? 'active' };
 }
 
+/** Returns a short label for a public link's kind, such as "upload, password". */
 export function describeLink({ upload, newest, has_password, kind }: LinkRow): string {
   const what = upload ? 'upload' : newest ? 'newest' : 'as it was';
   const shown = kind !== 'live' ? what : upload ? 'live upload' : 'live';
@@ -56,6 +58,7 @@ export function describeIgnoredUploads(groupId: string, uploads: readonly Ignore
   return `only the gateway has these uploads, which are ignored here: ${list}. Rename them on the gateway's page, or get one with: mt cat ${groupId} <path>`;
 }
 
+/** Formats a file count with its total size. */
 export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>): string {
   return `${filesText(files)} (${formatSize(size)})`;
 }

@@ -7,10 +7,12 @@ export function lastNameOf(name: string): string {
   return name.slice(Math.max(name.lastIndexOf(DIVISION_SLASH), name.lastIndexOf('/')) + 1);
 }
 
+/** Converts a group path to a flat file name, in which U+2215 stands for each slash. */
 export function fileNameOf(path: string): string {
   return path.replaceAll('/', DIVISION_SLASH);
 }
 
+/** Converts a flat file name, in which U+2215 stands for each slash, to a group path. */
 export function pathOf(fileName: string): string {
   return fileName.replaceAll(DIVISION_SLASH, '/');
 }
@@ -19,6 +21,7 @@ export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
 
+/** Joins a directory's group path and a name. The root is ''. */
 export function childOf(directory: string, name: string): string {
   return directory === '' ? name : `${directory}/${name}`;
 }

@@ -15,6 +15,7 @@ interface GroupRow {
   readonly added?: Addition | null | undefined;
 }
 
+/** A message that somebody has added the user to a group. */
 export interface Announcement {
   /** Identifies the addition. A later addition to the same group has another key. */
   readonly key: string;
@@ -35,6 +36,7 @@ export function announcementsOf(groups: readonly GroupRow[]): Announcement[] {
   });
 }
 
+/** Reports whether an addition to a group is new enough to announce. */
 export function isRecent({ at }: Announcement, nowMs: number): boolean {
   return nowMs - at < RECENT_MS;
 }

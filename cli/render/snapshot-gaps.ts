@@ -1,6 +1,7 @@
 // Sentences about what a new snapshot lacks, for `mt snapshot` and the page.
 import type { SnapshotGaps } from '../../codec/control/rewind-api.ts';
 
+/** Returns warnings about local changes that a new snapshot lacks or may lack. */
 export function snapshotWarnings({ unpublished, unscanned = [] }: SnapshotGaps): string[] {
   const warnings = unscanned.map((path) => `${path} is not syncing, so the snapshot may lack its latest changes.`);
   if (unpublished)
@@ -10,6 +11,7 @@ export function snapshotWarnings({ unpublished, unscanned = [] }: SnapshotGaps):
   return warnings;
 }
 
+/** Returns a note on the ignored paths that a new snapshot leaves out, if any. */
 export function snapshotNotes({ ignored, ignored_count = 0 }: SnapshotGaps): string[] {
   if (!ignored) return [];
   const more = ignored_count > ignored.length ? ` and ${ignored_count - ignored.length} more` : '';

@@ -8,6 +8,7 @@ import {
   removeAutostart,
 } from '../../codec/system/desktop/autostart.ts';
 
+/** The name of the server's autostart entry. */
 export const ENTRY_NAME = 'mini-torrent-server';
 const SEPARATE = ['tracker', 'gateway'];
 

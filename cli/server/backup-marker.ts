@@ -10,6 +10,7 @@ import { requireOutsideFolders } from '../../codec/system/files/key-backups.ts';
 import { hasOwnBackup } from './backup-names.ts';
 import { hasDocument, readDocument, writeDocument } from './files.ts';
 
+/** The file that identifies a backup directory, so that an unmounted disk is detected. */
 export const BACKUP_MARKER = '.mt-backups';
 const TEXT = 'mt server writes backups into this directory only while this file is here.\n';
 

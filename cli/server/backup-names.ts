@@ -1,5 +1,6 @@
 // The names of automatic backups, and which of them are kept. Pure.
 
+/** What triggered an automatic backup: the daily schedule, or a change of access. */
 export type BackupKind = 'daily' | 'change';
 
 interface Backup {
@@ -58,6 +59,7 @@ export function newestBackups(names: readonly string[]): string[] {
   return [...Map.groupBy(finished, (one) => one.owner).values()].map(([newest]) => newest!.name);
 }
 
+/** Reports whether the file names include a finished automatic backup of the series `id`. */
 export function hasOwnBackup(names: readonly string[], id: string): boolean {
   return ownBackups(names, id).some((one) => one.isFinished);
 }

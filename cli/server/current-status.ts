@@ -29,6 +29,7 @@ export async function currentStatus(): Promise<ServerStatus | null> {
   return answer && withLocalWarnings(answer);
 }
 
+/** Adds to the supervisor's status the warnings that the calling command computes itself. */
 export function withLocalWarnings(answer: ServerStatus): ServerStatus {
   const status = Object.hasOwn(answer, 'version') ? answer : ofFirstRelease(answer);
   const unmarked = status.backup_dir && markerError(status.backup_dir);

@@ -19,6 +19,7 @@ const lastStartSchema = v.object({
   /** Whether the gateway has listened on port 443 with these options. */
   had_https_port: v.optional(v.boolean()),
 });
+/** What the server records about its most recent start. */
 export type LastStart = Readonly<v.InferOutput<typeof lastStartSchema>>;
 
 export const launchSchema = v.object({
@@ -28,6 +29,7 @@ export const launchSchema = v.object({
   /** Whether `--yes` was given. */
   is_confirmed: v.optional(v.boolean()),
 });
+/** The options and output format with which `mt server start` launches the supervisor. */
 export type Launch = Readonly<v.InferOutput<typeof launchSchema>>;
 
 /**
@@ -50,6 +52,7 @@ const timeSchema = v.object({ at: v.number() });
 /** The schema of a file of which only the existence matters. */
 const markerSchema = v.object({});
 
+/** The schema of each of the server's JSON state files, by name. */
 export const DOCUMENTS = {
   /** The options of the last successful start, or of a restore. */
   options: optionsSchema,
@@ -76,7 +79,9 @@ export const DOCUMENTS = {
   /** That supervisor's response. */
   outcome: v.custom<LaunchOutcome>((value) => v.is(outcomeSchema, value)),
 };
+/** The name of one of the server's JSON state files. */
 export type DocumentName = keyof typeof DOCUMENTS;
+/** The parsed content of the server's JSON state file `N`. */
 export type Document<N extends DocumentName> = Readonly<v.InferOutput<(typeof DOCUMENTS)[N]>>;
 
 /**

@@ -16,6 +16,7 @@ import { errorSentenceOf, type ProgramName, type ServerWarning } from './status.
 
 const DAMAGED_SUFFIX = /\.json\.damaged-\d+$/;
 
+/** Returns the directory of the supervisor's state files and logs. */
 export function serverDir(): string {
   return ownServerDir(process.env);
 }
@@ -68,6 +69,7 @@ export function writeDocument<N extends DocumentName>(name: N, value: Document<N
   }
 }
 
+/** Deletes one of the server's JSON state files, if it exists. */
 export function removeDocument(name: DocumentName): void {
   rmSync(pathOf(name), { force: true });
 }

@@ -2,6 +2,7 @@
 // from the environment.
 const OPTION = ' --jitless';
 
+/** Returns `env` with the Node option that disables V8's compilers, to save memory. */
 export function withJitless(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...env, NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''}${OPTION}` };
 }

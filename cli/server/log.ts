@@ -25,6 +25,7 @@ export function rotateLog(name: string): void {
   orNull(() => truncateSync(path));
 }
 
+/** Writes a line to stderr: plain at a terminal, and otherwise as JSON. Write errors are ignored. */
 export function log(level: keyof typeof LEVELS, msg: string): void {
   const line = process.stderr.isTTY ? msg : JSON.stringify({ level: LEVELS[level], time: Date.now(), msg });
   orNull(() => process.stderr.write(`${line}\n`));

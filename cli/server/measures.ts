@@ -24,6 +24,7 @@ const CERTIFICATE_NOTICE_MS = 14 * DAY_MS;
 
 type Measures = Pick<FullStatus, 'disk_free' | 'disk_size' | 'certificate_until' | 'warnings'>;
 
+/** Returns the server's disk space and certificate expiry, with any warnings about them. */
 export function measureServer({ store }: Pick<ServerStatus, 'store'>, nowMs: number): Measures {
   const own = diskOf(stateDir(process.env));
   const ofStore = store && store.state !== 'missing' ? diskOf(store.path) : null;

@@ -20,6 +20,7 @@ const PROGRAMS = {
   gateway: { command: 'mt gateway', listen: '--listen IP:PORT (--peer-listen for the port that daemons use)' },
 } as const;
 
+/** The inputs of the message that `mt server start` prints once the server is ready. */
 export interface ServerStartInfo {
   readonly options: ServerOptions;
   readonly reported: ProgramReport;

@@ -5,6 +5,7 @@ import { orNull } from '../../codec/or-null.ts';
 import type { ServerOptions } from './documents.ts';
 import { matchesStoredOptions, readDocument } from './files.ts';
 
+/** How long a starting server waits for this computer to regain its network address. */
 export const NETWORK_MS_MAX = 60_000;
 export const WAITING_FOR_NETWORK = `This computer lacks an address that the server had. The start waits up to ${NETWORK_MS_MAX / 1_000} s for it.`;
 const LOCAL_OR_ANY = /^(127\.|0\.0\.0\.0$|::1?$)/;
@@ -20,10 +21,12 @@ export function waitsForNetwork(options: ServerOptions): boolean {
   return lacksNetwork(options, last.url, ownAddresses());
 }
 
+/** Returns the IP addresses of all of this computer's network interfaces. */
 export function ownAddresses(): string[] {
   return Object.values(orNull(networkInterfaces) ?? {}).flatMap((all = []) => all.map(({ address }) => address));
 }
 
+/** Returns a URL's host name, without the brackets of an IPv6 address. */
 export function hostOf(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }

@@ -36,6 +36,7 @@ export const offsiteSettingsSchema = v.object({
 export type OffsiteSettings = Readonly<v.InferOutput<typeof offsiteSettingsSchema>>;
 
 const missingFileSchema = v.object({ path: v.string(), unreadable: v.boolean() });
+/** A group's file that an off-site copy lacks. */
 export type MissingFile = v.InferOutput<typeof missingFileSchema>;
 
 const coverageSchema = v.object({
@@ -52,6 +53,7 @@ const coverageSchema = v.object({
   /** Whether the server stores the group. Set only for a team group. */
   stored: v.optional(v.picklist(['on', 'off', 'waiting'])),
 });
+/** How much of one group an off-site copy contains. */
 export type GroupCoverage = Readonly<v.InferOutput<typeof coverageSchema>>;
 
 /** The results of the runs. It is written only under the lock of offsite/lock.ts. */
@@ -81,8 +83,10 @@ export const offsiteRecordSchema = v.object({
   checks: count,
   groups: v.pipe(v.array(coverageSchema), v.readonly()),
 });
+/** The stored times and outcome of the latest attempts at an off-site copy. */
 export type OffsiteRecord = Readonly<v.InferOutput<typeof offsiteRecordSchema>>;
 
+/** Reports whether an off-site copy is due: daily, sooner after a change of access, or as a retry. */
 export function isCopyDue(
   { started_at }: Pick<OffsiteSettings, 'started_at'>,
   record: Pick<OffsiteRecord, 'started_at' | 'tried_at' | 'attempts' | 'last_at'> | null,

@@ -6,6 +6,7 @@ import { VERSION } from '../client/version.ts';
 import { readDocument } from './files.ts';
 import { errorSentenceOf, type ServerWarning } from './status.ts';
 
+/** Returns a warning if the installers that the server offers for download are unusable or outdated. */
 export async function packageWarnings(): Promise<ServerWarning[]> {
   const path = readDocument('options')?.packages;
   if (typeof path !== 'string') return [];

@@ -44,6 +44,7 @@ export interface AdoptedProcess {
   stop(): Promise<unknown>;
 }
 
+/** How the supervisor starts one child process and handles its reports. */
 export interface ProgramSpec<Name extends string = ProgramName> {
   readonly name: Name;
   /** Returns the arguments after `mt`. */
@@ -59,6 +60,7 @@ export interface ProgramSpec<Name extends string = ProgramName> {
   readonly adopt?: () => Promise<AdoptedProcess | null>;
 }
 
+/** A supervised child process of `mt server`, which is restarted with backoff when it exits. */
 export class Program<Name extends string = ProgramName> {
   /** Why the program last exited unexpectedly, as a sentence. */
   lastExitReason: string | null = null;

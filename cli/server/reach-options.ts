@@ -5,6 +5,7 @@ import { MtError } from '../../codec/errors.ts';
 
 type Options = Readonly<Record<string, string | true>>;
 
+/** The options of `mt server start` that control the relay and the tunnel. */
 export const REACH_OPTIONS = {
   relay: { kind: 'switch', description: 'Forward files between members who cannot connect directly (default)' },
   'no-relay': { kind: 'switch', description: 'Run no relay' },
@@ -28,6 +29,7 @@ export function oppositesOf(typed: Options): string[] {
     });
 }
 
+/** Converts the relay and tunnel options to the tracker's environment variables. */
 export function reachVariables(options: Options): NodeJS.ProcessEnv {
   const rate = options['relay-rate'];
   return {

@@ -28,6 +28,7 @@ export function requestRegistration(registration: Registration): boolean {
   }
 }
 
+/** Returns the tracker's `--registration` flag if a change of that policy is pending. */
 export function registrationFlags(): string[] {
   const due = readDocument('registration-due');
   return due ? [`--registration=${due.registration}`] : [];

@@ -6,11 +6,13 @@ import { type ErrorWire, errorWireSchema } from '../../codec/errors.ts';
 import { asSentence } from '../../codec/text/sentence.ts';
 import type { Health } from '../../codec/tracker/health.ts';
 
+/** The child processes that every `mt server` supervises. */
 export const PROGRAM_NAMES = ['tracker', 'daemon', 'gateway'] as const;
 export type ProgramName = (typeof PROGRAM_NAMES)[number];
 
 export const RESTART_COMMANDS = 'mt server stop, then mt server start';
 
+/** The state of one supervised child process. */
 export interface ProgramStatus<Name extends string = ProgramName> {
   readonly name: Name;
   /** `failed`: the program needs manual repair, and is not restarted. */
@@ -22,6 +24,7 @@ export interface ProgramStatus<Name extends string = ProgramName> {
   readonly version: string | null;
 }
 
+/** The state of the store, the server's daemon that keeps every team group. */
 export interface StoreStatus extends Pick<ProgramStatus, 'pid' | 'restarts' | 'message'> {
   /** The store's directory, with a subdirectory for each group. */
   readonly path: string;
@@ -66,6 +69,7 @@ export interface ServerStatus {
 /** The output of `mt server status`. */
 export type FullStatus = ServerStatus & Pick<Health, 'disk_free' | 'disk_size' | 'certificate_until' | 'offsite'>;
 
+/** The result of a successful server start: the status, and the message to print. */
 export interface Launched {
   readonly status: ServerStatus;
   readonly text: string;
@@ -83,6 +87,7 @@ export const storedErrorSchema = v.object({
   suggestion: v.optional(v.string()),
 });
 
+/** Joins an error's message and suggestion into one text. */
 export function errorSentenceOf({ message, suggestion }: Pick<ErrorWire, 'message' | 'suggestion'>): string {
   return `${asSentence(message)}${suggestion ? ` ${suggestion}` : ''}`;
 }

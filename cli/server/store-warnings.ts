@@ -64,6 +64,7 @@ export async function withStoreWarnings(
   };
 }
 
+/** Returns warnings about team groups that the server stores incompletely, twice or not at all. */
 export function storeWarnings(facts: StoreWarningInput): ServerWarning[] {
   const { teamGroups, store, shown } = facts;
   // While the store is logged out, all of its groups wait.

@@ -18,6 +18,7 @@ const infoSchema = v.object({
   /** From `mt server backup`. */
   server: v.optional(serverBackupSchema),
 });
+/** What a backup holds for `restore` besides the tracker's data. */
 export type BackupInfo = v.InferOutput<typeof infoSchema>;
 
 /**

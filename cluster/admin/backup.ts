@@ -24,6 +24,7 @@ import type { Subcommand } from './subcommand.ts';
 import { verifyFromState } from './verify.ts';
 import { explainDamage } from './with-archive.ts';
 
+/** The subcommand that writes a verified copy of a tracker's data to one file, even while it runs. */
 export const backup: Subcommand = {
   usage: 'FILE [tracker_number] [--with-key] [--data-dir DIR] [--cluster-key FILE] [--json]',
   summary:

@@ -29,14 +29,17 @@ export const CLUSTER_OPTIONS = {
   'cluster-key': { type: 'string' },
   json: { type: 'boolean' },
 } as const;
+/** The usage text of the flags shared by the subcommands that connect to a running cluster. */
 export const CLUSTER_USAGE = '[--tracker-info FILE] [--cluster-key FILE] [--json]';
 /** The default tracker file, as in a checkout or a service's directory. */
 const INFO_DEFAULT = 'tracker_info.txt';
 
+/** The parsed flags that locate a cluster's tracker file and key. */
 export interface ClusterValues {
   readonly 'tracker-info'?: string | undefined;
   readonly 'cluster-key'?: string | undefined;
 }
+/** An RPC connection to a tracker, authenticated by the cluster key. */
 export type AdminConnection = RpcConnection<AdminApi, Record<never, never>, typeof trackerHelloSchema>;
 
 /**

@@ -24,6 +24,7 @@ interface Filter {
   readonly json: boolean;
 }
 
+/** The subcommand that prints who did what and when, by replaying a data directory's log. */
 export const events: Subcommand = {
   usage: '[tracker_number] [--data-dir DIR] [--since N] [--user U] [--group G] [--follow] [--json]',
   summary: 'who did what and when',

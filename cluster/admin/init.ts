@@ -7,6 +7,7 @@ import { makeClusterKey, readKeyFile } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import type { Subcommand } from './subcommand.ts';
 
+/** The subcommand that generates a new cluster's key. */
 export const init: Subcommand = {
   usage: '[--cluster-key FILE]',
   summary: 'make the key of a new cluster, once; copy it to every tracker',

@@ -21,6 +21,7 @@ import { withArchive } from './with-archive.ts';
 /** The size of an output chunk: a pipe's capacity. */
 const CHUNK_LENGTH = 65_536;
 
+/** The subcommand that lists a backup's groups, files and versions as JSON lines. */
 export const inventory: Subcommand = {
   usage: 'FILE [--verify] [--json]',
   summary: "list a backup's groups, files and versions, one JSON object a line",

@@ -25,6 +25,7 @@ import type { Subcommand } from './subcommand.ts';
 import { type VerifiedArchive, verifyArchive, verifyBackup, verifyManifests, withEitherState } from './verify.ts';
 import { withArchive } from './with-archive.ts';
 
+/** What a cluster founded on one tracker's data would keep and undo, for display to the cluster admin. */
 export interface RecoverySummary {
   readonly clusterId: string;
   readonly membership: Membership;
@@ -47,6 +48,7 @@ export interface RecoverySummary {
   readonly accessSteps: readonly string[];
 }
 
+/** The subcommand that founds a new cluster on one tracker's data, as after a permanent loss of quorum. */
 export const recover: Subcommand = {
   usage: '<tracker_info_file> <tracker_number> [--data-dir DIR] [--before N] [--yes]',
   summary:
@@ -85,6 +87,7 @@ export const recover: Subcommand = {
   },
 };
 
+/** Describes the app passwords that a recovery revokes and the links that it suspends. */
 export function suspensionLines({ openLinkCount, appPasswordCount }: RecoverySummary): string[] {
   const apps = appPasswordCount > 0 ? [`All app passwords end (${appPasswordCount}). Their users make new ones.`] : [];
   if (openLinkCount === 0) return apps;

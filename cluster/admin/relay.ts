@@ -20,6 +20,7 @@ const OPTIONS = {
   'cluster-key': { type: 'string' },
 } as const;
 
+/** The subcommand that runs a standalone relay for daemons that cannot connect directly. */
 export const relay: Subcommand = {
   usage: `<tracker_info_file> --listen IP:PORT [--rate BYTES_PER_S] [--user-rate BYTES_PER_S]
         [--announce HOST:PORT] [--cluster-key FILE]`,

@@ -17,6 +17,7 @@ import { withArchive } from './with-archive.ts';
 /** The most rows of each list in the text output. --json has all. */
 const SHOWN_MAX = 50;
 
+/** The subcommand that prints the state as of a given log index. */
 export const replayCommand: Subcommand = {
   usage: '[tracker_number] [--data-dir DIR] [--until N] [--json]',
   summary: 'show the state as it was after entry N (default: now)',

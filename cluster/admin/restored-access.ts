@@ -6,6 +6,7 @@ import type { State } from '../state/model/state.ts';
 
 const LISTED_MAX = 20;
 
+/** Lists the access that a restore has put back in force, each with the command that changes it. */
 export function restoredAccessSteps(state: State, nowMs: number): string[] {
   const { operators, factors, policy } = state;
   const people = [...state.users.values()].filter(({ isStore }) => !isStore);

@@ -13,6 +13,7 @@ import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
+/** The subcommand that issues the code with which a daemon logs in as the server's store. */
 export const storeCode: Subcommand = {
   usage: `[--beside FINGERPRINT] ${CLUSTER_USAGE}`,
   summary: 'make the code with which a daemon becomes the store',
@@ -44,6 +45,7 @@ On the computer that is to be the store: mt join <code>, then mt top_folder DIR`
   },
 };
 
+/** The subcommand that logs out the server's store daemon, so that its copies no longer count. */
 export const retireStore: Subcommand = {
   usage: `[--yes] ${CLUSTER_USAGE}`,
   summary: "log the store's computer out, and no longer count its copies",

@@ -98,6 +98,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
   },
 };
 
+/** The subcommand that administers accounts with the cluster key. */
 export const users: Subcommand = {
   usage: `list | add USER [--password-stdin] | suspend USER | resume USER | remove USER [--successor USER] [--dry-run] | reset_password USER [--password-stdin] | reset_second_factor USER | login_code USER | operator USER [--off]   ${CLUSTER_USAGE}`,
   summary: "show, add, suspend or remove accounts, help a user to log in again, or give the operator's role",

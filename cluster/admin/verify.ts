@@ -19,6 +19,7 @@ import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
+/** The subcommand that checks a data directory's checksums, hash chain and state, without changing it. */
 export const verify: Subcommand = {
   usage: '[tracker_number] [--data-dir DIR] [--expect INDEX:HASH]',
   summary:
@@ -67,6 +68,7 @@ function requireHead(archive: Archive, { index, hash }: Head): string {
   );
 }
 
+/** The result of verifying a tracker's data directory or backup. */
 export interface VerifiedArchive {
   readonly report: string;
   /** The state at the commit index, valid until the archive is closed. */

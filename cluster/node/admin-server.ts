@@ -18,6 +18,7 @@ export interface AdminServerOptions {
   readonly onInternalError: (error: unknown) => void;
 }
 
+/** Serves the RPCs of `mt-trackerd` subcommands to connections authenticated by the cluster key. */
 export class AdminServer {
   readonly #options: AdminServerOptions;
   readonly #connections = new Set<AdminConnection>();

@@ -14,6 +14,7 @@ import type { Formation } from './membership/formation.ts';
 import type { Driver, ReceivedRaftSnapshot } from './replication/driver.ts';
 import type { Standby } from './standby.ts';
 
+/** The parts of a tracker that its handlers for other trackers' RPCs use. */
 export interface ChannelServerContext {
   readonly own: () => TrackerHello;
   readonly formation: () => Formation | null;
@@ -29,6 +30,7 @@ export interface ChannelServerContext {
   readonly note: () => string | null;
 }
 
+/** Returns the handlers for the RPCs of the tracker that sent the hello `from`. */
 export function makeChannelHandlers(from: TrackerHello, context: ChannelServerContext): Handlers<ChannelApi> {
   const requireForming = (): Formation => {
     const formation = context.formation();

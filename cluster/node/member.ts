@@ -78,6 +78,7 @@ export interface MemberOptions {
   readonly server: ServerContext['server'];
 }
 
+/** A tracker's components that exist only once it belongs to a cluster, such as the Raft engine and leases. */
 export class Member {
   readonly engine: RaftEngine;
   readonly administrator: Administrator;

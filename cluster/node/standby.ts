@@ -63,6 +63,7 @@ export interface StandbyOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** Runs a tracker while its state is being repaired. It votes and appends, but never leads or serves daemons. */
 export class Standby implements DriverHost {
   readonly driver: Driver;
   readonly receiver: RaftSnapshotReceiver;
@@ -274,6 +275,7 @@ export class Standby implements DriverHost {
   }
 }
 
+/** Builds the error for damaged data of which no other tracker has a copy. */
 export function beyondRepair(dataDir: string, cause: Error): MtError {
   const message = `The data in ${dataDir} is damaged, and no other tracker has a copy: ${cause.message}`;
   return new MtError('INTEGRITY', message, 'Move the directory away, and restore a backup: mt trackerd restore FILE', {

@@ -79,6 +79,7 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly onCommit?: (elapsedMs: number) => void;
 }
 
+/** One node of the metadata cluster. It owns the database, listeners and servers, and runs their lifecycle. */
 export class Tracker {
   readonly #config: TrackerConfig;
   /** The database; null while a damaged log is in its place. */

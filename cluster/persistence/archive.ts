@@ -16,6 +16,7 @@ import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
 import { STATE_FILE, StateFile } from './state-file.ts';
 import { DATABASE_FILE, membershipOf, WATERMARK_FILE } from './tracker-database.ts';
 
+/** A tracker's data directory or backup, opened read-only. */
 export interface Archive {
   /** Where a backup was taken; null for a tracker's own data. */
   readonly origin: RecordOf<'origin'> | null;

@@ -1,6 +1,7 @@
 // Associates a log entry's data with its manifest until both are on disk. The consensus core passes the data on and
 // never sees the manifest. The association is weak, and ends with the data.
 
+/** A manifest, or a pack of manifests, that is replicated and stored beside a log entry. */
 export interface Attachment {
   /** SHA-256 of `bytes`. */
   readonly hash: Uint8Array;
@@ -9,6 +10,7 @@ export interface Attachment {
 
 const attachments = new WeakMap<Uint8Array, Attachment>();
 
+/** Associates an attachment with a log entry's data, for as long as that buffer lives. */
 export function attach(data: Uint8Array, attachment: Attachment): void {
   attachments.set(data, attachment);
 }
@@ -18,6 +20,7 @@ export function detach(data: Uint8Array): void {
   attachments.delete(data);
 }
 
+/** Returns the attachment that `attach` associated with this buffer, if any. */
 export function attachmentOf(data: Uint8Array): Attachment | null {
   return attachments.get(data) ?? null;
 }

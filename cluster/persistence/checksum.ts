@@ -9,14 +9,18 @@ import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { EntryKind } from '../raft/types.ts';
 
+/** The size in bytes of a hash in the log's hash chain. */
 export const CHAIN_SIZE = 32;
 /** The chain before the first entry. */
 export const CHAIN_START: Uint8Array = new Uint8Array(CHAIN_SIZE);
+/** The number stored for each kind of log entry. */
 export const KIND_CODE: Readonly<Record<EntryKind, number>> = { noop: 0, command: 1, config: 2 };
+/** The kind of log entry for each stored number. */
 export const KIND_NAME: readonly EntryKind[] = ['noop', 'command', 'config'];
 
 const HEADER_SIZE = 50;
 
+/** The fields of a log row that its checksum and chain hash cover. */
 export interface RowContent {
   readonly index: number;
   readonly term: number;

@@ -6,6 +6,7 @@ import { pointerSnapshotAt } from './raft-snapshot-forms.ts';
 import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
 
+/** The point at which `recover --before` truncates the log. */
 export interface Cut {
   /** The first entry to drop. The previous entry must be in the log or its history, or have a stored Raft snapshot. */
   readonly before: number;

@@ -30,6 +30,7 @@ import { crc32 } from 'node:zlib';
 import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { isDiskFull } from './disk-full.ts';
 
+/** The log position and vote that this tracker has acknowledged to others. */
 export interface Watermark {
   /** Last log index and its term. */
   readonly index: number;
@@ -48,6 +49,7 @@ const MAGIC = Buffer.from('MTDM');
 const SLOT_SIZE = 64;
 const SYNC_MS = 100;
 
+/** Stores the acknowledged log position outside SQLite, to detect committed transactions that were lost. */
 export class DurableWatermark {
   readonly #fd: number;
   readonly #slot = Buffer.alloc(SLOT_SIZE);

@@ -12,6 +12,7 @@ import type { ManifestTable } from './manifest-table.ts';
 import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
 
+/** A Raft log entry as stored in SQLite. */
 export interface EntryRow {
   log_index: number;
   term: number;
@@ -32,6 +33,7 @@ interface LogStart {
 const ROWS_AT_ONCE = 256;
 const COLUMNS = 'log_index, term, kind, data, manifest_hash, attachment_size, checksum, chain';
 
+/** The Raft log in SQLite. Reads verify checksums, and the caller owns the transactions. */
 export class EventLog implements LogReader {
   readonly #records: RecordTable;
   readonly #manifests: ManifestTable;
@@ -290,10 +292,12 @@ function isWellFormed({ term, kind, data, manifest_hash: hash, attachment_size: 
   return isBlob(data) && isBlob(chain) && (hash === null || (isBlob(hash) && hash.length === CHAIN_SIZE));
 }
 
+/** Returns the fields of a stored log row that its checksum covers. */
 export function contentOf(row: EntryRow): RowContent {
   return { index: row.log_index, term: row.term, kind: row.kind, manifestHash: row.manifest_hash, data: row.data };
 }
 
+/** Converts a stored row to a Raft entry. @throws DamageError if its kind is unknown. */
 export function entryOf(row: EntryRow): Entry {
   const kind = KIND_NAME[row.kind];
   if (!kind) throw new DamageError(`log row ${row.log_index} is of an unknown kind`);

@@ -34,6 +34,7 @@ export function unpackManifests(attachment: Uint8Array): Uint8Array[] {
   return manifests;
 }
 
+/** Wraps bytes as a log entry's attachment, with their SHA-256. */
 export function attachmentFrom(bytes: Uint8Array): Attachment {
   return { hash: hash('sha256', bytes, 'buffer'), bytes };
 }

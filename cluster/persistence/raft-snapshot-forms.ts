@@ -21,13 +21,16 @@ import type { ManifestTable } from './manifest-table.ts';
 import { hashOfChunks, type RaftSnapshot, type RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { Position, StateFile } from './state-file.ts';
 
+/** The size of the chunks into which a copy of the state file is split. */
 export const IMAGE_CHUNK_BYTES = 256 * 1024;
 const HEAD = Buffer.from(encodeCbor(['head', STATE_FORMAT]));
 
+/** Returns a Raft snapshot that holds no data and stands for the state file at this position. */
 export function pointerSnapshotAt({ meta, chain }: Position): RaftSnapshot {
   return { meta, chain, chunkCount: 1, size: HEAD.length, hash: hashOfChunks([HEAD]), head: HEAD };
 }
 
+/** Reports whether a Raft snapshot holds a full copy of the state file. */
 export function isImage(snapshots: RaftSnapshotTable, { meta, chunkCount }: RaftSnapshot): boolean {
   return chunkCount > 1 && snapshots.chunk(meta.index, 0).equals(HEAD);
 }

@@ -6,12 +6,14 @@ import { countSchema, tokenSchema } from '../../codec/ids.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 
+/** The stored identity and address of one tracker. */
 export const memberSchema = v.strictObject({
   number: countSchema,
   incarnation: tokenSchema,
   host: v.string(),
   port: countSchema,
 });
+/** The identity and address of one tracker. */
 export type Member = v.InferOutput<typeof memberSchema>;
 
 const SCHEMAS = {
@@ -35,9 +37,12 @@ const SCHEMAS = {
   removed: v.strictObject({ cluster_id: tokenSchema }),
 };
 export type RecordName = keyof typeof SCHEMAS;
+/** The value type of the record `N` in `RecordTable`. */
 export type RecordOf<N extends RecordName> = v.InferOutput<(typeof SCHEMAS)[N]>;
+/** The stored record of which tracker, incarnation and cluster a data directory belongs to. */
 export type Identity = RecordOf<'identity'>;
 
+/** A tracker's small checksummed records by name, such as its identity and Raft hard state. */
 export class RecordTable {
   readonly #read: Statement<[string], { value: Buffer; checksum: number }>;
   readonly #delete: Statement<[string]>;

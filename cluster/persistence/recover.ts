@@ -15,6 +15,7 @@ import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
 import { DATABASE_FILE, WATERMARK_FILE } from './tracker-database.ts';
 
+/** The identity of the single-voter cluster that a recovery founds. */
 export interface NewCluster {
   readonly number: number;
   readonly incarnation: string;

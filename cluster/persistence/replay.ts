@@ -22,6 +22,7 @@ export interface ReplayedEntry {
   readonly applied: Applied | null;
 }
 
+/** A state that is being rebuilt by applying a stored log. */
 export interface Replay {
   /** Index that the state starts after: 0, or that of a Raft snapshot. */
   readonly anchor: number;

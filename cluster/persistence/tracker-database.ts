@@ -29,6 +29,7 @@ export const WATERMARK_FILE = 'promised';
  */
 const COMMIT_NOTED_EVERY = 500;
 
+/** The Raft writes to persist in one durable transaction. */
 export interface Batch {
   readonly writes: readonly Write[];
   /** The log still follows rules 1 to 3, so a release of those must be able to open this database. */
@@ -37,6 +38,7 @@ export interface Batch {
   readonly received: (index: Index) => RaftSnapshot | null;
 }
 
+/** A tracker's durable Raft data in one SQLite file: identity, hard state, log and Raft snapshots. */
 export class TrackerDatabase {
   readonly dataDir: string;
   readonly #db: Db;

@@ -190,10 +190,12 @@ export function parseOptions<const O extends ParseArgsOptionsConfig>(argv: reado
   }
 }
 
+/** Builds a USAGE error that points to `mt trackerd --help`. */
 export function usage(message: string): MtError {
   return new MtError('USAGE', message, 'See: mt trackerd --help');
 }
 
+/** Throws the usage error for text that is not a valid address. */
 export function badAddress(text: string): never {
   throw usage(`"${printable(text)}" is not an address: write ip:port or [v6]:port`);
 }

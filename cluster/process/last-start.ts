@@ -15,6 +15,7 @@ const lastStartSchema = v.object({
   /** Two during a rotation. */
   key_fingerprints: v.array(fingerprintSchema),
 });
+/** The record of which cluster key a tracker last started with. It holds no secret. */
 export type LastStart = v.InferOutput<typeof lastStartSchema>;
 
 /** Returns the record, or null if it is unreadable or the tracker has not run since release 0.3.0. */

@@ -24,6 +24,7 @@ export async function beginRegistration(engine: RaftEngine, wanted: Registration
   reportFactorPolicy(engine.state.policy.requiresSecondFactor);
 }
 
+/** Notifies the supervisor when the registration or second-factor policy changes. */
 export function reportRegistrationChanges(events: readonly StateEvent[]): void {
   for (const event of events) {
     if (event.type !== 'limits_changed') continue;

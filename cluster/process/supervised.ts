@@ -45,6 +45,7 @@ const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'member_joined',
 ]);
 
+/** Reports whether an event changes who has access, which makes a backup due. */
 export function changesAccess(event: StateEvent): boolean {
   return event.type === 'session_ended' ? event.reason !== 'renewed' : ACCESS_EVENTS.has(event.type);
 }

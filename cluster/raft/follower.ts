@@ -34,6 +34,7 @@ export function onHeartbeat(s: RaftState, m: Heartbeat): void {
   });
 }
 
+/** Handles AppendEntries at a follower: checks that the logs match, appends, and advances the commit index. */
 export function onAppend(s: RaftState, m: Append): void {
   followLeader(s, m.from);
   // Soon replaced by the snapshot: a refusal now would have it sent again.

@@ -24,6 +24,7 @@ export interface WriteWatermark {
   readonly term: Term;
 }
 
+/** The core's view of the log: an in-memory tail, which includes unstable entries, over the stored log. */
 export class RaftLog {
   readonly #reader: LogReader;
   readonly #cacheBytesMax: number;

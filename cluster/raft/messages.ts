@@ -98,6 +98,7 @@ export interface ReadReply extends Envelope {
   readonly index: Index | null;
 }
 
+/** Any message between two Raft nodes. */
 export type Message =
   | RequestVote
   | RequestVoteReply

@@ -13,11 +13,13 @@
  */
 import type { Index, NodeId, ProgressState } from './types.ts';
 
+/** The flow-control limits on unacknowledged appends to one follower. */
 export interface WindowLimits {
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
 }
 
+/** The leader's replication state for one follower or learner. */
 export class Progress {
   readonly id: NodeId;
   /** Invariant: 0 <= match < next. */

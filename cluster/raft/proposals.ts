@@ -11,6 +11,7 @@ import type { Entry, EntryKind, MembershipChange, NodeId, Proposal, Ref, Refusal
 /** The most entries by which a learner may lag at its promotion. More would stall the first commit that needs it. */
 const PROMOTE_LAG_MAX = 1_000;
 
+/** Appends each proposal to the leader's log, or refuses it with a reason. */
 export function propose(s: RaftState, proposals: readonly Proposal[]): void {
   for (const { ref, data, sizeBytes } of proposals) {
     const reason = refusalReason(s, sizeBytes);

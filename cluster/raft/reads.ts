@@ -14,6 +14,7 @@ import type { Index, NodeId, Ref } from './types.ts';
 /** Rounds under way at once: enough to hide a round trip, few enough that many reads share one. */
 const ROUNDS_MAX = 4;
 
+/** Queues a linearizable read for a ReadIndex round or for forwarding to the leader, or refuses it. */
 export function onRead(s: RaftState, ref: Ref): void {
   if (s.role === 'leader') {
     if (isFull(s)) s.out.refuseRead(ref, 'overloaded');
@@ -42,6 +43,7 @@ function sendReadReply(s: RaftState, read: { from: NodeId; boot: number; id: num
   s.out.sendNow.push({ type: 'read_reply', from: s.id, to, term: s.term, boot, id, index });
 }
 
+/** Completes the reads that this node forwarded, with the leader's read index or a refusal. */
 export function onReadReply(s: RaftState, m: ReadReply): void {
   if (m.boot !== s.config.boot) return;
   const forwarded = s.forwardedReads.get(m.id);

@@ -47,6 +47,7 @@ interface PendingProposal {
 /** A read that waits at the leader: local, or forwarded by a follower. */
 export type WaitingRead = { readonly ref: Ref } | { readonly from: NodeId; readonly boot: number; readonly id: number };
 
+/** A leadership transfer in progress. */
 export interface Transfer {
   readonly ref: Ref;
   readonly to: NodeId;
@@ -54,6 +55,7 @@ export interface Transfer {
   timeoutNowSent: boolean;
 }
 
+/** All mutable state of one Raft node, which the core's functions operate on. */
 export class RaftState {
   readonly config: RaftConfig;
   readonly id: NodeId;

@@ -5,6 +5,7 @@
 import type { InstallSnapshot, Message } from './messages.ts';
 import type { Accepted, Output, ReadResult, Ref, Refusal, RefusalReason } from './types.ts';
 
+/** Collects the messages and outcomes that one step of the Raft core produces. */
 export class StepResults {
   sendNow: Message[] = [];
   sendAfterDurable: Message[] = [];

@@ -7,6 +7,7 @@ import { bestTransferee } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId, Ref } from './types.ts';
 
+/** Starts a leadership transfer to `wanted`, or to the best voter if that is null, or refuses it. */
 export function beginTransfer(s: RaftState, ref: Ref, wanted: NodeId | null): void {
   if (s.role !== 'leader') {
     s.out.refuse(ref, 'not_leader');
@@ -35,6 +36,7 @@ function abortTransfer(s: RaftState, outcome: 'aborted' | 'timeout'): void {
   s.transfer = null;
 }
 
+/** Aborts a leadership transfer that has lasted an election timeout. */
 export function tickTransfer(s: RaftState): void {
   if (s.transfer !== null && s.now - s.transfer.startTick >= s.electionTicks) abortTransfer(s, 'timeout');
 }

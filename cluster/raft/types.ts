@@ -11,6 +11,7 @@ import type { InstallSnapshot, Message } from './messages.ts';
  * votes and acknowledgements do not count. Its number and address are in `NodeInfo`.
  */
 export type NodeId = string;
+/** A position in the Raft log. */
 export type Index = number;
 export type Term = number;
 
@@ -124,6 +125,7 @@ export interface InitialState {
   readonly isStateless?: boolean;
 }
 
+/** An encoded command submitted for the Raft log. `ref` identifies it in the core's output. */
 export interface Proposal {
   readonly ref: Ref;
   readonly data: Uint8Array;
@@ -141,6 +143,7 @@ export type MembershipChange =
   /** Removes a member or a note. `note`, if given, is stored in its place. */
   | { readonly op: 'remove'; readonly node: NodeId; readonly note?: NodeInfo };
 
+/** An event or request that the driver feeds to the Raft core. */
 export type Input =
   | { readonly type: 'tick' }
   /** From an authenticated connection of `message.from`; addressed to this node. */
@@ -187,6 +190,7 @@ export interface Write {
   readonly append: readonly Entry[];
 }
 
+/** Why the Raft core rejected a proposal, read, membership change or leadership transfer. */
 export type RefusalReason =
   | 'not_leader'
   | 'transferring'
@@ -207,17 +211,20 @@ export type RefusalReason =
   /** A read failed because the leader changed or did not respond in time. Retry it. */
   | 'read_lost';
 
+/** A request that the Raft core rejected without appending anything. */
 export interface Refusal {
   readonly ref: Ref;
   readonly reason: RefusalReason;
 }
 
+/** The position at which the leader appended a proposal. It may not be committed yet. */
 export interface Accepted {
   readonly ref: Ref;
   readonly index: Index;
   readonly term: Term;
 }
 
+/** The read index for a linearizable read, or the reason why there is none. */
 export type ReadResult =
   /** Serve it once the state machine has applied `index`. */
   | { readonly ref: Ref; readonly index: Index }
@@ -264,8 +271,10 @@ export interface Output {
   } | null;
 }
 
+/** How the leader replicates to a peer: finding the matching index, pipelining appends, or by snapshot. */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
+/** One peer's replication progress, as the leader reports it. */
 export interface PeerStatus {
   readonly id: NodeId;
   readonly match: Index;

@@ -12,6 +12,7 @@ import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { OFFER_MS } from '../node/presence/relays.ts';
 import { type ClusterKey, dial, makeIdentity } from '../node/transport/tls.ts';
 
+/** What a relay needs to register with the trackers. */
 export interface OfferOptions {
   /** Addresses by tracker number. */
   readonly trackers: ReadonlyMap<number, Address>;
@@ -26,6 +27,7 @@ export interface OfferOptions {
   readonly signal: AbortSignal;
 }
 
+/** Registers a relay with every tracker, and renews the registrations until `signal` aborts. */
 export async function offerRelay({ trackers, key, at, tracker, clock, log, signal }: OfferOptions): Promise<void> {
   const identity = await makeIdentity(key, ADMIN_NUMBER);
   const offerTo = async (address: Address, number: number): Promise<void> => {

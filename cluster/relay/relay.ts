@@ -29,6 +29,7 @@ export interface RelayOptions {
   readonly clock: Pick<ClusterClock, 'nowMs'>;
 }
 
+/** Forwards encrypted bytes between two daemons that cannot connect directly and present a signed pass. */
 export class Relay {
   readonly #options: RelayOptions;
   readonly #server = createServer({ noDelay: true }, (socket) => void this.accept(socket, socket.remoteAddress ?? ''));

@@ -78,6 +78,7 @@ interface HostingTracker {
   readonly publicAddress: () => Address | undefined;
 }
 
+/** A relay that runs inside a tracker's process and shares its port. */
 export interface TrackerRelay {
   readonly accept: OnRelayed;
   /** Registers the relay with its own tracker and the others in the tracker file, until `close`. */

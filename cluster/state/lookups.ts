@@ -63,6 +63,7 @@ export function* groupsOf(
   for (const { id, epoch } of state.users.get(userId)?.groups ?? []) yield { group_id: id, epoch };
 }
 
+/** Reports whether an account is a member of the group, or is the store and stores the group. */
 export function isMember(state: State, groupId: string, userId: string): boolean {
   return state.groups.get(groupId)?.memberOrStore(userId) !== undefined;
 }
@@ -105,6 +106,7 @@ export interface ShareKey {
   readonly fingerprint: string;
 }
 
+/** Reports whether a daemon is recorded as having, or downloading, a listed file. */
 export function isSharer(state: State, { group_id, file_name, user_id, fingerprint }: ShareKey): boolean {
   const file = listedFile(state, group_id, file_name);
   return file?.sharers.has({ user: { id: user_id }, fingerprint }) ?? false;

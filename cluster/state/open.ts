@@ -9,6 +9,7 @@ import { type Head, State } from './model/state.ts';
 import type { Database } from './storage/database.ts';
 import { loadRow, RECORD_LOADERS, RecordResolver } from './stored-records.ts';
 
+/** Creates the state's tables in an empty database, and returns the initial state. */
 export function createState(database: Database): State {
   const state = new State(database);
   state.storage.create();

@@ -62,6 +62,7 @@ interface Values {
 }
 /** A row as it is stored: the table's number, then its fields. */
 type RowOf<S extends readonly Kind[]> = readonly [number, ...{ readonly [I in keyof S]: Values[S[I]] }];
+/** Describes how to validate one kind of stored row and rebuild its in-memory record. */
 export interface Loader<T = StateRecord> {
   readonly table: number;
   readonly kinds: readonly Kind[];
@@ -485,11 +486,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
 ];
 
+/** Returns a record that a stored row refers to. @throws StateDamageError if it is missing. */
 export function requireRecord<T>(record: T | undefined): T {
   if (record === undefined) throw damageError('a row names something that is not there');
   return record;
 }
 
+/** Builds the error for corruption found in the stored state. */
 export function damageError(what: string): StateDamageError {
   return new StateDamageError(`the stored state (${what})`);
 }

@@ -45,6 +45,7 @@ const NEW_LOGIN_CODE = withCommand(
   'mt login_code',
 );
 
+/** The decoded content of an invitation code. */
 export interface Invitation {
   /** One to three addresses, in the order in which they are tried. */
   readonly trackers: readonly Address[];
@@ -58,6 +59,7 @@ export interface Invitation {
 
 /** 6 bytes in lower-case hex. */
 export const invitationIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
+/** The secret of an invitation code. */
 export const secretSchema = v.pipe(
   v.instance(Uint8Array),
   v.check((bytes) => bytes.length === SECRET_SIZE, `${SECRET_SIZE} bytes`),
@@ -91,6 +93,7 @@ export function encodeServerCode(cluster: Pick<Invitation, 'trackers' | 'fingerp
   return encodeInvitation({ ...cluster, id: '00'.repeat(ID_SIZE), secret: new Uint8Array(SECRET_SIZE) });
 }
 
+/** Reports whether a code only locates the server and admits nobody: its id and secret are all zeros. */
 export function isServerCode({ id, secret }: Pick<Invitation, 'id' | 'secret'>): boolean {
   return /^0+$/.test(id) && secret.every((byte) => byte === 0);
 }

@@ -28,6 +28,7 @@ export function parseLinkSecret(text: string): Uint8Array<ArrayBuffer> | null {
   return /^[0-9a-f]{32}$/.test(text) ? Uint8Array.from(Buffer.from(text, 'hex')) : null;
 }
 
+/** Returns the URLs of a public link's page and of its direct download. */
 export function linkUrlsOf(gatewayUrl: string, secret: Uint8Array): { url: string; download_url: string } {
   const text = Buffer.from(secret).toString('hex');
   return { url: `${gatewayUrl}/s/${text}`, download_url: `${gatewayUrl}/d/${text}` };
@@ -49,10 +50,12 @@ export function urlReachability(url: string): 'public' | 'private' {
   return nets.check(host, familyOf(host)) ? 'private' : 'public';
 }
 
+/** Derives the hash that the trackers store in place of a public link's secret. */
 export function hashLinkSecret(secret: Uint8Array): Uint8Array<ArrayBuffer> {
   return derive('hash', secret);
 }
 
+/** Derives from a public link's secret the key to which its tickets are bound. */
 export function linkKeyOf(secret: Uint8Array): KeyObject {
   return keyFromSeed(derive('key', secret));
 }

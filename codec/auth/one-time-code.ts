@@ -57,6 +57,7 @@ export function hashRecoveryCode(typed: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(createHash('sha256').update(`mini-torrent recovery code ${code}`).digest());
 }
 
+/** Reports whether a typed one-time code is empty apart from separators. */
 export function isBlankCode(typed: string): boolean {
   return withoutSeparators(typed) === '';
 }

@@ -22,6 +22,7 @@ import { CLOCK_SKEW_MS } from './ticket.ts';
 export const RELAY_SELECTOR = 0x52;
 const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
 const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
+/** The size limit of a signed relay pass. */
 export const PASS_BYTES_MAX = 1_024;
 /** The lifetime of a pass. Both daemons receive it at the same time, and have given up after this long. */
 export const PASS_TTL_MS = 60_000;
@@ -38,6 +39,7 @@ const passSchema = v.strictObject({
   /** Unix ms. */
   expires_at: countSchema,
 });
+/** A tracker's time-limited permission for two daemon keys to connect through a relay. */
 export type RelayPass = v.InferOutput<typeof passSchema>;
 const envelopeSchema = v.strictTuple([v.instance(Uint8Array), bytesSchema(64)]);
 
@@ -76,6 +78,7 @@ export async function readRelayFrame<T extends FrameType>(
   return decodeCbor(await readExactly(stream, header.payloadSize), lenient(frames[type]), type) as never;
 }
 
+/** Encodes a relay pass with the cluster key's signature. */
 export function signPass(pass: RelayPass, clusterKey: KeyObject): Uint8Array<ArrayBuffer> {
   const body = Buffer.from(encodeCbor(pass));
   return Uint8Array.from(encodeCbor([body, sign(null, Buffer.concat([PASS_DOMAIN, body]), clusterKey)]));

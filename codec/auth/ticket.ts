@@ -29,8 +29,10 @@ const grantEntries = {
 const ticketSchema = v.strictObject({ ...grantEntries, file_name: fileNameSchema, manifest_hash: sha256Schema });
 /** A ticket for a batch. `contents` is the digest of all manifest hashes that it grants (codec/tracker/batch.ts). */
 const batchTicketSchema = v.strictObject({ ...grantEntries, contents: sha256Schema });
+/** The cluster's time-limited permission for one user's daemon key to fetch one content from peers. */
 export type Ticket = v.InferOutput<typeof ticketSchema>;
 export type BatchTicket = v.InferOutput<typeof batchTicketSchema>;
+/** The fields that all tickets share: the bearer, the group and the period of validity. */
 export type Grant = Omit<BatchTicket, 'contents'>;
 const envelopeSchema = v.strictTuple([v.instance(Uint8Array), bytesSchema(64)]);
 

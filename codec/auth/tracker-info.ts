@@ -7,6 +7,7 @@ import { MtError } from '../errors.ts';
 import { type Address, addressSchema, fingerprintSchema, formatAddress } from '../ids.ts';
 import { LINE_BREAK } from '../text/typed-text.ts';
 
+/** The parsed tracker info file: the trackers' addresses and the pinned cluster keys. */
 export interface TrackerInfo {
   /** Tracker N is `addresses[N - 1]`. */
   addresses: Address[];
@@ -95,6 +96,7 @@ export function parseListen(text: string): Address | null {
   return address && /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
 }
 
+/** Reports whether a host is the unspecified IPv4 or IPv6 address. */
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }

@@ -22,6 +22,7 @@ export type MessageTemplate<Name extends string> = (args: Readonly<Record<Name, 
  */
 export type FileCommand = (start: string, name: string, more?: { operand?: string; flags?: string }) => string;
 
+/** The definition of one kind of problem: its severity, remedy and message templates. */
 export interface Cause<Name extends string = never> {
   readonly severity: Severity;
   readonly remedy: Remedy | null;

@@ -8,8 +8,10 @@ import type { Cause, FileCommand, Remedy, SelectText, Severity } from './cause.t
 import { CAUSE_OF_CODE, ERROR_CAUSES } from './error-causes.ts';
 import { FOLDER_CAUSES } from './folder-causes.ts';
 
+/** Every known reason why a folder does not sync or a request fails, by its public name. */
 export const CAUSES = { ...FOLDER_CAUSES, ...ERROR_CAUSES };
 
+/** The stable, machine-readable name of a kind of problem. */
 export type CauseName = keyof typeof CAUSES;
 type NamesOf<C extends CauseName> = (typeof CAUSES)[C] extends Cause<infer Name> ? Name : never;
 type ArgsOf<C extends CauseName> = [NamesOf<C>] extends [never] ? [] : [args: Readonly<Record<NamesOf<C>, string>>];
@@ -73,6 +75,7 @@ export function suggestionOf(reason: Reason, mt: FileCommand): Advice | undefine
   return causeOf(reason)?.suggestion?.(reason.args ?? {}, mt);
 }
 
+/** A problem as presented to the user, with its message templates filled in. */
 export interface Explanation {
   /** null: the text states what happened. */
   readonly title: string | null;

@@ -8,6 +8,7 @@ const RAISE = 'Whoever runs the server can raise that limit';
 const LOCAL_NETWORK = 'If it is on, allow node in System Settings, Privacy & Security, Local Network';
 const LATER = 'mini-torrent will tell it as soon as it answers';
 
+/** The severity, remedy and page text of each reason why a request fails. */
 // biome-ignore format: one row for each cause
 export const ERROR_CAUSES = {
   /** The message has all that is known. */

@@ -31,6 +31,7 @@ function waiting<Name extends string = never>(title: string | MessageTemplate<Na
   return titled(title, text, { severity: 'waiting', isOutage: true });
 }
 
+/** The severity, remedy and text of each reason why a folder or path does not sync. */
 // biome-ignore format: one row for each cause
 export const FOLDER_CAUSES = {
   // The whole folder.

@@ -39,6 +39,7 @@ export function warningTitle(code: string): string {
   return Object.hasOwn(KINDS, code) ? KINDS[code]!.title : 'The server needs attention';
 }
 
+/** Reports whether a server warning only advises a policy, and is not a fault. */
 export function isPolicyAdvice(code: string): boolean {
   return Object.hasOwn(KINDS, code) && KINDS[code]!.isPolicy === true;
 }

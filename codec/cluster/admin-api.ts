@@ -26,6 +26,7 @@ export const adminActionSchema = v.variant('type', [
   /** With null, the leader chooses the best successor. */
   v.strictObject({ type: v.literal('transfer_leader'), number: v.nullable(positive) }),
 ]);
+/** A change to the set of trackers or to their leader, which only the leader can carry out. */
 export type AdminAction = v.InferOutput<typeof adminActionSchema>;
 /** The tracker that was added or removed, or that leads now. */
 export const adminResultSchema = v.strictObject({ number: countSchema });
@@ -46,6 +47,7 @@ function paginated<const R extends v.ObjectEntries>(rows: R) {
 export const METADATA_PER_USER_MIN = 64 * 1024;
 /** Who may create an account: everybody, or only holders of an invitation. */
 const registrationSchema = v.picklist(['open', 'invited']);
+/** The cluster's sign-up policy. */
 export type Registration = v.InferOutput<typeof registrationSchema>;
 /** Whether every account needs a second factor, or only those with an authenticator app. */
 const factorPolicySchema = v.picklist(['required', 'optional']);
@@ -70,6 +72,7 @@ const newPasswordSchema = v.strictObject({
   is_drawn: v.optional(v.boolean()),
 });
 
+/** The RPC methods that a tracker serves to holders of the cluster key. */
 export const adminApi = {
   members: { params: v.strictObject({}), result: trackerStatusSchema },
   /** The per-user quotas. Sets those that are not null, and returns all of them. */
@@ -214,5 +217,6 @@ export const adminApi = {
   administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },
 } as const satisfies Api;
 export type AdminApi = typeof adminApi;
+/** The cluster's quotas and account policies. */
 export type UserLimits = v.InferOutput<(typeof adminApi)['limits']['result']>;
 export type UserLimitsChange = v.InferOutput<(typeof adminApi)['limits']['params']>;

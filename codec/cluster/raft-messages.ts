@@ -25,6 +25,7 @@ const MEMBERS_MAX = 64;
 const members = v.pipe(v.array(tokenSchema), v.maxLength(MEMBERS_MAX));
 const nodeInfo = v.record(v.pipe(v.string(), v.maxLength(64)), v.union([v.string(), countSchema]));
 
+/** The wire form of a Raft configuration. */
 export const membershipSchema = v.strictObject({
   voters: members,
   learners: members,
@@ -95,6 +96,7 @@ const appendHeadSchema = v.strictObject({
   boot: countSchema,
 });
 type AppendHead = v.InferOutput<typeof appendHeadSchema>;
+/** The wire form of a Raft append message, with its entries. */
 export type AppendWire = AppendHead & { readonly entries: readonly WireEntry[] };
 /** Every message of the core but install_snapshot, which ends a Raft snapshot's own stream (tracker-channel.ts). */
 export type RaftMessageWire = v.InferOutput<typeof raftMessageSchema> | AppendWire;

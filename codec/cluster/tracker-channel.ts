@@ -18,7 +18,9 @@ import type { Api } from '../wire/rpc.ts';
 import { adminActionSchema, adminResultSchema } from './admin-api.ts';
 import { RAFT_FRAME, RAFT_FRAME_BYTES_MAX, snapshotMetaSchema } from './raft-messages.ts';
 
+/** The type of the frame in which a follower forwards commands to the leader. */
 export const PROPOSE_FRAME = 'propose';
+/** The type of the frame in which the leader returns the outcomes of forwarded commands. */
 export const PROPOSED_FRAME = 'proposed';
 /** Live sessions in one report; a tracker with more daemons sends several. */
 export const LEASES_PER_REPORT_MAX = 2_000;
@@ -50,10 +52,12 @@ export const founderSchema = v.strictObject({
   incarnation: tokenSchema,
   ...addressSchema.entries,
 });
+/** One of the trackers that bootstrap a cluster. */
 export type Founder = v.InferOutput<typeof founderSchema>;
 const founders = v.pipe(v.array(founderSchema), v.minLength(1), v.maxLength(64));
 
 const numberedTrackerSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
+/** A tracker's number and address. */
 export type NumberedTracker = v.InferOutput<typeof numberedTrackerSchema>;
 
 export const raftSnapshotHeaderSchema = v.strictObject({
@@ -68,6 +72,7 @@ export const raftSnapshotHeaderSchema = v.strictObject({
 export type RaftSnapshotHeader = v.InferOutput<typeof raftSnapshotHeaderSchema>;
 
 export const checkpointHeaderSchema = v.pick(raftSnapshotHeaderSchema, ['meta', 'chain', 'size']);
+/** The log position and size of a state file that one tracker sends to another. */
 export type CheckpointHeader = v.InferOutput<typeof checkpointHeaderSchema>;
 
 /**
@@ -81,8 +86,10 @@ export const historyRowSchema = v.strictTuple([
   v.nullable(sha256Schema),
   countSchema,
 ]);
+/** A compacted log entry, as one tracker sends it to backfill another's history. */
 export type HistoryRow = v.InferOutput<typeof historyRowSchema>;
 
+/** The RPC methods that trackers call on each other. */
 export const channelApi = {
   /** From the first tracker of the file: checks that the receiver is new and agrees on the founders. */
   confirm_founding: { params: v.strictObject({ founders }), result: nothing },
@@ -217,7 +224,9 @@ const outcomeSchema = v.variant('outcome', [
   v.strictObject({ ref: countSchema, outcome: v.literal('refused'), reason: v.pipe(v.string(), v.maxLength(64)) }),
   v.strictObject({ ref: countSchema, outcome: v.literal('unknown') }),
 ]);
+/** The leader's response to a command that a follower forwarded. */
 export type ForwardedOutcome = v.InferOutput<typeof outcomeSchema>;
+/** A command that a follower forwards to the leader. */
 export type ForwardedProposal = readonly [ref: number, data: Uint8Array, manifest: Uint8Array | null];
 /** The most commands in one frame: as many as one tracker may have pending. The frame's size is limited too. */
 const PROPOSALS_MAX = 32_768;

@@ -12,12 +12,15 @@ import { crc32 } from 'node:zlib';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNKS_MAX = 512;
+/** How many leading bytes of a chunk its delta signature contains. */
 export const CHUNK_PREFIX_SIZE = 8;
 const ROW_SIZE = CHUNK_PREFIX_SIZE + 4;
+/** The size limit of one piece's chunk signatures, in bytes. */
 export const SIGNATURES_SIZE_MAX = CHUNKS_MAX * ROW_SIZE;
 /** Larger pieces get no signatures, because computing them holds the piece in memory. */
 export const DELTA_PIECE_SIZE_MAX = 16 * 1024 * 1024;
 
+/** Returns the size of the chunks into which delta transfer divides a piece. */
 export function chunkSizeOf(pieceSize: number): number {
   return Math.max(CHUNK_SIZE_MIN, pieceSize / CHUNKS_MAX);
 }
@@ -37,6 +40,7 @@ export function encodeSignatures(bytes: Uint8Array, pieceSize: number): Uint8Arr
   return rows;
 }
 
+/** The delta signature of one part of a piece. */
 export interface Chunk {
   /** The offset in the piece. */
   readonly offset: number;

@@ -42,6 +42,7 @@ export const treeNodeSchema = v.variant('kind', [
   fileNodeSchema,
   v.strictObject({ ...common, kind: v.literal('directory') }),
 ]);
+/** A file or directory of a `FileTree`. */
 export type TreeNode = v.InferOutput<typeof treeNodeSchema>;
 
 /** Where a listing continues. All of its pages show the same revision. */
@@ -49,6 +50,7 @@ export const listCursorSchema = v.strictObject({ revision: countSchema, from: pa
 export type ListCursor = v.InferOutput<typeof listCursorSchema>;
 
 export const treePageSchema = v.strictObject({ nodes: v.array(treeNodeSchema), next: v.nullable(listCursorSchema) });
+/** One page of a directory's children. */
 export type TreePage = v.InferOutput<typeof treePageSchema>;
 
 export interface ByteRange {
@@ -59,6 +61,7 @@ export interface ByteRange {
 /** Receives the next bytes of a read. They are valid until the promise resolves, and the read waits for that. */
 export type ByteSink = (bytes: Uint8Array) => Promise<void>;
 
+/** Read-only access to a group's files and directories, without syncing them. */
 export interface FileTree {
   /** Returns the node at a path. @param path '' for the root. @throws MtError NO_SUCH_FILE */
   find(path: string, signal: AbortSignal): Promise<TreeNode>;

@@ -19,8 +19,10 @@ const TREE_VERSION = 2;
 const HEADER_SIZE = 48;
 const TREE_HEADER_SIZE = 52;
 export const SHA1_SIZE = 20;
+/** The bytes that a manifest has for each piece: a SHA-1 and a SHA-256. */
 export const ROW_SIZE = 20 + 32;
 
+/** A content's size and piece hashes. The SHA-256 of its encoding identifies the content. */
 export interface Manifest {
   /** Bytes of the content. */
   readonly size: number;

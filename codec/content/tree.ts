@@ -17,6 +17,7 @@ const VERSION = 1;
 const KINDS = ['directory', 'file', 'executable'] as const;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+/** A file or directory inside a bundle, which is a directory shared as one content. */
 export interface TreeEntry {
   /** Relative to the shared directory, joined by `/`, in NFC. */
   readonly path: string;
@@ -26,6 +27,7 @@ export interface TreeEntry {
   readonly size: number;
 }
 
+/** The decoded listing of a bundle, which is a directory shared as one content. */
 export interface Tree {
   readonly entries: readonly TreeEntry[];
   /** Bytes of all files. */

@@ -43,6 +43,7 @@ const statusSchema = v.object({
   /** The content of the last renewal request, whose outcome `problem` and `valid_until` describe. */
   answered_request: v.optional(v.string()),
 });
+/** The stored state of the gateway's ACME certificate and of its renewal. */
 export type CertificateStatus = v.InferOutput<typeof statusSchema>;
 
 /**

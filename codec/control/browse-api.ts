@@ -28,6 +28,7 @@ const entryRowSchema = v.strictObject({
   /** The absolute path; null if the entry is not on this computer. */
   local_path: v.nullable(v.string()),
 });
+/** An entry in the file manager's listing, with its sync state on this computer. */
 export type EntryRow = v.InferOutput<typeof entryRowSchema>;
 
 /** One deletion: a file, or the files that were deleted with a directory between `since` and `at` (Unix ms). */
@@ -42,11 +43,13 @@ const trashRowSchema = v.strictObject({
 export type TrashRow = v.InferOutput<typeof trashRowSchema>;
 
 const foundEntrySchema = v.strictObject({ ...groupFields, ...listedEntryEntries });
+/** A search result from any of the user's groups. */
 export type FoundEntry = v.InferOutput<typeof foundEntrySchema>;
 
 const entryFields = { ...groupFields, path: pathTextSchema };
 const placed = v.strictObject({ path: v.string() });
 
+/** The control methods of the page's file manager. */
 export const browseApi = {
   /**
    * Returns one sorted page of entries. `is_offline`: no tracker responded, so the page comes from the synced folder

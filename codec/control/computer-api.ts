@@ -50,6 +50,7 @@ const stopped = {
   ended_app_passwords: v.optional(countSchema),
 };
 
+/** The control methods that list and retire computers. */
 export const computerApi = {
   list_computers: read({ group_id: v.nullable(idSchema) }, v.strictObject({ computers: v.array(computerRowSchema) })),
   /** Lists the files that `forget_computer` would leave without a copy. */

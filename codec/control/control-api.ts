@@ -81,12 +81,14 @@ export const shareRowSchema = v.strictObject({
   /** The problem, what is being done about it, and advice. */
   note: v.optional(v.string()),
 });
+/** The local path and state of a file or directory that is shared singly, outside a synced folder. */
 export type ShareRow = v.InferOutput<typeof shareRowSchema>;
 
 /** The complete copies on other daemons, the group's online keepers, and how many of those have the file. */
 const copiesSchema = v.strictObject({ copies: countSchema, keepers: countSchema, kept: countSchema });
 export type ShareCopyCounts = v.InferOutput<typeof copiesSchema>;
 
+/** The RPC methods that a daemon serves to local clients over its control socket. */
 export const controlApi = {
   /** `similar`: another account whose name differs only in case. */
   create_user: change(

@@ -40,6 +40,7 @@ const listedRow = {
 
 /** The row's form in a page, where all hashes are concatenated into one byte string. */
 const pagedRow = { ...listedRow, sha1: sha1Schema };
+/** A page of a file listing, in columnar form. */
 export type FilesPage = Columns<Row<typeof pagedRow>>;
 
 export function toFilesPage(files: readonly Row<typeof listedRow>[]): FilesPage {
@@ -53,6 +54,7 @@ export function fromFilesPage(page: FilesPage): Row<typeof listedRow>[] {
   return toRows<Row<typeof pagedRow>>(page).map((row) => ({ ...row, sha1: Buffer.from(row.sha1).toString('hex') }));
 }
 
+/** The control methods for a group's files, their versions and its history. */
 export const versionMethods = {
   ...browseApi,
   /**

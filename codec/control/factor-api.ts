@@ -4,6 +4,7 @@ import { countSchema, passwordSchema } from '../ids.ts';
 import { factorStatusSchema, otpSchema, withOtp } from '../tracker/factor-rpc.ts';
 import { change, read } from './control-method.ts';
 
+/** The control methods for the second factor and login codes. */
 export const factorApi = {
   second_factor_status: read({}, factorStatusSchema),
   /** Generates a TOTP secret, in base 32 and as the URI for a QR code. Stores nothing. */

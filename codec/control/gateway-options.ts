@@ -4,6 +4,7 @@
 
 export const GATEWAY_PORT_DEFAULT = 8443;
 export const GATEWAY_PEER_PORT_DEFAULT = 18_443;
+/** The default limit on the uploads that a gateway holds until another computer has them. */
 export const SPOOL_SIZE_DEFAULT = '50G';
 
 export const GATEWAY_OPTIONS = {

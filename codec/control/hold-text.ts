@@ -7,10 +7,12 @@ export function formatHeldChanges({ deleted, overwritten, added }: GuardHold): s
   return counts.map(([what, count]) => `${count} ${what}`).join(', ') || 'no files';
 }
 
+/** Returns the message that the guard has stopped a mass change, with its counts. */
 export function describeHold(hold: GuardHold): string {
   return `The guard has stopped publishing a mass change (${formatHeldChanges(hold)})`;
 }
 
+/** Returns the commands that confirm or undo a held mass change. */
 export function holdAdvice(groupId: string): string {
   return `To publish it: mt sync ${groupId} --confirm. To get the group's files back: mt sync ${groupId} --undo`;
 }

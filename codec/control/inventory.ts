@@ -1,6 +1,7 @@
 // The lines of `mt-trackerd inventory`, which `mt offsite` reads through a pipe. All groups come first.
 import type { GroupStoreStatus } from '../tracker/store-api.ts';
 
+/** A group in the listing of a backup's contents. */
 export interface InventoryGroup {
   readonly kind: 'group';
   readonly group_id: string;
@@ -15,6 +16,7 @@ export interface InventoryGroup {
   readonly has_seat: boolean;
 }
 
+/** An entry or an earlier version in the listing of a backup's contents. */
 export interface InventoryEntry {
   readonly kind: 'file' | 'bundle' | 'directory' | 'link';
   readonly group_id: string;
@@ -40,4 +42,5 @@ export interface InventoryEntry {
   readonly in_store: boolean;
 }
 
+/** One JSON line of `mt-trackerd inventory`, which lists a backup's contents. */
 export type InventoryLine = InventoryGroup | InventoryEntry;

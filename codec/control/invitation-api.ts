@@ -6,6 +6,7 @@ import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { roleSchema } from '../tracker/lock-api.ts';
 import { furtherGroupsSchema, invitationGroupFields } from '../tracker/people-api.ts';
 
+/** The schema fields of a request to create an invitation. */
 export const invitationEntries = {
   group_id: v.nullable(idSchema),
   uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),

@@ -15,6 +15,7 @@ const keeperOptions = {
   versions: countSchema,
 };
 
+/** The control methods for receive-only folders (`mt keep`). */
 export const keepApi = {
   /** Makes this daemon a keeper of the group. Repeating it changes the directory or the options. */
   keep: change(

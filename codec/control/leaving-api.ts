@@ -12,6 +12,7 @@ import { change, read } from './control-method.ts';
  */
 const onlyCopiesFields = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed };
 
+/** The control methods that remove a member or stop a folder, and report the last copies affected. */
 export const leavingApi = {
   /**
    * Previews the `only_copies` of the methods below. `user_id`: for all computers of that member; null: for this

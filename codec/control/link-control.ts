@@ -26,6 +26,7 @@ const disclosureEntries = {
   unhosted_count: v.optional(countSchema),
 };
 const disclosureSchema = v.strictObject(disclosureEntries);
+/** A summary of the files that a public link exposes. */
 export type Disclosure = v.InferOutput<typeof disclosureSchema>;
 
 const createdLinkSchema = v.strictObject({
@@ -46,9 +47,11 @@ const createdLinkSchema = v.strictObject({
 export type CreatedLink = v.InferOutput<typeof createdLinkSchema>;
 
 const ignoredUploadSchema = v.strictObject({ path: pathTextSchema, rule: v.string() });
+/** A file that only a gateway has, and the ignore rule that keeps a folder from fetching it. */
 export type IgnoredUpload = v.InferOutput<typeof ignoredUploadSchema>;
 export const IGNORED_UPLOADS_MAX = 50;
 
+/** The control methods that create and inspect public links. */
 export const linkControl = {
   /**
    * Creates a link. The daemon generates the secret, which appears only in this response. It may publish and copy files

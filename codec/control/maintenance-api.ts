@@ -4,6 +4,7 @@ import { countSchema, idSchema } from '../ids.ts';
 import { fileFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, rate, read } from './control-method.ts';
 
+/** The control methods that relocate and scrub shares, and manage watched directories. */
 export const maintenanceApi = {
   /** Points a share at a new path, and streams the hashing progress. Size and hashes must match the manifest. */
   relocate: {

@@ -21,6 +21,7 @@ export const pageLoginSchema = v.strictObject({
   is_typed: v.optional(v.boolean()),
 });
 
+/** A browser's login state, as the gateway reports it to the page. */
 export interface PageSession {
   readonly user_id: string | null;
   readonly has_quorum: boolean;
@@ -54,6 +55,7 @@ export const uploadCheckSchema = v.strictObject({
   as_of: v.optional(countSchema),
 });
 
+/** The gateway's response before an upload: whether the path is ignored or already taken. */
 export interface UploadCheck {
   /** The file's path at the revision `as_of`, which trackers before protocol 6 do not report. */
   readonly path: string;
@@ -79,6 +81,7 @@ export type PackageOffer = { readonly title: string; readonly instructions: stri
   | { readonly command: string }
 );
 
+/** The installers that a gateway offers a browser for download. */
 export interface PackageOffers {
   readonly version: string | null;
   /** The package for the operating system that the browser reports. */

@@ -49,8 +49,10 @@ const comparisonSchema = v.strictObject({
   /** The directory is or was a folder of the group, so its bases decide the outcomes instead. */
   has_synced: v.boolean(),
 });
+/** How a local directory's files relate to a group's, and what a first sync would do with them. */
 export type DirectoryComparison = v.InferOutput<typeof comparisonSchema>;
 
+/** The read-only control methods that predict the effect of commands such as `mt sync`. */
 export const previewApi = {
   /** Compares a directory's files with the group's. Without `whole`, it has the same file limit as `preview_sync`. */
   compare_directory: {

@@ -23,6 +23,7 @@ const purgedSchema = v.strictObject({
 });
 export type PurgeResult = v.InferOutput<typeof purgedSchema>;
 
+/** The control methods that remove a directory, and that delete removed files permanently. */
 export const purgeApi = {
   remove_directory: change(pathFields, v.strictObject({ files: countSchema })),
   preview_purge: read(pathFields, purgedSchema),

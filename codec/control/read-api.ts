@@ -21,6 +21,7 @@ const thumbnailSchema = v.strictObject({
 });
 export type ThumbnailResult = v.InferOutput<typeof thumbnailSchema>;
 
+/** The control methods that read a group's files without syncing them. */
 export const readApi = {
   resolve_moment: read({ ...groupFields, moment: momentSchema }, v.strictObject({ revision: countSchema })),
   /** Returns the node at a path. `version` is the file's, or that of the bundle that contains it. */

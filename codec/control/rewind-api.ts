@@ -46,6 +46,7 @@ export type RewindResult = v.InferOutput<typeof rewoundSchema>;
 
 const snapshotFields = { ...groupFields, name: idSchema };
 
+/** The control methods for rewinds and named snapshots. */
 export const rewindApi = {
   /**
    * Rewinds a group or a path to an earlier moment. `until` is the `undo` of a dry run: paths that changed after it are

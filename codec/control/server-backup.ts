@@ -26,4 +26,5 @@ export const serverBackupSchema = v.object({
   user_id: v.nullable(idSchema),
   folders: v.array(v.object({ group_id: idSchema, path: v.string(), mode: v.string() })),
 });
+/** What `mt server backup` stores beside the tracker's data, such as options and certificates. */
 export type ServerBackup = v.InferOutput<typeof serverBackupSchema>;

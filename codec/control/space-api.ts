@@ -28,6 +28,7 @@ const freedSchema = v.strictObject({
   /** The freed files that only one computer has now. Absent if the trackers did not respond. */
   single_copy: v.optional(v.strictObject(amountEntries)),
 });
+/** The result of `mt free`: how much was evicted from this disk, and which files stayed and why. */
 export type FreeResult = v.InferOutput<typeof freedSchema>;
 
 const sizeRowSchema = v.strictObject({
@@ -43,6 +44,7 @@ const sizeRowSchema = v.strictObject({
   /** The lowest copy count of any file; null without files. */
   copies: v.nullable(countSchema),
 });
+/** An entry with its size, its copy count, and whether it is on this computer. */
 export type SizeRow = v.InferOutput<typeof sizeRowSchema>;
 
 const firstFetchSchema = v.strictObject({
@@ -54,8 +56,10 @@ const firstFetchSchema = v.strictObject({
   /** A smaller selection that fits. null if the files fit, or there is no short selection. */
   offer: v.nullable(v.strictObject({ selection: selectionSchema, ...amountEntries })),
 });
+/** How much a new folder would download, and whether that fits on its disk. */
 export type FirstFetchPreview = v.InferOutput<typeof firstFetchSchema>;
 
+/** The control methods for selective sync: pinning and evicting paths, and listing sizes and copies. */
 export const spaceApi = {
   /**
    * Adds the paths to the folder's selection, and unless `detach` waits until the folder has them. `timeout_ms` bounds

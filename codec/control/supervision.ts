@@ -36,6 +36,7 @@ export type SupervisorResponse<Q extends keyof SupervisorRequests> =
   | { readonly result: SupervisorRequests[Q] }
   | { readonly error: ErrorWire };
 
+/** One JSON line that a child process writes to the supervisor of `mt server`. */
 export interface ProgramReport {
   readonly ready?: true;
   /** The program's release. Sent before `ready` or with it. */

@@ -8,6 +8,7 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 import { folderRowSchema } from './folder-api.ts';
 
+/** The default size in bytes above which a new group's folder needs the user's approval. */
 export const ASK_ABOVE_DEFAULT = 2 ** 30;
 /** The most loose entries in one response. */
 export const LOOSE_LISTED_MAX = 100;
@@ -26,6 +27,7 @@ const waitingGroupSchema = v.strictObject({
   added_by: v.nullable(idSchema),
   error: v.nullable(errorWireSchema),
 });
+/** A group that has no folder in the top folder yet, and why. */
 export type WaitingGroup = v.InferOutput<typeof waitingGroupSchema>;
 
 const topFolderSchema = v.strictObject({
@@ -48,6 +50,7 @@ const topFolderSchema = v.strictObject({
   /** Advice that stops nothing, such as that another program syncs the directory too. */
   notes: v.array(v.string()),
 });
+/** The state of the directory in which the user's team groups get their folders automatically. */
 export type TopFolderStatus = v.InferOutput<typeof topFolderSchema>;
 
 const storeSchema = v.strictObject({
@@ -71,8 +74,10 @@ const storeSchema = v.strictObject({
   /** The directories of groups that have ended or are no longer stored. `size` includes the archive. */
   leftovers: v.array(v.strictObject({ ...groupFields, path: v.string(), size: countSchema })),
 });
+/** The state of the store's directory and of each group in it. */
 export type StoreStatus = v.InferOutput<typeof storeSchema>;
 
+/** The control methods for the top folder, in which team groups appear, and for the server's store. */
 export const topFolderApi = {
   /** Returns the top folder's status. It queries a tracker only if `is_current` is set. */
   show_top_folder: read({ is_current: v.optional(v.boolean()) }, topFolderSchema),

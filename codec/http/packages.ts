@@ -22,6 +22,7 @@ export const PACKAGE_NAMES = {
   'macos-arm64': (version: string) => `mini-torrent-${version}-macos-arm64.tar.gz`,
   'macos-x64': (version: string) => `mini-torrent-${version}-macos-x64.tar.gz`,
 } as const;
+/** A platform for which an installer is built. */
 export type PackageSystem = keyof typeof PACKAGE_NAMES;
 
 export const LINUX_INSTALLER_NAME = 'Install mini-torrent';
@@ -42,6 +43,7 @@ export const packageIndexSchema = v.object({
     v.maxLength(64),
   ),
 });
+/** The list of a release's installers that a gateway offers, with their sizes and hashes. */
 export type PackageIndex = v.InferOutput<typeof packageIndexSchema>;
 
 /** Compares releases such as 0.9.1 and 0.10.0. */

@@ -20,6 +20,7 @@ const ASSETS = 'assets/';
  */
 const READ_LATER = `${ASSETS}pdfjs-`;
 
+/** A static asset of the web page, which is read and compressed on first use. */
 export interface PageFile {
   readonly headers: Readonly<Record<string, string>>;
   readonly read: () => Buffer;

@@ -6,6 +6,7 @@ import { attachmentMediaTypeOf } from './file-types.ts';
 import { httpDate } from './send-file.ts';
 import { childOf, DAV, emptyElement, escapeXml, malformedXmlError, parseXml, XML_START, type XmlName } from './xml.ts';
 
+/** The XML namespace of ownCloud's WebDAV properties. */
 export const OWNCLOUD = 'http://owncloud.org/ns';
 /**
  * The size limit of the requested names, which are repeated for every child of a directory. Clients request about
@@ -15,6 +16,7 @@ const NAMES_SIZE_MAX = 4 * 1024;
 
 export const MULTISTATUS_START = `${XML_START}<D:multistatus xmlns:D="DAV:" xmlns:oc="${OWNCLOUD}">\n`;
 export const MULTISTATUS_END = '</D:multistatus>\n';
+/** The response body that refuses a PROPFIND of infinite depth. */
 export const FINITE_DEPTH_ERROR = `${XML_START}<D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>\n`;
 
 /**
@@ -31,6 +33,7 @@ export interface Quota {
   readonly availableBytes: number;
 }
 
+/** The WebDAV XML that describes an exclusive write lock. */
 export const EXCLUSIVE_WRITE = '<D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>';
 
 /** What a PROPFIND requests: all properties, only their names, or a list. */
@@ -79,6 +82,7 @@ export function parsePropfind(body: Buffer): RequestedProperties {
   return names;
 }
 
+/** Reports whether a PROPFIND request includes the `lockdiscovery` property. */
 export function wantsLocks(wanted: RequestedProperties): boolean {
   return typeof wanted === 'string' || wanted.some(({ uri, local }) => uri === DAV && local === 'lockdiscovery');
 }
@@ -112,6 +116,7 @@ export function responseXml(
   return `<D:response><D:href>${escapeXml(href)}</D:href>${first}${second}</D:response>\n`;
 }
 
+/** Wraps properties and their HTTP status in a WebDAV `propstat` element. */
 export function propstat(properties: string, status: string): string {
   return `<D:propstat><D:prop>${properties}</D:prop><D:status>HTTP/1.1 ${status}</D:status></D:propstat>`;
 }

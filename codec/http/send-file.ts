@@ -30,6 +30,7 @@ const HEAD_IS_KNOWN = new MtError('CANCELLED', 'HEAD needs no further bytes');
 
 const transports = new WeakMap<Socket, Socket>();
 
+/** Content that can be sent over HTTP with ranges and validators. */
 export interface Servable {
   readonly size: number;
   /** The ETag's value. It differs whenever the bytes do. */
@@ -38,6 +39,7 @@ export interface Servable {
   read(range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
 }
 
+/** Adapts a file of a `FileTree` for sending over HTTP. */
 export function servableOf(tree: FileTree, file: FileNode): Servable {
   const read: Servable['read'] = (range, sink, signal) => tree.read(file, range, sink, signal);
   return { size: file.size, tag: versionTagOf(file), changedAtMs: file.changed_at, read };

@@ -11,6 +11,7 @@ const HASH_DIGITS = 24;
 /** A file's or a directory's version in a link's URL. `offset` is the file's position in a bundle. */
 export type Version = { readonly hash: string; readonly offset?: number } | { readonly revision: number };
 
+/** Returns the URL segment that fixes a download to one revision or content hash. */
 export function versionSegmentOf(version: Version): string {
   if ('revision' in version) return `r${version.revision}`;
   return version.hash.slice(0, HASH_DIGITS) + (version.offset ? `-${version.offset}` : '');

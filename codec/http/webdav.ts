@@ -26,6 +26,7 @@ const BODY_BYTES_MAX = 16 * 1024;
 /** Splits a large listing into several writes, since a mounted drive's directory comes as one page. */
 const NODES_PER_WRITE = 250;
 
+/** A file tree and the URL path under which WebDAV serves it. */
 export interface WebDavShare {
   readonly tree: FileTree;
   /** The URL path of the tree's top, percent-encoded, without a closing slash. The request's path begins with it. */

@@ -3,6 +3,7 @@ import { parser } from 'sax';
 import { MtError } from '../errors.ts';
 import { decodeText } from '../text/typed-text.ts';
 
+/** WebDAV's XML namespace. */
 export const DAV = 'DAV:';
 export const XML_TYPE = 'application/xml; charset=utf-8';
 export const XML_START = '<?xml version="1.0" encoding="utf-8"?>\n';

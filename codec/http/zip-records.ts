@@ -12,6 +12,7 @@ import type { TreeNode } from '../content/file-tree.ts';
 
 const U16_MAX = 0xffff;
 const U32_MAX = 0xffff_ffff;
+/** The size limit of a stored deflate block. */
 export const BLOCK_BYTES_MAX = U16_MAX;
 const BLOCK_HEADER_SIZE = 5;
 /** Unix, and version 4.5, which has ZIP64. */
@@ -35,6 +36,7 @@ export function entryEndOffset(entry: ZipEntry): number {
   return offset + 30 + Buffer.byteLength(name) + extraSize(isLarge(entry) ? 2 : 0) + framedSize(entry) + descriptorSize;
 }
 
+/** Returns the size in bytes of an entry's record in the ZIP central directory. */
 export function centralRecordSize(entry: ZipEntry): number {
   return 46 + Buffer.byteLength(entry.name) + extraSize(largeValuesOf(entry).length);
 }

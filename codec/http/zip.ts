@@ -63,6 +63,7 @@ export interface MissingFiles {
   readonly hasUnknown: boolean;
 }
 
+/** A directory as a streamed ZIP file whose size is known in advance. */
 export interface Archive extends Servable {
   readonly missing: MissingFiles | null;
 }

@@ -97,7 +97,9 @@ export const welcomeSchema = v.strictObject({
 });
 /** The first frame of a parallel stream, which joins an existing connection. */
 export const joinSchema = v.strictObject({ link: countSchema });
+/** The first frame that a downloader sends on a peer connection. */
 export type WantHello = v.InferOutput<typeof wantHelloSchema>;
+/** A seeder's response to an accepted `WantHello`. */
 export type Welcome = v.InferOutput<typeof welcomeSchema>;
 
 const piece = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(PIECE_COUNT_MAX - 1));
@@ -280,10 +282,12 @@ export function encodePeerHello(hello: WantHello | Welcome): Buffer {
   return encodeFrame('hello', encodeCbor(hello));
 }
 
+/** Encodes the first frame of a reversed connection, which names the request that caused it. */
 export function encodeCalled(called: v.InferOutput<typeof calledSchema>): Buffer {
   return encodeFrame('called', encodeCbor(called));
 }
 
+/** Encodes the frame that attaches a parallel stream to an existing peer connection. */
 export function encodeJoin(join: v.InferOutput<typeof joinSchema>): Buffer {
   return encodeFrame('join', encodeCbor(join));
 }

@@ -11,6 +11,7 @@ const PORT_MAX = 65_535;
 const CONNECTIONS_MAX = 16;
 const REQUEST_MS_MAX = 5_000;
 
+/** The configuration of the loopback server for /metrics, /healthz and /readyz. */
 export interface MonitorOptions {
   /** 0 for any free port. */
   readonly port: number;
@@ -19,6 +20,7 @@ export interface MonitorOptions {
   readonly whyNotReady: () => string | null;
 }
 
+/** A running HTTP server for /metrics, /healthz and /readyz. */
 export interface Monitor {
   readonly port: number;
   close(): Promise<void>;

@@ -37,6 +37,7 @@ interface Setting {
   readonly from: SettingSource;
 }
 
+/** The option table and the sources from which a program's settings are resolved. */
 export interface SettingsRequest<T extends OptionTable> {
   /** Such as mt-peerd: names the environment variables and the default file. */
   readonly program: string;
@@ -48,6 +49,7 @@ export interface SettingsRequest<T extends OptionTable> {
   readonly last?: Readonly<Record<string, string>>;
 }
 
+/** A program's resolved options, each with the source that supplied it. */
 export class Settings<Name extends string = string> {
   /** The file that was read; null: none. */
   readonly file: string | null;

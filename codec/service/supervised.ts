@@ -9,6 +9,7 @@ import {
 } from '../control/supervision.ts';
 import { MtError } from '../errors.ts';
 
+/** Whether `mt server` started this process. */
 export const IS_SUPERVISED = process.env[SUPERVISED_VARIABLE] === '1';
 // The program's own subprocesses are not supervised.
 delete process.env[SUPERVISED_VARIABLE];

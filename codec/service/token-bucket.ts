@@ -3,6 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { lruLimit } from '../maps.ts';
 
+/** A token bucket's refill rate and capacity. */
 export interface BucketSize {
   readonly perSecond: number;
   /** The bucket's capacity. */

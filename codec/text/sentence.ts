@@ -1,5 +1,6 @@
 // Messages have no final full stop, so that they can be a part of another sentence.
 
+/** Appends a full stop unless the text already ends a sentence. */
 export function asSentence(text: string): string {
   return ['.', '?', '!'].includes(text.at(-1) ?? '') ? text : `${text}.`;
 }

@@ -1,5 +1,6 @@
 // Warnings about input that was accepted but may not mean what its author thinks. They go to stderr in all programs.
 
+/** A callback for warnings about input that was accepted but may be a mistake. */
 export type Warn = (sentence: string) => void;
 
 export const WARNING_PREFIX = 'Warning: ';

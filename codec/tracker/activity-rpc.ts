@@ -19,8 +19,10 @@ const activitySchema = v.strictObject({
   present_path: v.nullable(pathTextSchema),
   is_directory: v.boolean(),
 });
+/** One change in a group's history, with the current path of the entry that it concerns. */
 export type Activity = v.InferOutput<typeof activitySchema>;
 
+/** The schema fields of `ActivityQuery`. */
 export const activityQueryEntries = {
   group_id: idSchema,
   /** Only events between `before` and `after` are listed. */
@@ -30,6 +32,7 @@ export const activityQueryEntries = {
   /** '' for the whole group. It also matches under the names that the directory had earlier. */
   directory: pathTextSchema,
 };
+/** The range and filters of a request for a group's history. */
 export type ActivityQuery = v.InferOutput<v.StrictObjectSchema<typeof activityQueryEntries, undefined>>;
 
 export const activityPageSchema = v.strictObject({
@@ -47,16 +50,20 @@ export type ActivityPage = v.InferOutput<typeof activityPageSchema>;
 export const recentSchema = v.strictObject({
   rows: v.array(v.strictObject({ group_id: idSchema, ...activitySchema.entries })),
 });
+/** A recent change in any of the user's groups. */
 export type RecentRow = v.InferOutput<typeof recentSchema>['rows'][number];
 
 /** Identifies one activity row. `at` keeps a key from before a restore of the trackers from matching another event. */
 export const changeEntries = { group_id: idSchema, key: eventKeySchema, at: countSchema };
+/** Identifies one change in a group's history, in order to undo it. */
 export type ChangeParams = v.InferOutput<v.StrictObjectSchema<typeof changeEntries, undefined>>;
 
 export const undoEffectSchema = v.picklist(['delete', 'restore', 'earlier_version', 'move_back']);
 const undoPlanSchema = v.strictObject({ effect: undoEffectSchema, revert: revertSchema });
+/** The revert that undoes one change, and the kind of effect that it has. */
 export type UndoPlan = v.InferOutput<typeof undoPlanSchema>;
 
+/** The tracker queries behind the page's Home and History views. */
 export const activityReads = {
   list_activity: {
     params: v.strictObject({ session: tokenSchema, ...activityQueryEntries }),

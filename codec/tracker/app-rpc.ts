@@ -67,6 +67,7 @@ const appViewSchema = v.strictObject({
   team: v.boolean(),
   rules: ignoreRulesSchema,
 });
+/** An app password's user, directory and rights, as the trackers report them to a gateway. */
 export type AppView = v.InferOutput<typeof appViewSchema>;
 
 const appStatSchema = v.strictObject({
@@ -88,6 +89,7 @@ const appStatSchema = v.strictObject({
   /** If there is no entry: the name of a sibling that differs only in case. */
   similar: v.nullable(pathTextSchema),
 });
+/** The result of looking up a path under an app password. */
 export type AppStat = v.InferOutput<typeof appStatSchema>;
 
 /** What a path must hold: a file with this manifest hash, nothing, or anything. */
@@ -112,6 +114,7 @@ export const appEditSchema = v.variant('op', [
   /** Records a use of the password, for `mt computers`. It needs no write access. */
   v.strictObject({ op: v.literal('note_use') }),
 ]);
+/** An operation other than an upload, made under an app password. */
 export type AppEdit = v.InferOutput<typeof appEditSchema>;
 
 /** The parameters of `app_upload`. `directory` is the entry id from `app_stat`, so that the file follows a rename. */
@@ -123,6 +126,7 @@ export const appUploadEntries = {
   holder: holderSchema,
 };
 
+/** Builds the error for a change attempted with an app password that may only add files. */
 export function addOnlyError(): MtError {
   return new MtError('FORBIDDEN', 'This app password only adds files, and cannot change, rename, lock or delete any');
 }

@@ -6,9 +6,12 @@ import { HOST_LENGTH_MAX } from '../limits.ts';
 import { listing } from './file-reads.ts';
 import { linkIdSchema } from './link-api.ts';
 
+/** The default retention of the audit trail. */
 export const AUDIT_DAYS_DEFAULT = 400;
 export const auditDaysSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(36_500));
+/** The most rows in one of a gateway's download reports. */
 export const REPORTED_DOWNLOADS_MAX = 256;
+/** The most downloads that one row of a gateway's report can count. */
 export const REPORTED_COUNT_MAX = 1_000_000;
 
 /** `user_id` selects what an account did and what was done to it. `since` is Unix ms. */
@@ -53,6 +56,7 @@ const downloadSchema = v.strictObject({
   /** The requests that began at the first byte. A player's further ranges add none. */
   count: v.pipe(countSchema, v.maxValue(REPORTED_COUNT_MAX)),
 });
+/** A gateway's count of downloads by one credential, for the audit trail. */
 export type ReportedDownload = v.InferOutput<typeof downloadSchema>;
 export const downloadReportEntries = {
   downloads: v.pipe(v.array(downloadSchema), v.maxLength(REPORTED_DOWNLOADS_MAX)),

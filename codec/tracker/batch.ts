@@ -22,6 +22,7 @@ import { peerSchema } from './reach.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 export const HASH_SIZE = 32;
+/** The encoded size of a `RecordHeader`, in bytes. */
 export const RECORD_HEADER_SIZE = 11;
 /**
  * The most outstanding batches on one connection. Each may hold an open file at the sender and a partial file at the
@@ -33,6 +34,7 @@ export const BATCH_PEERS_MAX = 300;
 const EXECUTABLE = 1;
 const MTIME_MS_MAX = 2 ** 48 - 1;
 
+/** The tracker query that locates many small files at once. */
 export const batchReads = {
   /** `locate_file` for many small files, each named by its content. */
   locate_batch: {
@@ -60,6 +62,7 @@ export function contentsDigest(hashes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(hash('sha256', hashes, 'buffer'));
 }
 
+/** The size and attributes that precede each file in a batch of small files. */
 export interface RecordHeader {
   readonly sizeBytes: number;
   readonly modifiedAtMs: number;

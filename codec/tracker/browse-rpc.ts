@@ -36,8 +36,10 @@ export const copyCountsSchema = v.strictObject({
     v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
   ),
 });
+/** How many of a directory's files have no copy or only one, and which computers have the single copies. */
 export type CopyCounts = v.InferOutput<typeof copyCountsSchema>;
 
+/** The schema fields that describe an entry in the file manager's listings. */
 export const listedEntryEntries = {
   path: pathTextSchema,
   kind: v.picklist(['file', 'bundle', 'directory', 'link']),
@@ -54,6 +56,7 @@ const listedEntrySchema = v.strictObject({
   ...listedEntryEntries,
   revision: countSchema,
 });
+/** An entry in a tracker's listing for the file manager. */
 export type ListedEntry = v.InferOutput<typeof listedEntrySchema>;
 
 const deletedEntries = {
@@ -90,6 +93,7 @@ export type DeletedEntry = v.InferOutput<typeof deletedEntrySchema>;
 const cursorSchema = v.nullable(v.pipe(v.string(), v.maxLength(FLAT_NAME_BYTES_MAX)));
 const range = { session: tokenSchema, group_id: idSchema, from: cursorSchema };
 
+/** The tracker queries behind the file manager. Each examines a bounded range of a group. */
 export const browseReads = {
   /** Returns the first page of the matches in one range of paths. `total` counts all matches in that range. */
   browse: {

@@ -35,8 +35,10 @@ export const computerSchema = v.strictObject({
   kind: v.optional(computerKindSchema),
   version: v.optional(v.string()),
 });
+/** A computer or app password, as the trackers list it. */
 export type TrackedComputer = v.InferOutput<typeof computerSchema>;
 
+/** The tracker queries that list computers and the files that only they have. */
 export const computerReads = {
   /**
    * Lists the user's computers that are logged in or have copies. With a group, it lists the members' computers that

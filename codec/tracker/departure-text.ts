@@ -6,6 +6,7 @@ import type { InvitationEffects } from './people-api.ts';
 
 const SHOWN_MAX = 20;
 
+/** Formats what suspending an account revokes or makes unavailable. */
 export function suspensionLines(plan: SuspensionPlan): string[] {
   const counts = countLines([
     ['Computers and browsers that are logged out', plan.computers],
@@ -18,6 +19,7 @@ export function suspensionLines(plan: SuspensionPlan): string[] {
   return [...counts, ...invitationLines(plan.user_id, plan)];
 }
 
+/** Formats what removing an account does to its groups, links and invitations. */
 export function removalLines(
   userId: string,
   plan: InvitationEffects & { readonly groups?: RemovalPlan['groups'] | undefined },
@@ -32,6 +34,7 @@ export function removalLines(
   return [...groupLines, ...invitationLines(userId, plan)];
 }
 
+/** Formats which invitations a user's suspension or removal revokes, and which stay open. */
 export function invitationLines(userId: string, effects: InvitationEffects): string[] {
   const { revoked_invitations: revoked = [], open_invitations: open = [], unlisted_invitations: unlisted } = effects;
   const lines = revoked.map((id) => `The invitation ${id} ends for everybody, because ${userId} has used it.`);
@@ -43,6 +46,7 @@ export function invitationLines(userId: string, effects: InvitationEffects): str
   return unlisted ? [...lines, `  and ${unlisted} more`] : lines;
 }
 
+/** Formats the count and the first paths of the files that no other computer has. */
 export function onlyCopyLines({ only_copies, unnamed = 0 }: Pick<LeavingPlan, 'only_copies' | 'unnamed'>): string[] {
   // Members choose the paths. JSON's quoting escapes their control characters.
   const named = only_copies

@@ -12,6 +12,7 @@ export const TYPED_CODE_LENGTH_MAX = 256;
 
 /** The app's code or a recovery code, as it was typed. */
 export const otpSchema = v.pipe(v.string(), v.maxLength(TYPED_CODE_LENGTH_MAX));
+/** The optional request field for a second-factor code. */
 export const withOtp = { otp: v.optional(otpSchema) };
 
 export const totpSecretSchema = v.pipe(
@@ -33,6 +34,7 @@ export const factorStatusSchema = v.strictObject({
   blocked: v.boolean(),
   recovery_codes_left: countSchema,
 });
+/** The state of an account's second factor. */
 export type FactorStatus = v.InferOutput<typeof factorStatusSchema>;
 
 /** Declares the methods of the second factor. @param request the schema of a request id. */

@@ -48,6 +48,7 @@ export const listedFile = {
   manifest_hash: v.optional(sha256Schema),
 };
 
+/** The schemas of an RPC method that returns one page of a group's files. */
 export const fileListing = listing(
   { ...groupFields, ...asColumns, manifest_hashes: v.optional(v.boolean()) },
   { files: v.array(v.strictObject(listedFile)), columns: v.optional(columnsSchema(listedFile)) },
@@ -95,6 +96,7 @@ export const historyEventEntries = {
   /** Present if the action was authorised from outside the group. */
   authority: v.optional(v.picklist(['operator', 'cluster_key'])),
 };
+/** The kind of an event in a group's history. */
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 
 /** One content of a group, as listed for keepers. */
@@ -119,6 +121,7 @@ export const groupContent = {
   here: v.boolean(),
 };
 
+/** The tracker queries about which contents have copies, and which exist only on the caller. */
 export const copyReads = {
   /**
    * For keepers: every content of which a complete copy exists, sorted by name and then oldest first. The contents of a
@@ -154,6 +157,7 @@ export const copyReads = {
   },
 };
 
+/** The tracker queries for browsing a group, its files' versions and its history. */
 export const versionReads = {
   ...browseReads,
   /** Removed files that restore_file can restore, because some daemon still has a version. */

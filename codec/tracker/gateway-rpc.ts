@@ -66,6 +66,7 @@ const passSchema = v.strictObject({
   proof: v.nullable(sha256Schema),
   app: v.optional(v.literal(true)),
 });
+/** What a gateway presents to the trackers to read on behalf of a link's visitor or an app. */
 export type LinkPass = v.InferOutput<typeof passSchema>;
 
 const linkViewSchema = v.strictObject({
@@ -88,6 +89,7 @@ const linkViewSchema = v.strictObject({
     v.strictObject({ files: countSchema, bytes: countSchema, team: v.boolean(), rules: ignoreRulesSchema }),
   ),
 });
+/** A public link's target and mode, as the trackers report them to a gateway. */
 export type LinkView = v.InferOutput<typeof linkViewSchema>;
 
 /** Where peers fetch an upload. */
@@ -111,6 +113,7 @@ export const uploadEntries = {
 
 const hashesSchema = v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX));
 const spoolClaimSchema = v.strictObject({ group_id: idSchema, hash: sha256Schema });
+/** A content that the trackers record a gateway's spool as holding. */
 export type SpoolClaim = v.InferOutput<typeof spoolClaimSchema>;
 
 const spoolFields = { user_id: idSchema, group_id: idSchema };
@@ -370,9 +373,11 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
   } as const satisfies Api;
 }
 
+/** The placeholder file name in a ticket that only lets a gateway request fresh proof from peers. */
 export const PROOF_FILE_NAME = 'proof';
 /** The most contents in one `check_spooled`. With two of the longest paths for each, the result fits a frame. */
 export const SPOOLED_CHECKED_MAX = 64;
+/** The most paths that `check_spooled` returns for one content. */
 export const SPOOLED_PATHS_MAX = 2;
 /** The most groups in a heartbeat's response, so that it fits a frame with the longest names. */
 export const SYNCED_GROUPS_MAX = 2_000;

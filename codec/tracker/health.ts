@@ -29,6 +29,7 @@ export const healthSchema = v.strictObject({
     last_complete_at: countOrNull,
   }),
 });
+/** A server's warnings and the state of its disk, certificate, backups and store, as operators receive them. */
 export type Health = v.InferOutput<typeof healthSchema>;
 
 /** Returns the report for a supervisor that does not respond. @param at when the health was last known. */

@@ -10,6 +10,7 @@ const COMPARED_MAX = 1_000;
 
 /** The `pathChecksum` of each file, or the number of files. */
 export const lastCopiesSchema = v.union([v.pipe(v.array(countSchema), v.maxLength(COMPARED_MAX)), countSchema]);
+/** The last copies that a caller accepts losing. The trackers refuse a member's removal if there are others. */
 export type LastCopies = v.InferOutput<typeof lastCopiesSchema>;
 
 /** Builds the condition from a listing of last copies. @param unnamedCount how many files the listing omitted. */

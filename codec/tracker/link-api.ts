@@ -26,6 +26,7 @@ export const LINK_ENTRY_SUSPENSIONS = ['deleted', 'replaced'] as const;
  */
 export const LINK_TRUST_SUSPENSIONS = ['retired', 'recovered'] as const;
 const suspensionSchema = v.picklist([...LINK_ENTRY_SUSPENSIONS, ...LINK_TRUST_SUSPENSIONS]);
+/** Why a public link is suspended. */
 export type LinkSuspension = v.InferOutput<typeof suspensionSchema>;
 
 /** Who may make links in a group. `admins` includes the owner, and readers never may. */
@@ -95,6 +96,7 @@ export const linkedFileSchema = v.strictObject({
 });
 export type LinkedFile = v.InferOutput<typeof linkedFileSchema>;
 
+/** The schema fields of the response that lists a group's public links. */
 export const linkListEntries = {
   links: v.array(linkRowSchema),
   allow: linkMakersSchema,

@@ -36,6 +36,7 @@ export const personSchema = v.strictObject({
   groups: v.array(idSchema),
   last_seen: v.nullable(countSchema),
 });
+/** An account in the operator's listing. */
 export type Person = v.InferOutput<typeof personSchema>;
 
 export const groupRowSchema = v.strictObject({
@@ -52,6 +53,7 @@ export const groupRowSchema = v.strictObject({
   /** How many of its current files the server has. Null without `mt server` and without a store. */
   on_server: v.nullable(v.picklist(['all', 'part', 'none'])),
 });
+/** A group in the operator's listing. */
 export type OperatorGroup = v.InferOutput<typeof groupRowSchema>;
 
 export const linkRowSchema = v.strictObject({
@@ -64,6 +66,7 @@ export const linkRowSchema = v.strictObject({
   expires_at: countSchema,
   suspended: v.boolean(),
 });
+/** A public link in the operator's listing. */
 export type OperatorLink = v.InferOutput<typeof linkRowSchema>;
 
 /** A listing's case-insensitive substring filter on the id or the display name. */
@@ -97,6 +100,7 @@ export const retirementPlanSchema = v.strictObject({
   ended_invitations: countSchema,
   ...ofServer,
 });
+/** The preview of retiring a computer: the copies that are lost and the access that is revoked. */
 export type RetirementPlan = v.InferOutput<typeof retirementPlanSchema>;
 
 /** The preview of a member's removal. `still_in` lists the person's other groups. */
@@ -123,6 +127,7 @@ export const removalPlanSchema = v.strictObject({
   ...invitationEffectsSchema.entries,
   ...ofServer,
 });
+/** The preview of removing an account: its effect on each group and on invitations. */
 export type RemovalPlan = v.InferOutput<typeof removalPlanSchema>;
 
 /** What a password reset has disabled. Each count is absent if it is 0. */

@@ -51,8 +51,10 @@ const pathFields = {
   revision: v.nullable(countSchema),
 };
 
+/** The optional request field that adds details, such as availability, to each returned entry. */
 export const detailedEntry = { detailed: v.optional(v.boolean()) };
 
+/** The tracker queries for one path or directory at a revision, and for the holders of a content. */
 export const pathReads = {
   /**
    * Returns the entry at `path`, or else the file, bundle or symlink among its ancestors. Null for neither, and for the

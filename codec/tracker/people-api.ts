@@ -32,7 +32,9 @@ export type NameSubject = v.InferOutput<typeof nameSubjectSchema>;
 /** The fields for setting a display name. Null removes it. */
 export const namingEntries = { of: nameSubjectSchema, ...displayNameFields };
 
+/** The roles with which an account can be added to a group. */
 export const addedRoleSchema = v.picklist(['reader', 'member', 'admin']);
+/** The schema fields of a request to add an account to a group. */
 export const addingEntries = { group_id: idSchema, user_id: idSchema, role: addedRoleSchema };
 
 /** Who added the user to a group directly, and when in Unix ms. `user_id` is null for the cluster admin. */
@@ -50,8 +52,10 @@ export const ownGroupSchema = v.strictObject({
   /** Whether a computer may create the group's folder without the user's confirmation. */
   arrives_unasked: v.boolean(),
 });
+/** A group of which the user is a member. */
 export type OwnGroup = v.InferOutput<typeof ownGroupSchema>;
 
+/** A user who shares a group with the caller. */
 export const colleagueSchema = v.strictObject({ user_id: idSchema, ...displayNameFields });
 
 /** An invitation's groups after its `group_id`. */

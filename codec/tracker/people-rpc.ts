@@ -5,6 +5,7 @@ import { listing } from './file-reads.ts';
 import { emptySchema } from './logged-commands.ts';
 import { colleagueSchema, displayNameFields, nameSubjectSchema, ownGroupSchema } from './people-api.ts';
 
+/** The tracker queries for a user's groups, colleagues and display names. */
 export const peopleReads = {
   /**
    * Lists the user's groups, except those from which this computer was retired. `watch_session` reports new groups in

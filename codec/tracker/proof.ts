@@ -12,6 +12,7 @@ import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 /** The most bytes that one copy takes in a `confirm` frame, apart from its path. */
 export const CONFIRM_ITEM_BYTES = 40;
+/** The size limit of the list of copies in a request for fresh proof. */
 export const CONFIRM_BYTES_MAX = 16 * 1024;
 
 /** A daemon with a receiving folder, and the contents that it may confirm, as indexes in `hashes`. */
@@ -24,6 +25,7 @@ export const confirmerEntries = {
   archived_items: v.optional(v.array(countSchema)),
 };
 
+/** The tracker query that finds the holders that can confirm their copies before an eviction. */
 export const proofReads = {
   locate_holders: {
     params: v.strictObject({

@@ -23,6 +23,7 @@ export const purgeResultSchema = v.strictObject({
 
 /** The content of `path` stays, because `used_by` has it: as its current version, or as an earlier or removed one. */
 export const keptContentSchema = v.strictObject({ path: v.string(), used_by: v.string(), current: v.boolean() });
+/** A content that survives a purge. */
 export type KeptContent = v.InferOutput<typeof keptContentSchema>;
 
 const verdictSchema = v.strictObject({
@@ -41,11 +42,14 @@ const verdictSchema = v.strictObject({
    */
   in_bundle: v.optional(v.literal(true)),
 });
+/** The trackers' response on whether a local content was permanently deleted from the group. */
 export type PurgeVerdict = v.InferOutput<typeof verdictSchema>;
 
 const itemSchema = v.strictObject({ path: v.nullable(groupPathSchema), hash: sha256Schema });
+/** A content, and optionally its path, to check against a group's purges. */
 export type PurgeItem = v.InferOutput<typeof itemSchema>;
 
+/** The tracker queries that preview a purge, and check whether contents were purged. */
 export const purgeReads = {
   /** Previews one step of `purge`. It fails as the command would. */
   preview_purge: {

@@ -28,6 +28,7 @@ export const reachSchema = v.strictObject({
   /** Since protocol 7: its user runs the server or its tracker, so the computer is meant to stay on. */
   is_server: v.optional(v.literal(true)),
 });
+/** How peers can connect to a daemon, as its heartbeats report it. */
 export type Reach = v.InferOutput<typeof reachSchema>;
 
 /** A daemon that has a file, as others dial it. */

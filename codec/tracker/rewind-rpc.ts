@@ -16,6 +16,7 @@ export const momentSchema = v.union([
   v.strictObject({ revision: countSchema }),
   v.strictObject({ at: countSchema }),
 ]);
+/** A point in a group's history, given as a snapshot name, a revision or a time. */
 export type Moment = v.InferOutput<typeof momentSchema>;
 
 const expected = { path: groupPathSchema, expect: countSchema };
@@ -33,8 +34,10 @@ export const revertSchema = v.strictObject({
    */
   entry: since(4, v.optional(countSchema)),
 });
+/** One path's step in a rewind. */
 export type Revert = v.InferOutput<typeof revertSchema>;
 
+/** The schema fields of the `revert` command. */
 export const revertEntries = {
   group_id: idSchema,
   reverts: v.pipe(v.array(revertSchema), v.maxLength(REVERTS_MAX)),
@@ -59,6 +62,7 @@ const differenceSchema = v.strictObject({
    */
   verdict: v.picklist(['revert', 'thinned', 'unavailable', 'overridden', 'others']),
 });
+/** One row of a rewind's plan. */
 export type Difference = v.InferOutput<typeof differenceSchema>;
 
 export const snapshotRowSchema = v.strictObject({
@@ -93,6 +97,7 @@ const groupFields = { session: tokenSchema, group_id: idSchema };
 /** Pass `next` as `after` until it is null. */
 const cursor = v.nullable(groupPathSchema);
 
+/** The tracker queries for a tree's earlier revisions and named snapshots. */
 export const rewindReads = {
   /** Resolves a moment to its `revision`. `current` is the tree's newest. */
   resolve_moment: {

@@ -26,4 +26,5 @@ export const storeCopiesEntries = {
   unnamed: v.optional(countSchema),
 };
 export const storeCopiesSchema = v.strictObject(storeCopiesEntries);
+/** The files of which the server's store has the only copy. */
 export type StoreCopies = v.InferOutput<typeof storeCopiesSchema>;

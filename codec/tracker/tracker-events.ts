@@ -13,6 +13,7 @@ export const versionSelectorFields = {
   manifest_hash: v.optional(sha256Schema),
 };
 
+/** The RPC methods by which trackers stream events to daemons. */
 export const eventMethods = {
   /** One file's events, for a downloader. The first has `reset` and all peers; later ones have only changes. */
   watch_file: {

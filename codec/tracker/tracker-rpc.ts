@@ -101,6 +101,7 @@ export const trackerStatusSchema = v.strictObject({
   trackers: v.array(trackerRowSchema),
   leader: v.nullable(countSchema),
 });
+/** The Raft status of every tracker, and which one leads. */
 export type TrackerStatus = v.InferOutput<typeof trackerStatusSchema>;
 
 /** The result of dialling a daemon: it responded, nothing did, another key did, or the tracker did not try. */
@@ -136,6 +137,7 @@ const locatedSchema = v.strictObject({
   index: countSchema,
 });
 
+/** The RPC methods that any tracker serves to daemons. */
 export const trackerApi = {
   /** Makes an exactly-once client session. Logged; not idempotent, but an unused one only waits for its expiry. */
   register_client: { params: emptySchema, result: v.strictObject({ client_id: tokenSchema }) },

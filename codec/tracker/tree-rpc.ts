@@ -47,6 +47,7 @@ const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable
  * directory.
  */
 const formerMemberSchema = v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) });
+/** A file or directory that a bundle contained before it was unpacked. */
 export type FormerMember = v.InferOutput<typeof formerMemberSchema>;
 
 /** The totals of a directory's contents. `entries` includes the files, and `pieces` is the sum over them. */
@@ -163,6 +164,7 @@ export type FolderState = v.InferOutput<typeof folderStateSchema>;
  * A revision of one particular log. `at`: the Unix ms at which that log made it; 0 for a revision from before rules 4.
  */
 export const cursorSchema = v.strictObject({ revision: countSchema, at: countSchema });
+/** A reader's position in a group's change feed. */
 export type Cursor = v.InferOutput<typeof cursorSchema>;
 
 /** A commit's report on the folder that sends it. The trackers keep one record for each group, daemon and folder id. */
@@ -239,6 +241,7 @@ export const commitEntries = {
    */
   replaced: since(5, v.optional(batchOf(countSchema))),
 };
+/** A folder's atomic request to the trackers: its status report, its changes to the tree, and what it holds. */
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;
 
 /**
@@ -250,6 +253,7 @@ export const refusalSchema = v.strictObject({
   reason: v.picklist(['stale', 'forbidden', 'locked', 'limit', 'unmovable']),
   message: v.string(),
 });
+/** Why the trackers rejected one step of a commit. */
 export type Refusal = v.InferOutput<typeof refusalSchema>;
 
 export const commitResultSchema = v.variant('outcome', [
@@ -302,6 +306,7 @@ export const changeSchema = v.strictObject({
   /** Who holds the file's lock. */
   locked_by: v.optional(idSchema),
 });
+/** What a folder receives from the trackers for a path that has changed. */
 export type Change = v.InferOutput<typeof changeSchema>;
 
 const directoryMoveSchema = v.strictObject({ from: groupPathSchema, to: groupPathSchema, revision: countSchema });
@@ -323,6 +328,7 @@ const patternsSchema = v.pipe(
   ignoreRulesSchema,
   v.check((patterns) => patterns.every((pattern) => pattern.isWellFormed() && !/\p{Cc}/u.test(pattern)), 'patterns'),
 );
+/** The schema fields of a request to add and remove a group's ignore patterns. */
 export const ignoreChangeEntries = { group_id: idSchema, add: patternsSchema, remove: patternsSchema };
 
 export const groupSettingsSchema = v.strictObject({
@@ -350,6 +356,7 @@ const pastPositionSchema = v.strictObject({
   dir: countSchema,
   name: targetSchema,
 });
+/** The paging cursor of `list_past`. */
 export type PastPosition = v.InferOutput<typeof pastPositionSchema>;
 
 const pastPageSchema = v.strictObject({
@@ -365,10 +372,12 @@ const pastPageSchema = v.strictObject({
   paths: batchOf(v.strictObject({ path: v.string(), marks: v.array(v.pipe(v.string(), v.length(12))) })),
   next: v.nullable(pastPositionSchema),
 });
+/** One page of a group's directory moves and of its paths' earlier contents. */
 export type PastPage = v.InferOutput<typeof pastPageSchema>;
 
 const groupFields = { session: tokenSchema, group_id: idSchema };
 
+/** The tracker queries that a synced folder makes, such as the change feed. */
 export const treeReads = {
   /**
    * Lists the paths that changed after the revision `since`, in order of change. Pass `next` as `after` until it is

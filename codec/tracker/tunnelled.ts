@@ -7,6 +7,7 @@ import type { Address } from '../ids.ts';
  */
 export const SEEN_IN_TUNNEL: Address = { host: '255.255.255.255', port: 9 };
 
+/** Reports whether a daemon reaches the tracker through the gateway's WebSocket tunnel. */
 export function isTunnelled({ seen }: { readonly seen: Address }): boolean {
   return seen.host === SEEN_IN_TUNNEL.host;
 }

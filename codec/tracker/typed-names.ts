@@ -28,6 +28,7 @@ export function parseDisplayName(typed: string): string {
   throw new MtError('INVALID_ARGUMENT', problem);
 }
 
+/** Returns the message that states a user's, group's or server's display name, or that it has none. */
 export function namingSentence(of: NameSubject, name: string | null): string {
   const subject = of.kind === 'server' ? 'The server' : `The ${of.kind === 'user' ? 'account' : 'group'} ${of.id}`;
   return name === null ? `${subject} has no display name.` : `${subject} is now shown as "${name}".`;

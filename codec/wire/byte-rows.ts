@@ -8,6 +8,7 @@
 //   └──────────┴───────┴─────────────┴────────────────────────────────┴──────┴────────────┘
 import { MtError } from '../errors.ts';
 
+/** One item of the compact binary batches in which trackers exchange log entries and commands. */
 export interface ByteRow {
   readonly number: number;
   readonly tag: number;
@@ -20,6 +21,7 @@ const HEADER_SIZE = 17;
 const NO_ATTACHMENT = 0xffff_ffff;
 const U32 = 0x1_0000_0000;
 
+/** Packs rows into one length-prefixed binary message. */
 export function encodeRows(rows: readonly ByteRow[]): Uint8Array {
   let size = COUNT_SIZE;
   for (const { data, attachment } of rows) size += HEADER_SIZE + data.length + (attachment?.length ?? 0);

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 
+/** The object type that a set of schema fields describes. */
 export type Row<E extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<E, undefined>>;
 
 /**
@@ -112,6 +113,7 @@ export function toColumns<const E extends v.ObjectEntries>(entries: E, rows: rea
   return columns as Columns<Row<E>>;
 }
 
+/** Converts a columnar listing to one object for each row. */
 export function toRows<R>(columns: Columns<R>): R[] {
   const count = countOf(columns as AnyColumns);
   const lists = Object.entries(columns as AnyColumns).map(

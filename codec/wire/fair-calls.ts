@@ -12,6 +12,7 @@ import {
 /** The limit on synchronous work in one turn of the event loop. */
 const TURN_MS_MAX = 2;
 
+/** One connection's queue of requests in `FairCalls`. */
 export interface Lane {
   /** Runs `job` now or later, in this lane's order. The job calls `done` when all its work has ended. */
   push(job: (done: () => void) => void, sizeBytes: number): void;
@@ -40,6 +41,7 @@ interface LaneState extends Lane {
   isQueued: boolean;
 }
 
+/** Schedules a server's requests round-robin across its connections, within limits on count and bytes. */
 export class FairCalls {
   /** Lanes with jobs that may run, longest waiting first. */
   readonly #ring: LaneState[] = [];

@@ -8,6 +8,7 @@ import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../versions.ts';
 export const versionRangeSchema = v.strictObject({ min: countSchema, max: countSchema });
 export type VersionRange = v.InferOutput<typeof versionRangeSchema>;
 
+/** The protocol versions that this build supports. */
 export const OWN_VERSIONS: VersionRange = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };
 
 /**

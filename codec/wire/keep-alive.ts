@@ -26,6 +26,7 @@ const everyFromNow: IntervalScheduler = (intervalMs, work) => {
   return { stop: () => clearInterval(timer) };
 };
 
+/** The connection that a `KeepAlive` monitors, probes and closes. */
 export interface KeepAliveOwner {
   probe(): void;
   giveUp(why: string): void;

@@ -5,6 +5,7 @@
 /** The deepest of these messages is a list of lists of numbers. */
 const DEPTH_MAX = 3;
 
+/** A value that the fast CBOR codec supports. Numbers must be unsigned integers. */
 export type Plain = number | boolean | readonly Plain[];
 
 /** Returns an upper bound on the bytes that `encodePlainInto` writes. */

@@ -45,6 +45,7 @@ interface Call {
   readonly done: () => void;
 }
 
+/** The server half of an RPC connection: it schedules, cancels and responds to the peer's calls. */
 export class IncomingCalls {
   readonly #options: IncomingOptions;
   readonly #serving = new Map<number, AbortController>();

@@ -16,6 +16,7 @@ interface PendingCall {
   readonly settle: (error: MtError | null, value?: unknown) => void;
 }
 
+/** The client half of an RPC connection: it tracks pending calls, their deadlines and their events. */
 export class OutgoingCalls {
   readonly #send: (type: 'call' | 'cancel', payload: Uint8Array) => void;
   /** The most CBOR items in a reply or event. */

@@ -10,9 +10,11 @@ export interface Method {
   readonly result: Schema;
   readonly event?: Schema;
 }
+/** An RPC interface: the schemas of each method, by name. */
 export type Api = Readonly<Record<string, Method>>;
 export type Params<A extends Api, M extends keyof A> = v.InferInput<A[M]['params']>;
 export type Result<A extends Api, M extends keyof A> = v.InferOutput<A[M]['result']>;
+/** The type of the items that an RPC method streams before its result. */
 export type EventOf<A extends Api, M extends keyof A> = A[M] extends { event: infer E extends Schema }
   ? v.InferOutput<E>
   : never;

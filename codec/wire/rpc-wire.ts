@@ -25,14 +25,18 @@ const SMALL_BYTES_MAX = 16;
  * first.
  */
 export const helloEnvelope = v.looseObject({ versions: versionRangeSchema, hello: v.unknown() });
+/** The payload of an RPC frame that carries only a number: `cancel`, `ping` or `pong`. */
 export const idSchema = v.tuple([countSchema]);
+/** The payload of a `reply` or `event` frame. */
 export const idAndValueSchema = v.tuple([countSchema, v.unknown()]);
+/** The payload of a `call` frame: id, method, parameters and timeout in ms. */
 export const callSchema = v.tuple([
   countSchema,
   v.pipe(v.string(), v.maxLength(METHOD_NAME_MAX)),
   v.unknown(),
   countSchema,
 ]);
+/** The payload of an `error` frame: the call's id and the error. */
 export const errorSchema = v.tuple([countSchema, errorWireSchema]);
 
 /**

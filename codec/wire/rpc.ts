@@ -38,6 +38,7 @@ export type * from './rpc-types.ts';
 const COPIED_TOGETHER_MAX = 16 * 1024;
 const NO_EXTRA: ExtraFrames = { payloadMax: () => undefined, onFrame: () => {} };
 
+/** A symmetric RPC connection over a Duplex, with a handshake, keepalives and backpressure. */
 export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello extends Schema = Schema> {
   readonly duplex: Duplex;
   /** Resolves with the other side's hello once both agree on a version; rejects when the connection fails first. */

@@ -36,6 +36,7 @@ export async function runStranded(
   return { stranded: rows };
 }
 
+/** Formats the output of `mt gateway --stranded`. */
 export function describeStranded({ stranded }: { stranded: readonly Row[] }): string {
   if (stranded.length === 0) return 'No upload is stranded.';
   const lines = stranded.flatMap(({ id, user_id, group_id, path, size, stored_at, copied_to, discarded }) => [

@@ -5,6 +5,7 @@
 import type { BlockRange } from './messages.ts';
 import type { NeighbourId } from './types.ts';
 
+/** A piece that is being received: which blocks have arrived, and from whom. */
 export class Assembly {
   readonly piece: number;
   readonly blockCount: number;

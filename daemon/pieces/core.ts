@@ -10,6 +10,7 @@ import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 import { Notifier } from './notifier.ts';
 import type { BanReason, ConnectionRole, NeighbourId, TransferAction } from './types.ts';
 
+/** The state that one transfer's uploader and downloader share, and the actions of the current step. */
 export class TransferContext {
   readonly geometry: Geometry;
   readonly table: NeighbourTable;

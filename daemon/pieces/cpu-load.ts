@@ -14,6 +14,7 @@ const UTILISATION_BOUND = 0.7;
  */
 const UTILISATION_FREE = 0.4;
 
+/** Decides with hysteresis whether this node is CPU-bound. */
 export class CpuLoad {
   isBound = false;
 

@@ -34,6 +34,7 @@ const RUN_WAIT_MS_CPU_BOUND = 300;
  */
 const ENDGAME_DELAY_MS_CPU_BOUND = 2000;
 
+/** The receiving half of the transfer policy: it accepts or declines offers, and tracks unfinished pieces. */
 export class Downloader {
   bytesUseless = 0;
   private paused = false;

@@ -25,6 +25,7 @@ export const FILE_SIZE_MAX = 2 ** 43;
 /** A piece that exists in some geometry. Obtained from `pieceIndex` only. */
 export type PieceIndex = number & { readonly pieceIndex: unique symbol };
 
+/** How a content is divided into pieces. */
 export interface Geometry {
   readonly sizeBytes: number;
   readonly pieceSizeBytes: number;

@@ -7,6 +7,7 @@ import type { Neighbour } from './neighbour-table.ts';
 import type { NeighbourId } from './types.ts';
 import type { Receiver } from './upload-window.ts';
 
+/** Records which receiver got each piece that no neighbour had, and how much of that it has yet to spread. */
 export class FreshPieceLedger {
   private readonly holders = new Map<number, Receiver>();
   private readonly receivers: ReadonlyMap<NeighbourId, Receiver>;

@@ -17,6 +17,7 @@ const CROWD = 3;
 /** A download is near its end when it lacks at most this many pieces, plus as many as are held back. */
 const LAST_PIECES = 8;
 
+/** In a large swarm, briefly delays offering a piece that has just come from another leecher. */
 export class Holdback {
   private readonly table: NeighbourTable;
   /** The held-back pieces, the earliest first. */

@@ -118,6 +118,7 @@ interface LoadMessage {
   readonly isCpuBound: boolean;
 }
 
+/** Any control message of the piece exchange between two peers. */
 export type PieceMessage =
   | BitfieldMessage
   | HaveMessage

@@ -22,6 +22,7 @@ const RTT_MS_MIN = 40;
 /** A cap, so that a peer cannot claim a larger window by faking a long round trip. */
 const RTT_MS_MAX = 500;
 
+/** What the transfer policy knows about one connected peer, including its pieces. */
 export interface Neighbour {
   readonly id: NeighbourId;
   readonly userId: string;
@@ -43,6 +44,7 @@ export interface Neighbour {
   usefulCount: number;
 }
 
+/** Tracks the pieces of this node and its peers, and indexes the offerable and needed ones by rarity. */
 export class NeighbourTable {
   readonly neighbours = new Map<NeighbourId, Neighbour>();
   /** This node's verified pieces. */

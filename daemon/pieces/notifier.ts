@@ -61,6 +61,7 @@ class Batch {
   }
 }
 
+/** Batches the `have`, `getting` and `want` messages to a transfer's neighbours. */
 export class Notifier {
   private readonly context: NotifierContext;
   /**

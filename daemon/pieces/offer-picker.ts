@@ -23,6 +23,7 @@ export interface Candidate {
   readonly deficit: number;
 }
 
+/** The piece to offer next, and the peer to offer it to. */
 export interface Offer<C extends Candidate> {
   readonly receiver: C;
   readonly piece: number;

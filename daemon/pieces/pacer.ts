@@ -40,6 +40,7 @@ const SETTLING_ROUNDS = 5;
 const TRIAL_ROUNDS = 5;
 const REST_ROUNDS = 150;
 
+/** Spaces out uploaded pieces to match the estimated uplink capacity, so that its queue stays short. */
 export class Pacer {
   private readonly queue = new QueueDelay();
   /** The recent arrival times, oldest first. */

@@ -25,6 +25,7 @@ interface Sample {
   readonly waitMs: number;
 }
 
+/** Estimates the queueing delay on this node's uplink from its peers' response times. */
 export class QueueDelay {
   /** The queueing delay that this node causes. */
   ms = 0;

@@ -6,6 +6,7 @@
  */
 const ABSENT = -1;
 
+/** A set of pieces, bucketed by how many neighbours have each, with constant-time updates. */
 export class RarityIndex {
   private readonly buckets: number[][] = [];
   /** Invariant: buckets[level[p]][position[p]] = p for every piece p in the set; ABSENT for the others. */

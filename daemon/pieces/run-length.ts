@@ -22,6 +22,7 @@ const HALF_LIFE_MS = 100;
 /** Added to the measured time, so that one quick acknowledgement proves little. */
 const PRIOR_MS = 4;
 
+/** Chooses from a receiver's measured rate how many consecutive pieces one offer covers. */
 export class RunLength {
   private readonly pieceSizeBytes: number;
   private readonly piecesMax: number;

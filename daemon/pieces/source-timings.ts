@@ -12,6 +12,7 @@ const SLOW_PIECE_MS = 1000;
 /** The estimate before any content has arrived, since the path may be slow. */
 const FIRST_PIECE_MS = 5000;
 
+/** Estimates how long each source needs for a piece, in order to detect slow and stalled ones. */
 export class SourceTimings {
   /** Whether a block has arrived from any source. */
   hasContent = false;

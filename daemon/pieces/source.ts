@@ -27,6 +27,7 @@ const BACKOFF_MS = 250;
 const STRIKES_MAX = 6;
 const OUTSTANDING_AFTER_STRIKE = 1;
 
+/** The downloader's state for one peer that sends to it: accepted and deferred offers, and its speed. */
 export class Source {
   readonly neighbour: Neighbour;
   /** Piece → when it was accepted, oldest first. */

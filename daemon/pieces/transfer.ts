@@ -33,6 +33,7 @@ const TICK_IDLE_MS = 500;
 
 type EventOf<T extends TransferEvent['type']> = Extract<TransferEvent, { type: T }>;
 
+/** The pure state machine of one file's piece exchange. It takes events and returns actions. */
 export class Transfer implements TransferPolicy {
   private readonly core: TransferContext;
   private readonly table: NeighbourTable;

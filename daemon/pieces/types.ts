@@ -47,6 +47,7 @@ export interface UploadJob {
   readonly count?: number;
 }
 
+/** An input to the transfer policy, from a connection, the disk or a timer. */
 export type TransferEvent =
   /** Both sides are authenticated. The policy responds with its bitfield; the other side's comes as a message. */
   | {
@@ -116,6 +117,7 @@ export type TransferEvent =
   /** Due at `wakeAtMs()`; earlier or later by some milliseconds does no harm. */
   | { readonly type: 'tick' };
 
+/** An effect that the transfer policy requests of its I/O shell. */
 export type TransferAction =
   | {
       readonly type: 'send';

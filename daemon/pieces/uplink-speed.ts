@@ -9,6 +9,7 @@ const SLOW_PIECE_MS = 250;
 /** The averaging window. */
 const SPAN_MS = 2_000;
 
+/** Estimates this node's upload rate from the acknowledgements of its pieces. */
 export class UplinkSpeed {
   /** Bytes per ms, measured while acknowledged pieces were in flight; 0 if unknown. */
   private arrivedPerMs = 0;

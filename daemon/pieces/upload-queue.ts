@@ -7,6 +7,7 @@ import { blockCount, pieceIndex } from './geometry.ts';
 import { acceptsWholePiece } from './messages.ts';
 import type { Receiver, Slot, SlotState, UploadWindow } from './upload-window.ts';
 
+/** Decides when the upload of each accepted piece starts. */
 export class UploadQueue {
   /** When the pacer releases the next piece; Infinity if it holds none back. */
   dueAtMs = Number.POSITIVE_INFINITY;

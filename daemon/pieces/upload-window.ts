@@ -64,8 +64,10 @@ const NEWCOMER_MS = 6_000;
 /** The wait for the first arrival over a high-latency path, whose speed is unknown until then. */
 const FIRST_ARRIVAL_MS = 3_000;
 
+/** The stage of one piece's upload to one receiver. */
 export type SlotState = 'offered' | 'queued' | 'running' | 'sent';
 
+/** One piece in the upload window, from its offer until the receiver acknowledges it. */
 export interface Slot {
   readonly receiver: Receiver;
   readonly piece: number;
@@ -84,6 +86,7 @@ export interface Slot {
   isFresh: boolean;
 }
 
+/** The uploader's state for one peer that downloads from it. */
 export interface Receiver extends Candidate {
   readonly slots: Map<number, Slot>;
   /** Sizes this receiver's runs; null if it does not support them. */
@@ -115,6 +118,7 @@ function loadOf({ slots, runPieces }: Receiver): number {
   return Math.ceil(slots.size / (runPieces ?? 1));
 }
 
+/** Limits how many pieces are offered or in flight at once, in total and to each receiver. */
 export class UploadWindow {
   readonly receivers = new Map<NeighbourId, Receiver>();
   /** Invariant: the receivers that have slots. */

@@ -28,6 +28,7 @@ const ENDGAME_PAUSE_MS = 5;
 /** If an unseen seeder sent fresh pieces within this time, ours wait for the response to their offer. */
 const RIVAL_MS = 2_000;
 
+/** The sending half of the transfer policy: it chooses which piece to offer to which peer. */
 export class Uploader {
   offersSent = 0;
   offersDeclined = 0;

@@ -34,6 +34,7 @@ interface Share {
   served: number;
 }
 
+/** Divides a file's upload capacity fairly among users, however many connections each has. */
 export class UserShares {
   private readonly files: UserFileCounts;
   private readonly shares = new Map<string, Share>();

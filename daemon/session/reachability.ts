@@ -20,6 +20,7 @@ interface ReachabilityDeps {
   readonly onChange: () => void;
 }
 
+/** The components that track this daemon's addresses, and whether peers can dial them. */
 export interface Reachability {
   readonly listenPort: ListenPort;
   readonly localAddresses: LocalAddresses;

@@ -27,6 +27,7 @@ export const permanentPageSchema = v.object({
   /** Whether `mt daemon start` starts the page, and `mt daemon stop` stops it. */
   withDaemon: v.boolean(),
 });
+/** The stored port and key that keep the page's URL the same across restarts. */
 export type PermanentPage = v.InferOutput<typeof permanentPageSchema>;
 /** `off`: no page runs in the background. */
 export type IconState = 'shown' | 'unavailable' | 'off';
@@ -37,6 +38,7 @@ const launchSchema = v.object({ result: v.object({ once: v.string() }) });
 const iconSchema = v.object({ result: v.object({ isShown: v.boolean() }) });
 const startOutputSchema = v.union([v.object({ url: v.string() }), v.object({ error: errorWireSchema })]);
 
+/** Generates the secret that authorises a browser to use the local page. */
 export function generatePageKey(): string {
   return randomBytes(24).toString('base64url');
 }
@@ -50,6 +52,7 @@ export function readPermanentPage(socket: string): PermanentPage | null {
   return orNull(() => v.parse(permanentPageSchema, JSON.parse(readFileSync(pageFile(socket, 'json'), 'utf8'))));
 }
 
+/** Stores the page's port and key, and clears the record that the user declined a permanent page. */
 export function savePermanentPage(socket: string, page: PermanentPage): void {
   // Skip an unchanged write, so that the page starts on a full disk too, and can report that.
   if (isDeepStrictEqual(readPermanentPage(socket), page)) return;
@@ -58,6 +61,7 @@ export function savePermanentPage(socket: string, page: PermanentPage): void {
   rmSync(pageFile(socket, 'declined'), { force: true });
 }
 
+/** Deletes the page's stored port and key. */
 export function forgetPermanentPage(socket: string): void {
   rmSync(pageFile(socket, 'json'), { force: true });
 }
@@ -68,10 +72,12 @@ export function declinePermanentPage(socket: string): void {
   orNull(() => writeFileSync(pageFile(socket, 'declined'), ''));
 }
 
+/** Reports whether the user has opted out of a page with a fixed URL. */
 export function isPermanentPageDeclined(socket: string): boolean {
   return existsSync(pageFile(socket, 'declined'));
 }
 
+/** Queries the page's background process for the state of its status icon. No response counts as `off`. */
 export async function iconOfPage(socket: string): Promise<IconState> {
   const page = readPermanentPage(socket);
   const answer = v.safeParse(iconSchema, page && (await post(page, '/icon')));

@@ -13,17 +13,20 @@ export type MenuAction =
 /** null is a separator. An item without an action is disabled. */
 export type MenuItem = { readonly label: string; readonly action?: MenuAction } | null;
 
+/** Everything that the status icon displays. */
 export interface IconView {
   readonly shape: IconShape;
   readonly text: string;
   readonly menu: readonly MenuItem[];
 }
 
+/** A message from the page's process to the status icon. */
 export type ToIcon =
   | { readonly type: 'view'; readonly view: IconView }
   | { readonly type: 'notify'; readonly id: number; readonly text: string }
   | { readonly type: 'close' };
 
+/** A message from the status icon to the page's process. */
 export type FromIcon =
   | { readonly type: 'shown'; readonly isShown: boolean }
   | { readonly type: 'notified'; readonly id: number; readonly isDelivered: boolean }
@@ -31,6 +34,7 @@ export type FromIcon =
   | { readonly type: 'returned'; readonly awayMs: number }
   | { readonly type: 'action'; readonly action: MenuAction };
 
+/** The callbacks through which a platform's status icon reports to its creator. */
 export interface IconOwner {
   onMessage(message: FromIcon): void;
   /** Called once, when the icon has exited. */

@@ -1,13 +1,19 @@
 // The functions, structures and constants of Windows that the icon needs (winuser.h, shellapi.h). Handles are integers.
 import { loadFfi } from '../../../codec/system/process/addons.ts';
 
+/** A Win32 handle, such as an HWND or HMENU. */
 export type Handle = number | bigint;
 type WindowProcedure = (window: Handle, message: number, wParam: Handle, lParam: Handle) => Handle;
 
+/** Win32 window messages. */
 export const WM = { NULL: 0, TIMER: 0x113, LBUTTONUP: 0x202, RBUTTONUP: 0x205, APP: 0x8000 } as const;
+/** The operations of Shell_NotifyIcon. */
 export const NIM = { ADD: 0, MODIFY: 1, DELETE: 2 } as const;
+/** The flags that select the valid fields of NOTIFYICONDATA. */
 export const NIF = { MESSAGE: 1, ICON: 2, TIP: 4, INFO: 0x10 } as const;
+/** The item flags of AppendMenu. */
 export const MF = { STRING: 0, GRAYED: 1, SEPARATOR: 0x800 } as const;
+/** The flags of TrackPopupMenu. */
 export const TPM = { RIGHTBUTTON: 2, RETURNCMD: 0x100 } as const;
 export const NIN_BALLOONUSERCLICK = 0x405;
 export const QUNS_ACCEPTS_NOTIFICATIONS = 5;
@@ -54,6 +60,7 @@ export const NOTIFYICONDATA_BYTES = ffi.sizeof(
   }),
 );
 
+/** FFI bindings to the Win32 functions that the status icon calls. */
 export const api = {
   appendMenu: user32.func('int AppendMenuW(intptr_t, uint32_t, uintptr_t, str16)'),
   createIcon: user32.func('intptr_t CreateIcon(intptr_t, int, int, uint8_t, uint8_t, void *, void *)'),

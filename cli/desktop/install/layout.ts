@@ -11,6 +11,7 @@ import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts
 /** The timeout of `mt --version`. A virus scanner reads all of a new program before its first start. */
 const START_MS_MAX = 120_000;
 
+/** What `mt desktop install` copies, and the paths of the installed program. */
 export interface InstallLayout {
   /** The single executable, or the directory of the macOS archive; null if apt or npm owns the program. */
   readonly copy: { readonly source: string; readonly target: string } | null;
@@ -20,6 +21,7 @@ export interface InstallLayout {
   readonly path: string;
 }
 
+/** Returns the installation paths for the way that this program was packaged. */
 export function findLayout(): InstallLayout {
   const path = installedMtPath();
   if (IS_SINGLE_EXECUTABLE && process.execPath !== DEBIAN_EXECUTABLE) {

@@ -29,6 +29,7 @@ import { programVersionOf } from './layout.ts';
 const SPARE_BYTES = 32 * 2 ** 20;
 const TEMPORARY_PREFIX = '.mt-install-';
 
+/** Reports whether `target` is `source` itself, or has the same bytes in each of the program's files. */
 export function isSameProgram(source: string, target: string): boolean {
   const isEqual = (name: string): boolean => readFileSync(join(source, name)).equals(readFileSync(join(target, name)));
   return orNull(() => realpathSync(target) === source || filesOf(source).every(isEqual)) === true;

@@ -26,6 +26,7 @@ export interface InstallContext {
   readonly warn: (sentence: string) => void;
 }
 
+/** The daemon and page that an installation must stop and start again. */
 export interface RunningPrograms {
   readonly daemon: { readonly pid: number; readonly version: string; readonly unit: string | null } | null;
   readonly page: PermanentPage | null;

@@ -21,6 +21,7 @@ const batchSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/));
 /** The hidden directory of an incoming batch, named by the page. */
 const incoming = (batch: string) => join(homedir(), HOME_FOLDER, INCOMING + v.parse(batchSchema, batch));
 
+/** One uploaded chunk of a file, or an empty directory, that the user dropped on the page. */
 export interface DroppedPart {
   readonly batch: string;
   /** Relative to the dropped item, joined by `/`. */

@@ -21,6 +21,7 @@ interface Grant {
   readonly file: Servable;
 }
 
+/** Issues and serves unguessable URLs, each of which opens one version of one file. */
 export class Previews {
   readonly #grants = new LRUCache<string, Grant>({ max: GRANTS_MAX });
 

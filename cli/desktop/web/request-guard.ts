@@ -3,6 +3,7 @@
 // cross-site requests.
 import { createHash, timingSafeEqual } from 'node:crypto';
 
+/** The hosts and bearer tokens that the page's server accepts. */
 export interface AccessPolicy {
   /** The allowed values of `Host`, with the port unless it is the scheme's default. */
   readonly hosts: ReadonlySet<string>;
@@ -10,6 +11,7 @@ export interface AccessPolicy {
   readonly tokens: readonly string[];
 }
 
+/** The parts of an HTTP request that decide whether it is admitted. */
 export interface RequestFacts {
   readonly host: string | undefined;
   readonly origin: string | undefined;

@@ -1,5 +1,7 @@
 // The types of what the page's server reports about this computer, besides the daemon's results
 // (codec/control/control-api.ts).
+
+/** What the page's server reports about the local installation. */
 export interface Computer {
   readonly version: string;
   readonly home: string;
@@ -9,6 +11,7 @@ export interface Computer {
   readonly is_set_up: boolean;
 }
 
+/** A file or directory in a listing of the local disk. */
 export interface FolderEntry {
   readonly name: string;
   readonly path: string;
@@ -17,6 +20,7 @@ export interface FolderEntry {
   readonly size: number | null;
 }
 
+/** A listing of a directory on the local disk. */
 export interface Folder {
   readonly path: string;
   readonly parent: string | null;
@@ -34,6 +38,7 @@ export interface FolderSize {
   readonly is_all: boolean;
 }
 
+/** Whether the daemon starts when the user logs in to the computer. */
 export interface AtLogin {
   readonly is_on: boolean;
   /** `mt server` starts at login, and starts this daemon. */
@@ -42,6 +47,7 @@ export interface AtLogin {
   readonly warning: string | null;
 }
 
+/** A newer release, and where to download it. */
 export interface Update {
   readonly version: string;
   readonly url: string;

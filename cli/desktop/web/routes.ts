@@ -119,6 +119,7 @@ export function pathOf({ url = '/' }: IncomingMessage): string {
   return url.split('?', 1)[0]!;
 }
 
+/** Returns a query parameter of the request, or '' if it is absent. */
 export function queryOf({ url = '/' }: IncomingMessage, name: string): string {
   return new URLSearchParams(url.slice(url.indexOf('?') + 1)).get(name) ?? '';
 }

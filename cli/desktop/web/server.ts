@@ -15,6 +15,7 @@ import { Previews } from './previews.ts';
 import { type AccessPolicy, allowedHostsOf, refusalStatus } from './request-guard.ts';
 import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
 
+/** The configuration of the local HTTP server behind `mt web`. */
 export interface PageOptions {
   readonly daemon: DaemonClient;
   /** 0 for any free port. */
@@ -29,6 +30,7 @@ export interface PageOptions {
   readonly isIconShown?: () => boolean;
 }
 
+/** A handle to the page's listening HTTP server. */
 export interface RunningPage {
   /** With the key in its fragment, which browsers never send. */
   readonly url: string;

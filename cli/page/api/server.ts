@@ -29,7 +29,9 @@ export class RequestError extends Error {
 }
 
 const NO_KEY = { code: 'NO_KEY', message: 'This address does not open the page' };
+/** The error of a request that the user cancelled. */
 export const STOPPED = { code: 'STOPPED', message: 'You stopped it' };
+/** The error of a request that could not reach the page's server. */
 export const UNREACHABLE = isGateway
   ? { code: 'PAGE_CLOSED', message: 'The server does not answer', suggestion: 'Check your connection.' }
   : {

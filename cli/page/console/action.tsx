@@ -16,15 +16,18 @@ import { changeCount } from './pages.tsx';
 /** The open dialog. It belongs to no row, since a change may remove that row while its result is shown. */
 const opened = signal<ComponentChildren>(null);
 
+/** Shows the dialog of an operator's action, replacing any open one. */
 export function openAction(dialog: ComponentChildren): void {
   opened.value = dialog;
 }
 
+/** Closes the dialog that `openAction` showed. */
 export function closeAction(): void {
   opened.value = null;
 }
 userId.subscribe(closeAction);
 
+/** Renders the dialog that `openAction` showed, if any. */
 export function OpenedAction() {
   return <>{opened.value}</>;
 }
@@ -38,6 +41,7 @@ interface ActionButtonProps {
   readonly children: ComponentChildren;
 }
 
+/** A button that opens its children as the dialog of an operator's action. */
 export function ActionButton({ text, of, isMain = false, children }: ActionButtonProps) {
   return (
     <button
@@ -68,6 +72,7 @@ interface ActionProps<P> {
   readonly children: (plan: P) => ComponentChildren;
 }
 
+/** A dialog that previews an operator's action, prompts for a second factor if required, and runs the action. */
 export function ActionDialog<P = undefined>(props: ActionProps<P>) {
   const { title, action, isDanger = false, fields, run, children } = props;
   const { previewed, problem, refresh } = usePreview(props);

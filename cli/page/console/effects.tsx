@@ -7,6 +7,7 @@ const LISTED_MAX = 10;
 
 type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
 
+/** Lists the consequences of an action in its preview, skipping lines that are `false`. */
 export function Effects({ lines }: { lines: readonly (string | false)[] }) {
   const shown = lines.filter((line) => line !== false);
   if (shown.length === 0) return null;
@@ -24,6 +25,7 @@ export function countSentence(count: number, noun: string, verbs: readonly [stri
   return count > 0 && `${plural(count, noun)} ${verbs[count === 1 ? 0 : 1]}.`;
 }
 
+/** Counts the versions whose only copy an action would lose, including those that are not listed. */
 export function countCopies({ only_copies, unnamed = 0 }: Copies): number {
   return only_copies.length + unnamed;
 }
@@ -53,6 +55,7 @@ export function OnlyCopies({ copies, consequence }: { copies: Copies; consequenc
   );
 }
 
+/** Warns that an action logs out the server's own daemon, if it does. */
 export function ServerLogout({ plan }: { plan: { readonly logs_out_server: boolean } }) {
   if (!plan.logs_out_server) return null;
   return (

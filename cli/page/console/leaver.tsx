@@ -12,6 +12,7 @@ import { countCopies, countSentence, Effects, OnlyCopies, ServerLogout } from '.
 import { InvitationPreview } from './invitation-effects.tsx';
 import { LoginCode } from './resets.tsx';
 
+/** The operator's dialog for suspending an account. */
 export function SuspendDialog({ id }: { id: Id }) {
   const name = personName(id);
   return (
@@ -60,6 +61,7 @@ export function SuspendDialog({ id }: { id: Id }) {
   );
 }
 
+/** The operator's dialog for lifting an account's suspension. */
 export function ResumeDialog({ id }: { id: Id }) {
   const name = personName(id);
   const run = async (code: { otp?: string }) => {
@@ -80,6 +82,7 @@ export function ResumeDialog({ id }: { id: Id }) {
   );
 }
 
+/** The operator's dialog for removing an account and choosing a successor for its groups. */
 export function RemoveDialog({ id }: { id: Id }) {
   const [chosen, setChosen] = useState('');
   const name = personName(id);

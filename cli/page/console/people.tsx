@@ -44,6 +44,7 @@ export function PeopleTab() {
   );
 }
 
+/** Returns the phrases shown with a person's name: role, group count, authenticator app and when last seen. */
 export function detailsOf({
   user_id,
   display_name,

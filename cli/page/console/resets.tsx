@@ -72,6 +72,7 @@ export function ResetPasswordDialog({ id }: { id: Id }) {
   );
 }
 
+/** The operator's dialog that revokes a user's authenticator app and issues a login code. */
 export function ResetAppDialog({ id }: { id: Id }) {
   return (
     <ActionDialog

@@ -27,6 +27,7 @@ const TABS = {
   audit: 'Audit',
 };
 
+/** The operator's console. Its tabs other than Health require an authenticator app. */
 export function ServerView() {
   const hasApp = role.value?.operator === true && role.value.app;
   const [, wanted = 'health', personId] = currentRoute.value;

@@ -24,6 +24,7 @@ const USE_A_PROGRAM = 'Edit it with a program on your computer.';
 
 const send = isGateway ? saveAtGateway : saveInFolder;
 
+/** A save failed because the text has a character that the file's encoding cannot represent. */
 export class EncodingError extends RequestError {
   readonly place: Unencodable;
 
@@ -36,6 +37,7 @@ export class EncodingError extends RequestError {
   }
 }
 
+/** The text that a user is editing in the browser, with the file version that it is based on. */
 export class Draft {
   readonly groupId: Id;
   readonly file: ViewedFile;
@@ -152,6 +154,7 @@ export class Draft {
   }
 }
 
+/** Builds the error with which the page itself declines to edit or save a file. */
 export function refusalError(message: string, suggestion: string): RequestError {
   return new RequestError({ code: 'REFUSED', message, suggestion });
 }

@@ -8,6 +8,7 @@ import { userId } from '../state/page-state.ts';
 import type { Draft } from './draft.ts';
 import { Editor } from './editor.tsx';
 
+/** Renders the draft's editor in its own root, and warns before the tab closes with unsaved text. */
 export function openEditor(draft: Draft): void {
   const root = document.createElement('div');
   document.body.prepend(root);

@@ -15,6 +15,7 @@ interface Line {
   readonly end: string;
 }
 
+/** A decoded text file that keeps its original bytes, so that a save re-encodes only the changed lines. */
 export interface TextFile {
   readonly bytes: Uint8Array;
   readonly encoding: string;

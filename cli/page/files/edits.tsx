@@ -16,6 +16,7 @@ export function useMayChange(groupId: Id): (publisher: string | null | undefined
   return (publisher) => isManager || data?.everyone_edits === true || publisher === userId.value;
 }
 
+/** Polls the user's role in a group. Returns undefined until it is known. */
 export function useRole(groupId: Id): string | undefined {
   const { data } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
   return data?.members.find(({ user_id }) => user_id === userId.value)?.role;
@@ -28,6 +29,7 @@ interface EditsProps {
   readonly onChanged: () => Promise<void>;
 }
 
+/** The switch that lets every member change a group's files. Only the owner and admins see it as a control. */
 export function EditRightsSetting({ groupId, isManager, everyone, onChanged }: EditsProps) {
   if (!isManager) return everyone ? <p class="quiet">Every member may edit, rename and remove files.</p> : null;
   const change = (next: boolean) =>

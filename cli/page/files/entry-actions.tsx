@@ -39,6 +39,7 @@ interface ActionsProps {
   readonly onDone: () => void;
 }
 
+/** The buttons that act on the selected files and directories, such as rename, move and delete. */
 export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: ActionsProps) {
   const [dialog, setDialog] = useState<'rename' | 'move' | null>(null);
   // A search may select a directory together with its descendants.

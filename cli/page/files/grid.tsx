@@ -48,6 +48,7 @@ interface TileProps {
   readonly children: ComponentChildren;
 }
 
+/** One entry in the grid view: its thumbnail and name. */
 export function Tile({ groupId, entry, href, onOpen, children }: TileProps) {
   const face = (
     <>

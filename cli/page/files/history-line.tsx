@@ -23,10 +23,12 @@ interface LineProps {
   } | null;
 }
 
+/** Returns a unique string key for a history event, from its position in the log. */
 export function activityKeyOf({ key }: Activity): string {
   return `${key.log_index}.${key.position}`;
 }
 
+/** One line of a group's history: a single change, or a burst that expands to its changes. */
 export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element {
   const [shownCount, setShownCount] = useState(0);
   const { rows, rewindTo, isCut, at } = line;

@@ -45,6 +45,7 @@ const MODES: Readonly<Record<LinkMode, string>> = {
   upload: 'Add files, and see none',
 };
 
+/** Polls a group's public links. */
 export function useLinks(groupId: Id) {
   return useQuery('list_links', { group_id: groupId }, REFRESH_MS);
 }

@@ -11,6 +11,7 @@ import { attempt } from '../widgets/notices.tsx';
 /** The default of `mt lock`. */
 const TTL_MS = 8 * 3_600_000;
 
+/** Returns the label that names a lock's holder. */
 export function lockedBy({ user_id }: LockRow): string {
   return `Locked by ${user_id === userId.value ? 'you' : personName(user_id)}`;
 }

@@ -24,6 +24,7 @@ interface OpenFileProps {
   readonly onLast: (() => void) | null;
 }
 
+/** Shows the viewer while the URL names a file and the editor is closed. */
 export function OpenFile(props: OpenFileProps) {
   return openPath.value === null || isEditing.value ? null : <FileViewer {...props} path={openPath.value} />;
 }

@@ -29,6 +29,7 @@ interface PurgeProps {
   readonly onPurged: () => Promise<void>;
 }
 
+/** Previews and confirms the permanent deletion of an item in the Trash. */
 export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
   const { path } = row;
   const [plan, setPlan] = useState<Plan | null>(null);

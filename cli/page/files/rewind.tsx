@@ -27,6 +27,7 @@ interface RewindProps {
   readonly onClose: () => void;
 }
 
+/** Previews and confirms reverting a group's files to an earlier revision or snapshot. */
 export function RewindDialog({ groupId, to, path = null, by = null, label, onClose }: RewindProps) {
   const [plan, setPlan] = useState<RewindResult | null>(null);
   const [problem, setProblem] = useState<RequestError | null>(null);
@@ -113,6 +114,7 @@ function nameFiles(paths: readonly string[]): string {
   return paths.length === 1 ? paths[0]! : `${paths[0]} and ${plural(paths.length - 1, 'other file')}`;
 }
 
+/** Lists a group's named snapshots, and lets a user who may edit take one. */
 export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit: boolean }) {
   const [answer, setAnswer] = useState<{ snapshots: SnapshotRow[] } | null>(null);
   const [problem, setProblem] = useState<RequestError | null>(null);

@@ -8,6 +8,7 @@ import { viewerUrlOf } from '../viewer/address.ts';
 import { resolveRelative } from '../viewer/formats/relative-path.ts';
 import type { ReferencedFile, ViewedFile } from '../viewer/source.tsx';
 
+/** Adapts an entry of a group's listing to the interface through which the viewer reads a file. */
 export function viewedFileOf(group_id: Id, entry: EntryRow): ViewedFile {
   const { path, size, changed_at, file } = entry;
   const body = JSON.stringify({ group_id, path });

@@ -15,6 +15,7 @@ import { useFirstSync } from './first-sync.tsx';
 import { FolderField } from './folder-field.tsx';
 import { inHome, proposeTopFolder, TopFolderField } from './top-folder.tsx';
 
+/** The warning shown while the program does not start at login. */
 export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
 /** Holds the unfinished step, so that closing the tab does not skip starting at login. */
 const STORAGE_KEY = 'mini-torrent set-up';
@@ -68,6 +69,7 @@ function advance(change: FirstRun): void {
   firstRun.value = { ...firstRun.value, ...change };
 }
 
+/** Renders the current step of a new computer's set-up: folders, start at login, or done. */
 export function FirstRunStep() {
   const { step, folder, note, warning } = firstRun.value!;
   if (step === 'done') {

@@ -29,6 +29,7 @@ interface Question {
   readonly isDoubtful?: boolean;
 }
 
+/** The dialog and functions that confirm and start the first sync of a directory. */
 export interface FirstSyncFlow {
   /** The dialog, which the caller renders. */
   readonly dialog: ComponentChildren;
@@ -42,6 +43,7 @@ export interface FirstSyncFlow {
   readonly start: (groupId: Id, path: string, isDoubtful?: boolean) => Promise<boolean>;
 }
 
+/** Provides the flow that previews a directory's first sync, prompts if needed, and starts syncing. */
 export function useFirstSync(): FirstSyncFlow {
   const [open, setOpen] = useState<DialogProps | null>(null);
   const confirm = (question: Question): Promise<boolean> =>

@@ -63,6 +63,7 @@ export function FolderField({ label, path, newName, onChosen }: ChoiceProps & { 
   );
 }
 
+/** Appends a name to a path on this computer, with the separator that the path already uses. */
 export function joinLocalPath(folder: string, name: string): string {
   const separator = folder.includes('\\') ? '\\' : '/';
   return folder.endsWith(separator) ? folder + name : folder + separator + name;

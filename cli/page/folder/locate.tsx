@@ -16,6 +16,7 @@ export interface FolderProps {
   readonly onChanged: () => Promise<void>;
 }
 
+/** Offers to locate a synced folder that has disappeared, or to download it again. */
 export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
   const { group_id } = folder;
   const { dialog, confirm } = useFirstSync();

@@ -5,6 +5,7 @@ import { asSentence } from '../../../codec/text/sentence.ts';
 import { plural } from '../../render/numbers.ts';
 import { withSlashes } from '../../render/paths.ts';
 
+/** One cause of a folder's problems, explained for the page, with the files that it affects. */
 export interface FolderProblem extends Explanation {
   readonly files: string[];
 }

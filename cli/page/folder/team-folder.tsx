@@ -43,6 +43,7 @@ interface StatusProps {
   readonly onChanged: () => Promise<void>;
 }
 
+/** Shows a synced folder's path and status, with controls to pause it and to decide on held changes. */
 export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps) {
   const { group_id, path, status, devices, conflict_files } = folder;
   const [showsDevices, setShowsDevices] = useState(false);

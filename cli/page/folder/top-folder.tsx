@@ -26,6 +26,7 @@ const DEFAULT_NAME = 'Team folders';
 /** The ids of the waiting groups that only "This computer" shows. */
 const postponed = signal<readonly string[] | null>(null);
 
+/** Returns the path of `name` in the user's home directory. */
 export function inHome(name: string): string {
   return joinLocalPath(computer.value?.home ?? '', name);
 }

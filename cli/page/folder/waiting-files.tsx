@@ -23,6 +23,7 @@ interface Props {
   readonly onChanged: () => Promise<void>;
 }
 
+/** Lists the files that stay unpublished until the user chooses "Publish" or "Keep private". */
 export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
   const [showsAll, setShowsAll] = useState(false);
   const shown = showsAll ? waiting : waiting.slice(0, SHOWN_AT_FIRST);

@@ -11,8 +11,10 @@ export interface Invitation {
   readonly host: Awaited<ReturnType<typeof rpc<'open_invitation'>>> | null;
 }
 
+/** The invitation whose URL opened the page, if any. */
 export const invitation = signal<Invitation | null>(null);
 
+/** Moves an invitation code from the URL fragment into `invitation`, and queries the gateway for its details. */
 export function takeInvitation(): void {
   // Some mail programs encode the equals sign.
   const code = /^#join(?:=|%3D)(.*)/i.exec(location.hash)?.[1];

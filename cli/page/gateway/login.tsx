@@ -18,6 +18,7 @@ import { refreshSession } from './session.ts';
 const OVER = 'This invitation has expired or was used up. Ask its sender for a new one.';
 const LOGIN_CODE_OVER = 'This login code has expired or was used. Log in without it, or get a new one.';
 
+/** The gateway's form for logging in, or for creating an account with an invitation. */
 export function Login() {
   const [typed, setTyped] = useState<string | null>(null);
   const [name, setName] = useState('');

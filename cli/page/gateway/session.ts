@@ -19,6 +19,7 @@ const GROUPS_MS = 5_000;
 /** Counts the starts and ends of `renewSession`, so it is odd during one. */
 let renewals = 0;
 
+/** Reloads the logged-in user and the state of the browser's downloads from the gateway. */
 export async function refreshSession(): Promise<void> {
   const before = renewals;
   try {
@@ -43,6 +44,7 @@ export async function renewSession(work: () => Promise<unknown>): Promise<void> 
   await refreshSession();
 }
 
+/** Initialises the page at a gateway: reads an invitation from the URL, and polls the session and the groups. */
 export function startSession(): void {
   takeInvitation();
   addEventListener('hashchange', takeInvitation);

@@ -13,6 +13,7 @@ const ROLES = {
   reader: 'Reader: changes nothing',
   admin: 'Admin: also manages people',
 } as const;
+/** A role that a new member of a group can be given. */
 export type Role = keyof typeof ROLES;
 /** The value of the "Somebody else" option, which cannot be an id. */
 const SOMEBODY_ELSE = '*';

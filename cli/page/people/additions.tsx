@@ -6,6 +6,7 @@ import { groupName } from '../state/names.ts';
 import { currentRoute, groups, hrefTo, userId } from '../state/page-state.ts';
 import { Icon } from '../widgets/icons.tsx';
 
+/** Shows who has added the user to which groups, until it is dismissed. */
 export function AdditionsBanner() {
   const storageKey = `mini-torrent additions ${userId.value}`;
   // A browser may refuse storage.

@@ -20,10 +20,12 @@ userId.subscribe(() => {
   isOpen.value = false;
 });
 
+/** Opens the dialog that sets up an authenticator app. */
 export function openAppSetUp(): void {
   isOpen.value = true;
 }
 
+/** Renders the dialog that sets up an authenticator app, while it is open. */
 export function AppSetUp() {
   return isOpen.value ? <SetUpDialog /> : null;
 }

@@ -28,6 +28,7 @@ interface ComputersProps {
   readonly children?: ComponentChildren;
 }
 
+/** Lists the computers and app passwords of a group, or the user's own if `groupId` is null. */
 export function Computers({ groupId, mayRetire = () => false, children }: ComputersProps) {
   const { data, refresh } = useQuery('list_computers', { group_id: groupId }, COMPUTERS_MS);
   const [chosen, setChosen] = useState<ComputerRow | null>(null);

@@ -37,6 +37,7 @@ export function DisplayNameField({ onInput, ...more }: FieldProps) {
   );
 }
 
+/** A button that sets or changes the logged-in user's display name. */
 export function OwnNameButton() {
   const id = userId.value ?? '';
   return (
@@ -49,6 +50,7 @@ interface NameProps {
   readonly onSaved?: () => void;
 }
 
+/** A button that opens the dialog for changing a display name. */
 export function NameButton({ text, ...props }: NameProps & { readonly text: string }) {
   return <DialogButton text={text}>{(close) => <NameDialog {...props} onClose={close} />}</DialogButton>;
 }

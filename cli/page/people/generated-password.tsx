@@ -18,6 +18,7 @@ interface Props {
   readonly children: ComponentChildren;
 }
 
+/** The form that makes a user replace a password that an operator generated. */
 export function GeneratedPasswordView({ given, around = (work) => work(), children }: Props) {
   const [before, setBefore] = useState(given ?? '');
   const [after, setAfter] = useState('');

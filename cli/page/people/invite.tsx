@@ -82,6 +82,7 @@ function InviteDialog({ groupId, further, onClose }: InviteProps) {
   );
 }
 
+/** Shows a new invitation's URL or code, with warnings if others may not reach the server. */
 export function CreatedInvitation({ made }: { made: Result<ControlApi, 'invite'> }) {
   return (
     <>

@@ -27,6 +27,7 @@ interface JoinFormProps {
   readonly onOpened?: (opened: OpenedInvitation) => void;
 }
 
+/** The form that redeems an invitation code, for a new account or the logged-in user. */
 export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
   const [code, setCode] = useState('');
   const [name, setName] = useState('');
@@ -153,6 +154,7 @@ interface UserFieldsProps {
   readonly isNameNew?: boolean;
 }
 
+/** The user name and password fields of a form. */
 export function UserFields({
   name,
   setName,

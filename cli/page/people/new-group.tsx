@@ -11,6 +11,7 @@ import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { DisplayNameField } from './display-name.tsx';
 
+/** A button that opens the dialog for creating a team group. */
 export function NewGroup() {
   const text = (
     <>

@@ -18,6 +18,7 @@ import { ManageButton } from './manage-member.tsx';
 
 const PEOPLE_MS = 3_000;
 
+/** Lists a group's members, join requests and open invitations. */
 export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boolean }) {
   const ref = { group_id: groupId };
   const { data, problem, refresh } = useQuery('list_members', ref, PEOPLE_MS);

@@ -18,6 +18,7 @@ import { openAppSetUp } from './app-set-up.tsx';
 const FEW_RECOVERY_CODES = 3;
 const ACCOUNT_VIEW = isGateway ? 'Account' : 'This computer';
 
+/** The account section that manages the authenticator app and login codes. */
 export function SecondFactor() {
   useEffect(() => void refreshFactor(), []);
   const status = factorStatus.value;

@@ -19,6 +19,7 @@ interface GeneratedPassword {
 /** The pending password change. It applies only to the user whom it names. */
 export const generatedPassword = signal<GeneratedPassword | null>(null);
 
+/** Records that the user must replace a generated password; null clears that. Only the user id is persisted. */
 export function setGeneratedPassword(generated: GeneratedPassword | null): void {
   generatedPassword.value = generated;
   if (generated === null) localStorage.removeItem(STORAGE_KEY);

@@ -18,6 +18,7 @@ interface LastCopiesProps {
   readonly children?: ComponentChildren;
 }
 
+/** Lists the files that only the departing computers have, before the user confirms. */
 export function LastCopies({ groupId, userId, sentence, children }: LastCopiesProps) {
   const { data, problem } = useQuery('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
   if (data === null) return <Loading problem={problem} />;
@@ -42,6 +43,7 @@ interface CopyListProps {
   readonly sentence: (count: number) => string;
 }
 
+/** Lists the first versions that have no other copy, and counts the rest. */
 export function CopyList({ copies, unnamed = 0, sentence }: CopyListProps) {
   const count = copies.length + unnamed;
   if (count === 0) return null;

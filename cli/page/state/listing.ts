@@ -10,6 +10,7 @@ import { RequestError, rpc } from '../api/server.ts';
 import { setIfNew, startPolling } from './page-state.ts';
 
 type Listing = Result<ControlApi, 'list_entries'>;
+/** The scope and order of a file listing, without its paging cursor. */
 export type Query = Omit<EntryQuery, 'after'>;
 
 const REFRESH_MS = 1_500;
@@ -23,10 +24,12 @@ export function reloadListings(): void {
   changeCount.value++;
 }
 
+/** Returns the query that lists a directory in ascending order of name. */
 export function directoryQuery(directory: string): Query {
   return { scope: 'directory', text: directory, order: 'name', descending: false };
 }
 
+/** Loads a directory or search result page by page, and polls it while the component is mounted. */
 export function useListing(group_id: Id, query: Query) {
   const loader = useMemo(() => new Loader(group_id, query), [group_id, JSON.stringify(query)]);
   useEffect(() => startPolling(() => loader.refresh(), REFRESH_MS), [loader]);

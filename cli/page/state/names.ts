@@ -23,10 +23,12 @@ export function displayNameOfGroup(id: Id): DisplayName | null {
   return groups.value?.find(({ group_id }) => group_id === id)?.display_name ?? null;
 }
 
+/** Returns a user's display name, or the id if there is none. */
 export function personName(id: Id): DisplayName {
   return displayNameOfPerson(id) ?? String(id);
 }
 
+/** Returns a group's display name, or the id if there is none. */
 export function groupName(id: Id): DisplayName {
   return displayNameOfGroup(id) ?? String(id);
 }
@@ -36,6 +38,7 @@ export function personLabel(id: Id): DisplayName {
   return nameWithId(id, displayNameOfPerson(id));
 }
 
+/** Returns a group's display name together with its id. */
 export function groupLabel(id: Id): DisplayName {
   return nameWithId(id, displayNameOfGroup(id));
 }
@@ -56,6 +59,7 @@ export async function refreshNames(): Promise<void> {
   if (people.status === 'fulfilled' && requester === userId.value) setIfNew(colleagues, people.value.colleagues);
 }
 
+/** Keeps the display names current: polls them, and resets them when the user changes. */
 export function followNames(): void {
   userId.subscribe(() => {
     setIfNew(colleagues, []);

@@ -10,6 +10,7 @@ import { factorStatus } from './second-factor.ts';
 const ROLE_MS = 60_000;
 const HEALTH_MS = 10_000;
 
+/** The status of the server and its trackers, as reported to an operator. */
 export type Health = Result<ControlApi, 'operator_status'>;
 
 /** The user's role; null until it is known, and with trackers that have no operators. */
@@ -17,6 +18,7 @@ export const role = signal<Result<ControlApi, 'operator_role'> | null>(null);
 export const isOperator = computed(() => role.value?.operator === true);
 /** The server's health. It is null after a failed request, so that a stale result never shows as good. */
 export const health = signal<Health | null>(null);
+/** The error of the last request for the server's health, if it failed. */
 export const healthProblem = signal<RequestError | null>(null);
 /** The warnings that are more than advice about a policy. */
 export const alarms = computed(() => health.value?.server?.warnings.filter(({ code }) => !isPolicyAdvice(code)) ?? []);
@@ -38,6 +40,7 @@ async function refreshHealth(): Promise<void> {
   }
 }
 
+/** Polls whether the user is an operator and, if so, the server's health. */
 export function followOperator(): void {
   let stopRole = (): void => {};
   let stopHealth = (): void => {};

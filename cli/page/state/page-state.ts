@@ -13,11 +13,15 @@ import { showNotice } from '../widgets/notices.tsx';
 type Status = Result<ControlApi, 'status'>;
 export type Group = Result<ControlApi, 'list_groups'>['groups'][number];
 
+/** Whether the page has the access key for its server. A gateway needs none. */
 export const hasKey = isGateway || takeKeyFromUrl();
 /** The session at a gateway, which replaces `status` there. */
 export const gatewaySession = signal<PageSession | null>(null);
+/** The local installation's version and directories; null until loaded, and at a gateway. */
 export const computer = signal<Computer | null>(null);
+/** The daemon's last reported status; null until loaded, and at a gateway. */
 export const status = signal<Status | null>(null);
+/** The last result of `list_groups`; null until loaded, and while logged out. */
 export const groups = signal<readonly Group[] | null>(null);
 /** Why the groups are not known, or are old. */
 export const groupsProblem = signal<RequestError | null>(null);
@@ -28,7 +32,9 @@ export const requestCounts = signal<ReadonlyMap<string, number>>(new Map());
 export const downloads = signal<readonly DownloadRow[]>([]);
 /** Why the daemon or the page's server does not respond; null while it does. */
 export const connectionProblem = signal<RequestError | null>(null);
+/** The logged-in user, or null. */
 export const userId = computed(() => (status.value ?? gatewaySession.value)?.user_id ?? null);
+/** Whether the first request for the status or session is still pending. */
 export const isLoading = computed(
   () => (status.value ?? gatewaySession.value) === null && connectionProblem.value === null,
 );
@@ -70,6 +76,7 @@ export function navigate(...parts: readonly string[]): void {
   location.hash = `#/${parts.map(encodeURIComponent).join('/')}`;
 }
 
+/** Returns the URL fragment of the route with these segments. */
 export function hrefTo(...parts: readonly string[]): string {
   return `#/${parts.map(encodeURIComponent).join('/')}`;
 }
@@ -112,6 +119,7 @@ export function startPolling(refresh: () => Promise<void>, everyMs: number): () 
   };
 }
 
+/** Sets a signal only if the value differs as JSON, which avoids needless renders. */
 export function setIfNew<T>(target: { value: T }, value: T): void {
   if (JSON.stringify(target.value) !== JSON.stringify(value)) target.value = value;
 }
@@ -127,6 +135,7 @@ function takeDownloads(rows: readonly DownloadRow[]): void {
   downloads.value = rows;
 }
 
+/** Reloads the daemon's status and downloads into the page's state. */
 export async function refreshDaemon(): Promise<void> {
   try {
     const [now, transfers] = await Promise.all([rpc('status', {}), pollDownloads({})]);
@@ -164,6 +173,7 @@ export async function refreshGroups(): Promise<void> {
   }
 }
 
+/** Starts polling the daemon and the groups, and loads the description of this computer. */
 export async function start(): Promise<void> {
   startPolling(refreshDaemon, FAST_MS);
   startPolling(refreshGroups, SLOW_MS);

@@ -9,12 +9,14 @@ const STATUS_MS = 60_000;
 /** Null until it is known, and with trackers that have no second factor. */
 export const factorStatus = signal<FactorStatus | null>(null);
 
+/** Reloads the status of the user's second factor. A failure keeps the previous status. */
 export async function refreshFactor(): Promise<void> {
   const user = userId.value;
   const status = user === null ? null : await rpc('second_factor_status', {}).catch(() => null);
   if (status !== null && user === userId.value) setIfNew(factorStatus, status);
 }
 
+/** Polls the status of the second factor while a user is logged in. */
 export function followFactor(): void {
   let stop = (): void => {};
   userId.subscribe((user) => {

@@ -53,6 +53,7 @@ interface Taken {
   readonly replacing: Task | null;
 }
 
+/** Returns an upload task or a skip for each dropped item. Prompts once about all names that are taken. */
 export async function planDrop(
   destination: Destination,
   items: readonly DroppedItem[],

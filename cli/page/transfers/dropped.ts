@@ -7,12 +7,14 @@ export interface DroppedItem extends Item {
   readonly content: File | 'directory' | 'unreadable';
 }
 
+/** The error for a chosen file that the browser cannot read. */
 export const UNREADABLE = {
   code: 'UNREADABLE',
   message: 'The browser cannot read it, or it has changed since it was chosen',
   suggestion: 'Choose it again.',
 };
 
+/** The outcome for a file manager's metadata file, which is not uploaded. */
 export const OS_METADATA: Skip = { skipped: 'This is a file manager’s system file.' };
 const OS_METADATA_NAME = /(^|\/)(\.DS_Store|Icon\r|(eht|T)humbs\.db|[dD]esktop\.ini)$/;
 /**
@@ -32,10 +34,12 @@ export async function isOsMetadata({ path, content }: DroppedItem): Promise<bool
   return new Uint8Array(head).join() === APPLE_DOUBLE.magic;
 }
 
+/** Converts the files of a file picker to items for upload. */
 export function readPicked(files: Iterable<File>): DroppedItem[] {
   return [...files].map((file) => itemOf(file.name, file));
 }
 
+/** Lists the items of a drag-and-drop, descending into directories. */
 export async function readDropped({ items }: DataTransfer): Promise<DroppedItem[]> {
   // All are taken first, since the browser invalidates them after this event.
   const taken = [...items].flatMap((item) => item.webkitGetAsEntry() ?? item.getAsFile() ?? []);
@@ -43,6 +47,7 @@ export async function readDropped({ items }: DataTransfer): Promise<DroppedItem[
   return (await Promise.all(read)).flat();
 }
 
+/** Reports whether a drag event carries files. */
 export function hasFiles({ dataTransfer }: DragEvent): boolean {
   return dataTransfer?.types.includes('Files') ?? false;
 }

@@ -27,12 +27,14 @@ const BATCH_ERRORS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'NO_SUCH_L
 /** The errors that outdate the plan, so that a retry compares and prompts again. */
 const PLAN_ERRORS = ['VERSION_CONFLICT', 'FILE_EXISTS', 'DESTINATION_EXISTS', 'PATH_NOT_FOUND'];
 
+/** A file or directory to upload. */
 export interface Item {
   /** The path that its row shows. */
   readonly path: string;
   readonly size: number;
 }
 
+/** What a running upload uses to report its progress and to detect cancellation. */
 export interface Progress {
   readonly signal: AbortSignal;
   /** Updates the row's progress. @param step the current step, if that is not sending. */
@@ -44,6 +46,7 @@ export interface Skip {
   readonly skipped: string;
 }
 
+/** The upload of one item, which the queue runs and retries. */
 export interface Task {
   /** Sends the file. It is called again after an error, and then resumes where it can. @throws RequestError */
   send(progress: Progress): Promise<Skip | undefined>;
@@ -65,6 +68,7 @@ interface Batch {
   readonly onSent: () => void;
 }
 
+/** An item in the upload queue, with its state and progress. */
 export interface Row {
   readonly id: number;
   readonly item: Item;
@@ -89,6 +93,7 @@ const progressed = new Set<Batch>();
 let rowCount = 0;
 let isDrawDue = false;
 
+/** Reports whether an upload has not yet been sent, skipped or stopped, and has not failed. */
 export function isActive({ state }: Row): boolean {
   return state === 'checking' || state === 'waiting' || state === 'sending' || state === 'paused';
 }
@@ -119,6 +124,7 @@ export function enqueue<I extends Item>(items: readonly I[], plan: Plan<I>, onSe
   draw();
 }
 
+/** Requeues those of the given uploads that have failed or were stopped. */
 export function retry(some: readonly Row[]): void {
   const again = some.filter(canRetry);
   for (const row of again) {
@@ -131,6 +137,7 @@ export function retry(some: readonly Row[]): void {
   startNext();
 }
 
+/** Cancels those of the given uploads that are active, and discards their partial data. */
 export function stop(some: readonly Row[]): void {
   for (const row of some.filter(isActive)) {
     row.stopper.abort();

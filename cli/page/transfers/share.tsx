@@ -69,6 +69,7 @@ async function askAboutFolder(groupId: Id, path: string): Promise<boolean> {
   return (await choose(`Share this folder in ${groupName(groupId)}?`, text, ['Go back', 'Share it'])) === 'Share it';
 }
 
+/** Queues a local file or directory to be shared with a group in place, without a copy. */
 export function sharePath(groupId: Id, path: string, onShared: () => void = reloadListings): void {
   const name = path.split(/[\\/]/).findLast((part) => part !== '') ?? path;
   enqueue([{ path: name, size: 0 }], async () => [shareInPlace(groupId, path, name)], onShared);

@@ -19,6 +19,7 @@ export interface Share extends Item {
   readonly parts: readonly DroppedItem[];
 }
 
+/** Returns the upload planner that adds dropped items to a directory of the group's synced folder. */
 export function planInFolder(group_id: Id, directory: string): Plan<DroppedItem> {
   return (items, persist, signal) => {
     const made = new Map([[directory, Promise.resolve()]]);
@@ -52,6 +53,7 @@ export function planInFolder(group_id: Id, directory: string): Plan<DroppedItem>
   };
 }
 
+/** Writes the editor's content into the synced folder, replacing only a file whose hash is `replacedSha1`. */
 export async function saveInFolder({ groupId: group_id, path, content, replacedSha1, signal }: Save): Promise<void> {
   const name = lastNameOf(path);
   const part = { path: name, size: content.size, content: new File([content], name) };
@@ -81,6 +83,7 @@ async function makeUnlessThere(group_id: Id, path: string): Promise<void> {
   });
 }
 
+/** Groups dropped items into one share for each top-level file or directory. */
 export function sharesOf(items: readonly DroppedItem[]): Share[] {
   const byName = groupBy(items, (item) => (item.path.includes('/') ? item.path.split('/')[0]! : item));
   return [...byName.values()].map((parts) => ({
@@ -90,6 +93,7 @@ export function sharesOf(items: readonly DroppedItem[]): Share[] {
   }));
 }
 
+/** Returns the task that copies a dropped file or directory to the page's server, and shares that copy. */
 export function shareCopy(group_id: Id, { path: name, parts }: Share): Task {
   return {
     send: async (progress) => {

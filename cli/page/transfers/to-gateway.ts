@@ -11,6 +11,7 @@ import { TusTask } from './tus.ts';
 /** A path, and the revision at which it is meant, so that it follows the moves of its directories. */
 type Place = Pick<UploadCheck, 'path' | 'as_of'>;
 
+/** Returns the upload planner that sends dropped items to a group's directory through the gateway. */
 export function planAtGateway(group_id: Id, directory: string): Plan<DroppedItem> {
   const check = ({ path, as_of }: Place) => {
     const body = JSON.stringify({ group_id, path, size: 0, as_of: as_of ?? undefined });

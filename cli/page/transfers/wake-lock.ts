@@ -4,6 +4,7 @@ let isWanted = false;
 let lock: WakeLockSentinel | null = null;
 let updating = Promise.resolve();
 
+/** Holds a screen wake lock while `isBusy`, because a locked phone suspends uploads. */
 export function keepAwake(isBusy: boolean): void {
   if (isBusy === isWanted) return;
   isWanted = isBusy;

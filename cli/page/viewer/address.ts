@@ -37,6 +37,7 @@ export function closeViewer(): void {
   history.back();
 }
 
+/** Returns the current URL with the viewer open on `path`, or closed if that is null. */
 export function viewerUrlOf(path: string | null): string {
   const listing = location.hash.slice(1).split('?')[0]!;
   const fragment = path === null ? listing : `${listing}?view=${path.split('/').map(encodeURIComponent).join('/')}`;

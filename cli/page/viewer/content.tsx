@@ -45,6 +45,7 @@ const VIEWS: Readonly<Record<PreviewKind, (props: Props) => ComponentChildren>> 
   none: () => <ViewerMessage problem={noPreview()} />,
 };
 
+/** Renders a file's content with the view for its kind. */
 export function Content({ file }: Props) {
   const View = VIEWS[previewKindOf(file.path)];
   return <View file={file} />;
@@ -106,6 +107,7 @@ function Text({ file }: Props) {
   );
 }
 
+/** Renders text as a CSV table, as Markdown or in a read-only field, according to `kind`. */
 export async function textViewOf(
   file: ViewedFile,
   { text, isCut }: Pick<ReadText, 'text' | 'isCut'>,

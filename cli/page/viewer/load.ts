@@ -1,9 +1,11 @@
 // Fetches a module of the viewer when it is first needed, together with the viewer's styles.
 
+/** The message shown when the viewer's code or styles cannot be fetched. */
 export const NOT_LOADED = 'The viewer could not be loaded. Check your connection, and reload the page.';
 
 let styles: Promise<unknown> | undefined;
 
+/** Resolves to `module` once the viewer's style sheet has loaded too. */
 export async function withStyles<T>(module: Promise<T>): Promise<T> {
   styles ??= new Promise((onload, reject) => {
     const onerror = () => {

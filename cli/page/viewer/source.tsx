@@ -9,6 +9,7 @@ import { NOT_LOADED } from './load.ts';
 /** The most text that is shown. More would freeze the tab. */
 export const TEXT_BYTES_MAX = 256 * 1024;
 
+/** The interface through which the viewer reads a file, whichever server supplies it. */
 export interface ViewedFile {
   readonly path: string;
   readonly size: number;
@@ -25,6 +26,7 @@ export interface ViewedFile {
   readonly resolve: (url: string) => ReferencedFile | null;
 }
 
+/** The target of a relative URL in a viewed file, such as a picture in Markdown. */
 export interface ReferencedFile {
   /** The URL of the page that shows the target. */
   readonly href: string;
@@ -32,10 +34,12 @@ export interface ReferencedFile {
   readonly find: (signal: AbortSignal) => Promise<ViewedFile | null>;
 }
 
+/** A file's decoded text, and whether it was truncated. */
 export interface ReadText extends DecodedText {
   readonly isCut: boolean;
 }
 
+/** Builds the error that the viewer shows in place of a file's content. */
 export function noPreview(message = 'There is no preview for this file'): RequestError {
   return new RequestError({ code: 'NO_PREVIEW', message });
 }

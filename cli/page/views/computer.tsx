@@ -85,6 +85,7 @@ export function ComputerView() {
   );
 }
 
+/** A button that logs this computer's daemon out, after a confirmation. */
 export function LogOutHere() {
   return (
     <ConfirmButton

@@ -119,6 +119,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
   );
 }
 
+/** The view that replaces a group to which the user does not belong. */
 export function NotMember({ groupId }: { groupId: Id }) {
   return (
     <section class="empty">
@@ -132,6 +133,7 @@ export function NotMember({ groupId }: { groupId: Id }) {
   );
 }
 
+/** The header of a group's view: its name, member count, owner, and whether the server stores it. */
 export function GroupHead({ groupId, children }: { groupId: Id; children?: preact.ComponentChildren }) {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   const [showsStoring, setShowsStoring] = useState(false);

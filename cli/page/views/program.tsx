@@ -9,6 +9,7 @@ import { attempt } from '../widgets/notices.tsx';
 /** How often the page polls for an update. The page's server returns the result of its daily check. */
 const UPDATE_MS = 3_600_000;
 
+/** The checkbox that starts the program when the user logs in to the computer. */
 export function AtLoginSwitch() {
   const [state, setState] = useState<AtLogin | null>(null);
   useEffect(() => void request<AtLogin>('GET', '/at-login').then(setState, () => {}), []);
@@ -33,6 +34,7 @@ export function AtLoginSwitch() {
   );
 }
 
+/** Shows a download hyperlink while the server offers a newer release. */
 export function UpdateOffer() {
   const [update, setUpdate] = useState<Update | null>(null);
   const refresh = async () => setUpdate((await request<{ update: Update | null }>('GET', '/update')).update);

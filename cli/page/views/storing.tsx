@@ -16,6 +16,7 @@ const MEANING: Readonly<Record<GroupStoreStatus, string>> = {
     'Whoever runs the server can change that. Until then, a file is available only while a member’s computer that has it is on, and it is gone if all of those computers are lost.',
 };
 
+/** A button that shows whether the server stores a copy of the group. */
 export function StoringLine({ group, onClick }: { group: Group; onClick: () => void }) {
   if (group.stored === undefined) return null;
   const problem = group.store_problem && describeStoreProblem(group.store_problem);
@@ -33,6 +34,7 @@ function describeStoring({ stored = 'waiting', store_problem }: Group): string {
   return `The server ${stored === 'on' ? 'stores' : 'does not store'} this group. ${MEANING[stored] ?? MEANING.waiting}`;
 }
 
+/** The dialog in which the owner turns the server's copy of a group on or off. */
 export function StoringDialog({ group, onClose }: { group: Group; onClose: () => void }) {
   const { group_id, stored = 'waiting' } = group;
   /** The refusal that names the files that only the server has. */

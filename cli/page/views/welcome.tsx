@@ -13,6 +13,7 @@ import { useSubmit } from '../widgets/submit.ts';
 type Way = 'join' | 'login' | 'create';
 const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', create: 'Create your account' };
 
+/** The view for joining, logging in or creating an account, followed by the first-run set-up. */
 export function Welcome() {
   // Without a daemon the user needs a code, which contains the trackers' addresses.
   const [firstWay] = useState<Way>(status.value === null ? 'join' : 'login');

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 
 const STEP = 100;
 
+/** Renders the first rows of a long list, with a "Show more" button. */
 export function CardList<T>({ rows, children }: { rows: readonly T[]; children: (row: T) => ComponentChildren }) {
   const [count, setCount] = useState(STEP);
   return (

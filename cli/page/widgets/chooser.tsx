@@ -16,6 +16,7 @@ interface ChooserProps {
   readonly children: (folder: Folder) => ComponentChildren;
 }
 
+/** Browses this computer's directories, for choosing a file or directory. */
 export function PathChooser({ start, onFile, children }: ChooserProps) {
   const [folder, setFolder] = useState<Folder | null>(null);
   const [typed, setTyped] = useState(start);

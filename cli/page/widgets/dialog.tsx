@@ -61,6 +61,7 @@ interface DialogButtonProps {
   readonly children: (close: () => void) => ComponentChildren;
 }
 
+/** A button that opens the dialog that `children` renders. */
 export function DialogButton({ text, class: className = 'quiet-button', label, children }: DialogButtonProps) {
   const [isOpen, setIsOpen] = useState(false);
   return (

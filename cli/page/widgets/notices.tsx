@@ -24,11 +24,13 @@ const notices = signal<readonly Notice[]>([]);
  */
 export const dialogs = signal<readonly string[]>([]);
 
+/** Shows a success message that disappears by itself. */
 export function showNotice(text: string): void {
   const shown = add({ text, advice: null, isError: false, dialog: null });
   setTimeout(() => remove(shown), SHOWN_MS);
 }
 
+/** Shows an error message that stays until it is closed. */
 export function showErrorNotice(text: string): void {
   add({ text, advice: null, isError: true, dialog: null });
 }

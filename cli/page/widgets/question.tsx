@@ -30,6 +30,7 @@ function show(title: string, text: string, choices: readonly string[]): Promise<
   });
 }
 
+/** Renders the pending question, if any, with a button for each choice. */
 export function QuestionDialog() {
   if (question.value === null) return null;
   const { title, text, choices, onAnswer } = question.value;

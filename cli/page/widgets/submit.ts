@@ -1,6 +1,7 @@
 // Prevents double submission while a form's request is pending.
 import { useRef, useState } from 'preact/hooks';
 
+/** Returns a submit handler that runs `work`, and ignores further submissions until it has finished. */
 export function useSubmit(work: () => Promise<unknown>): {
   readonly isBusy: boolean;
   readonly submit: (event: Event) => Promise<void>;

@@ -14,6 +14,7 @@ const READ_SIZE = 2 ** 20;
 /** The files that file managers add to a directory. */
 const OS_METADATA = /(^|\/)(\.DS_Store|Thumbs\.db|desktop\.ini)$/;
 
+/** An entry of a bundle, with its location on the disk. */
 export interface Member extends TreeEntry {
   /** The member's full path, as spelled on the disk. */
   readonly source: string;

@@ -11,10 +11,13 @@ import { orNull } from '../../../codec/or-null.ts';
 import { groupStoreStatusSchema } from '../../../codec/tracker/store-api.ts';
 import type { Restic } from './restic.ts';
 
+/** The name of the server's backup inside an off-site copy. */
 export const BACKUP_FILE = 'server.backup';
 const DOCUMENT_FILE = 'copy.json';
 const DOCUMENT_SIZE_MAX = 64 * 2 ** 20;
+/** The hidden directory of a folder, which holds its marker, staging area and archive. */
 export const ARCHIVES_DIRECTORY = '.mt-kept';
+/** The start of the name of a folder's identity file. */
 export const MARKER_PREFIX = '.folder-';
 const HOST_PREFIX = 'mt-server-';
 const SHORT_ID_LENGTH = 8;
@@ -58,16 +61,21 @@ const documentSchema = v.object({
     }),
   ),
 });
+/** The content of copy.json, which describes one off-site copy. */
 export type CopyDocument = v.InferOutput<typeof documentSchema>;
+/** A group's record in an off-site copy's copy.json. */
 export type CopiedGroup = CopyDocument['groups'][number];
+/** A folder's record in an off-site copy's copy.json. */
 export type CopiedFolder = v.InferOutput<typeof folderSchema>;
 
+/** A restic snapshot in the off-site repository. */
 export interface Snapshot {
   readonly id: string;
   /** The series (`seriesOf`) of the server that made the snapshot. A restored server has a new series. */
   readonly series: string;
 }
 
+/** One off-site copy: the restic snapshot of the server's backup, with references to its folders' snapshots. */
 export interface Copy extends Snapshot {
   /** The start of the cluster key's fingerprint, which a restored server shares with the lost one. */
   readonly key: string;
@@ -91,6 +99,7 @@ export interface Copy extends Snapshot {
   }[];
 }
 
+/** The copies and folder snapshots that an off-site repository contains. */
 export interface Catalog {
   /** Newest first. */
   readonly copies: readonly Copy[];

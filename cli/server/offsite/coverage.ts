@@ -33,6 +33,7 @@ interface Source {
   readonly scannedAtMs: number;
 }
 
+/** How many of a group's files a restic snapshot contains, and which it lacks. */
 export interface Coverage {
   files: number;
   size: number;

@@ -48,6 +48,7 @@ export async function withLock<T>(
   }
 }
 
+/** Reports whether a process holds the lock of an off-site working directory. */
 export function isLocked(directory: string): boolean {
   return isLockHeld(join(directory, LOCK_FILE));
 }

@@ -76,6 +76,7 @@ export function checkOffsite(
   });
 }
 
+/** Which off-site copies are to be deleted, and which stay. */
 export interface ForgetPlan {
   readonly dropped: readonly Copy[];
   readonly remaining: readonly Copy[];

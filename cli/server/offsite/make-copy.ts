@@ -32,6 +32,7 @@ import { StoreFolders } from './store-folders.ts';
 /** The first pass, and two more if files changed during it. */
 const PASSES_MAX = 3;
 
+/** The inputs for making one off-site copy. */
 export interface RunRequest extends OffsiteContext {
   readonly rpc: DaemonRpc;
   /** How long a folder may take to catch up with its group. */

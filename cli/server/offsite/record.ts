@@ -6,6 +6,7 @@ import type { OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import type { Copy } from './copies.ts';
 import { Restic } from './restic.ts';
 
+/** The command that messages suggest for setting up off-site copies. */
 export const HOW_TO_START = 'mt offsite start REPOSITORY --recovery FILE';
 
 const BLANK: Omit<OffsiteRecord, 'id'> = {
@@ -50,10 +51,12 @@ export function requireSettings(): OffsiteSettings {
   throw new MtError('PATH_NOT_FOUND', 'This server has no off-site repository', `Give it one: ${HOW_TO_START}`);
 }
 
+/** Returns a restic runner for the repository that the settings name. */
 export function resticOf({ variables, limit, tool_dirs }: OffsiteSettings, signal: AbortSignal): Restic {
   return new Restic({ variables, limit, signal, toolDirs: tool_dirs, cacheDir: join(offsiteDir(), 'cache') });
 }
 
+/** Returns the stored record of off-site runs, or a blank one if it belongs to other settings. */
 export function readRecord(settings: OffsiteSettings | null): OffsiteRecord {
   const stored = readDocument('offsite-record');
   return { ...BLANK, id: settings?.id ?? '', ...(stored?.id === settings?.id && stored) };

@@ -9,6 +9,7 @@ const LOCKED = /repository is already locked/;
 const SECRET_NAME = /KEY|SECRET|PASS|TOKEN|SAS|PROXY/;
 const DETAIL_LENGTH_MAX = 300;
 
+/** restic failed because another process holds the repository's lock. */
 export class RepositoryLocked extends MtError {}
 
 type Kind = readonly [pattern: RegExp, code: ErrorCode, message: string, advice: string];

@@ -142,6 +142,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
   return restored;
 }
 
+/** Formats the result of `mt offsite restore`, with the steps that remain. */
 export function restoredText({ copy_id, at, groups, steps }: OffsiteRestoreResult, columns: number): string {
   const linesOf = ({ group_id, path, missing, set_aside, set_aside_in }: RestoredGroup): string[] => [
     `${group_id} ${path ? `is in ${path}` : 'has no folder in this copy'}.`,

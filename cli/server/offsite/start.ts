@@ -16,9 +16,11 @@ import { requireCredentials, unusedKeysOf } from './address.ts';
 import { findToolDirs, Restic } from './restic.ts';
 import { type ResticVariables, readEnvFile, readRecoveryFile, recoveryText } from './variables.ts';
 
+/** The default retention of off-site copies. */
 export const KEEP_DAYS = 30;
 const PASSWORD_BYTES = 24;
 
+/** The optional settings of `mt offsite start`. */
 export type StartOptions = Partial<Pick<OffsiteSettings, 'keep' | 'limit' | 'ping'>>;
 
 interface StartRequest {

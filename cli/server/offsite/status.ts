@@ -25,6 +25,7 @@ export interface OffsiteStatus
   readonly problem: string | null;
 }
 
+/** Returns the state of the off-site copies from the server's own files, without contacting the repository. */
 export function offsiteStatus(): OffsiteStatus {
   const settings = readIntactDocument('offsite');
   const isHeld = (): boolean => settings !== null && orNull(() => isLocked(offsiteDir())) === true;
@@ -68,6 +69,7 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   };
 }
 
+/** Reports whether there is no complete off-site copy of the last 48 hours. */
 export function isOverdue({ last_complete_at }: OffsiteStatus): boolean {
   return last_complete_at === null || Math.abs(Date.now() - last_complete_at) > COMPLETE_AGE_MS_MAX;
 }

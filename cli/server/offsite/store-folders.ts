@@ -15,6 +15,7 @@ const RESPONSE_MS_MAX = 30_000;
 /** The revision that a folder has reached by a scan that began at `atMs`; null if it did not catch up. */
 type Reached = { readonly revision: number; readonly atMs: number } | null;
 
+/** Finds the store's group directories for an off-site copy, after waiting for them to catch up. */
 export class StoreFolders {
   readonly #options = storedOptions() ?? {};
   /** The store's directory; null if this server has no store. */

@@ -6,6 +6,7 @@ import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { decodeText, LINE_BREAK } from '../../../codec/text/typed-text.ts';
 import { parseRepositoryAddress, requireCredentials } from './address.ts';
 
+/** The environment variables that give restic its repository and credentials. */
 export type ResticVariables = Readonly<Record<string, string>>;
 
 const FILE_SIZE_MAX = 65_536;

@@ -30,7 +30,9 @@ export const ELECTION_TICKS = 20;
  * commit.
  */
 export const ENTRY_BYTES_MAX = RPC_PAYLOAD_BYTES_MAX + BATCH_ITEMS_MAX * 160;
+/** The size limit for the entries of one Raft append message. */
 export const APPEND_BYTES_MAX = 1 * MiB;
+/** The most unacknowledged append messages that a leader sends to one follower. */
 export const INFLIGHT_MESSAGES_MAX = 64;
 /**
  * Unacknowledged bytes per follower, and so its largest transaction. With more, a slow disk would delay heartbeat
@@ -87,6 +89,7 @@ export const SNAPSHOT_CALL_MS = 30_000;
  * carries the file before the log has grown by as much, and a byte of the log takes several in the WAL.
  */
 export const FROZEN_WAL_BYTES_MIN = 1_024 * MiB;
+/** How large the WAL may grow, as a multiple of the state's size, while the state file is being copied. */
 export const FROZEN_WAL_PER_STATE_BYTE = 8;
 /** Bytes of entries read at once when applying. */
 export const APPLY_BYTES_MAX = 256 * KiB;
@@ -110,6 +113,7 @@ export const CONNECTIONS_DEFAULT: AdmissionLimits = {
  * setting up a lab with hundreds at once. The low rate keeps one address from filling the table of clients (65,536).
  */
 export const ACCOUNTS_PER_ADDRESS = { burst: 500, perSecond: 1 } as const;
+/** The rate limit on new client registrations from one IP address. */
 export const CLIENTS_PER_ADDRESS = { burst: 4_096, perSecond: 4 } as const;
 /**
  * Event streams: one per daemon and one per download, at about 5 KB each. Each is called for every change that concerns

@@ -13,6 +13,7 @@ const CHUNKS_IN_FLIGHT = 8;
 
 type Source = Pick<Driver, 'freezeState' | 'stateFile'>;
 
+/** Provides point-in-time images of the state file for other trackers, and bounds the WAL meanwhile. */
 export class StateImages {
   readonly #driver: Source;
   readonly #walBytesMin: number;
@@ -55,10 +56,12 @@ export async function settleInOrder<T>(calls: readonly Promise<T>[]): Promise<T[
   });
 }
 
+/** Returns the header that announces a state image to another tracker. */
 export function headerOf({ meta, chain, size }: StateImage): CheckpointHeader {
   return { meta: wireMeta(meta), chain, size };
 }
 
+/** Copies a Raft snapshot's metadata into its wire form. */
 export function wireMeta(meta: SnapshotMeta): CheckpointHeader['meta'] {
   const { voters, learners, info } = meta.membership;
   return { ...meta, membership: { voters: [...voters], learners: [...learners], info: { ...info } } };

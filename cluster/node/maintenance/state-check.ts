@@ -28,6 +28,7 @@ export interface StateCheckOptions {
   readonly onDiverged: (error: StateDamageError) => void;
 }
 
+/** Compares the trackers' state hashes at the same log index, to detect a diverged replica. */
 export class StateCheck {
   readonly #options: StateCheckOptions;
   /** State hashes by index. They are copies, because slices of Node's buffer pool would retain about 80 MiB in all. */

@@ -9,9 +9,11 @@ import type { Channels } from '../transport/channels.ts';
 const CALL_TIMEOUT_MS = 500;
 const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_index: null } as const;
 
+/** One tracker's status, without the fields that the querying tracker derives. */
 export type StatusRow = Omit<TrackerStatus['trackers'][number], 'lag' | 'reachable'>;
 type Entry = EngineStatus['members'][number];
 
+/** Queries every tracker for its status, and adds its lag and reachability. It needs no quorum. */
 export async function clusterStatus(own: StatusRow, engine: Engine, channels: Channels): Promise<TrackerStatus> {
   const { members, leader } = engine.status();
   const rows = await Promise.all(
@@ -53,6 +55,7 @@ export function waitingRow(number: number, note: string): StatusRow {
   return { number, address: '', role: 'learner', ...UNKNOWN, note };
 }
 
+/** Another tracker's measured clock offset. */
 export interface OtherClock {
   readonly number: number;
   /** How far it is ahead of this tracker's clock in ms, corrected by half the round trip. */

@@ -32,6 +32,7 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'OVERLOADED',
 ]);
 
+/** Reconciles the Raft membership at the leader: admits new or wiped trackers as learners, then promotes them. */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   #busy = false;

@@ -28,6 +28,7 @@ interface Listener {
   readonly deliver: (call: PeerCall) => void;
 }
 
+/** Forwards connection reversal requests to daemons over their event streams. */
 export class CallForwarder {
   readonly #channels: Pick<Channels, 'all' | 'byNumber'>;
   readonly #listeners = new Map<string, Listener>();

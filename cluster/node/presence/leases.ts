@@ -19,6 +19,7 @@ export interface HeartbeatDetails<Row> {
   /** The daemon's heartbeat pace; 1 if absent. */
   readonly pace?: number;
 }
+/** The lease renewals and download progress that one tracker forwards to the others. */
 export interface Report extends HeartbeatDetails<DownloadProgress> {
   readonly leases: Lease[];
   readonly pace: number;
@@ -40,6 +41,7 @@ interface FileParams {
 /** Pieces by file, by session. */
 type Pieces = Map<string, Map<string, number>>;
 
+/** Tracks which daemons are online and their download progress, from heartbeats and outside the log. */
 export class Leases {
   /** The heartbeat pace assigned to daemons that support pacing. */
   pace = 1;

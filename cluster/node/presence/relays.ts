@@ -11,6 +11,7 @@ const LEASE_MS = 4 * OFFER_MS;
 
 type Offer = Omit<RelayMeeting, 'pass'>;
 
+/** The relays registered with this tracker. It chooses one for two daemons, and signs their pass. */
 export class Relays {
   readonly #register = new Map<string | number, { offer: Offer; atMs: number }>();
 

@@ -2,8 +2,10 @@
 // leadership.
 import type { Index, Input, NodeId, Output, Ref, RefusalReason } from '../../raft/types.ts';
 
+/** How a leadership transfer ended. */
 export type TransferOutcome = 'done' | 'timeout' | 'aborted' | RefusalReason;
 
+/** Tracks Raft membership changes and leadership transfers until their outcome is known. */
 export class PendingChanges {
   readonly #pending = new Map<Ref, (refusal: RefusalReason | null) => void>();
   readonly #indexOf = new Map<Ref, Index>();

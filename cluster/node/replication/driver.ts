@@ -64,6 +64,7 @@ export interface ReceivedRaftSnapshot {
   readonly path: string;
 }
 
+/** Runs the pure Raft core: feeds it inputs, sends its messages, persists its writes and applies entries. */
 export class Driver {
   readonly #database: TrackerDatabase;
   readonly #host: DriverHost;

@@ -14,6 +14,7 @@ export interface ProposeOptions {
   readonly manifest?: { readonly hash: Uint8Array; readonly bytes: Uint8Array };
 }
 
+/** The replicated log as the tracker's servers see it, independent of Raft. */
 export interface Engine {
   /**
    * Proposes a command through the current leader, and waits until it is applied.
@@ -36,6 +37,7 @@ export interface Engine {
   chainAt(index: number): Uint8Array;
 }
 
+/** A tracker's Raft role, log positions and view of the membership. */
 export interface EngineStatus {
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'removed';
   /** Number of the tracker that leads, as far as this one knows. */

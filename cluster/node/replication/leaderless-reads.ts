@@ -15,6 +15,7 @@ export const LOG_END_MS = 500;
 /** The pause after a failed round. Most rounds fail during an ordinary election. */
 const PAUSE_MS = 5 * TICK_MS;
 
+/** The log positions that a leaderless read compares: the local applied index, and each voter's last change. */
 export interface LogEnds {
   /** Returns the applied index and the voters at that index. */
   applied(): { readonly index: Index; readonly voters: readonly NodeId[] };
@@ -22,6 +23,7 @@ export interface LogEnds {
   of(voter: NodeId): Promise<Index | null>;
 }
 
+/** Serves reads without a leader, once a majority of voters reports no change after the applied index. */
 export class LeaderlessReads {
   readonly #reads: ReadBarriers;
   readonly #ends: LogEnds;

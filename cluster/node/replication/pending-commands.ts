@@ -13,6 +13,7 @@ import type { Reply, ResultOf } from '../../state/log/types.ts';
 import { COMMAND_MS_DEFAULT, PENDING_COMMANDS_MAX } from '../base/settings.ts';
 import type { AcceptedChannel } from '../transport/channels.ts';
 
+/** An encoded command that is ready to be proposed or forwarded to the leader. */
 export interface Outgoing {
   readonly ref: Ref;
   readonly data: Uint8Array;
@@ -40,6 +41,7 @@ interface Forwarded {
   readonly remoteRef: Ref;
 }
 
+/** Tracks proposed commands until their outcome or deadline, and queues them for resending. */
 export class PendingCommands {
   readonly #byRef = new Map<Ref, Own | Forwarded>();
   /** This tracker's own commands that are not sent yet, or must be sent again. */

@@ -60,6 +60,7 @@ export interface RaftEngineOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** Implements `Engine` with Raft. A follower forwards commands to the leader. */
 export class RaftEngine implements Engine, DriverHost {
   readonly driver: Driver;
   /** This incarnation of this tracker, as the consensus core knows it. */

@@ -12,6 +12,7 @@ interface Reader {
   over: boolean;
 }
 
+/** Holds linearizable reads until their read index is applied. Concurrent reads share one ReadIndex request. */
 export class ReadBarriers {
   /** Readers whose read index is not requested yet. */
   #waiting: Reader[] = [];

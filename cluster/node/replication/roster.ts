@@ -4,8 +4,10 @@
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import type { Membership, NodeId, NodeInfo } from '../../raft/types.ts';
 
+/** A tracker's membership state. `awaited`: it has a number, but has not joined or has lost its disk. */
 export type MemberStanding = 'voter' | 'learner' | 'awaited' | 'removed';
 
+/** One tracker's number, address, Raft id and membership state. */
 export interface RosterEntry extends Address {
   readonly number: number;
   readonly node: NodeId;

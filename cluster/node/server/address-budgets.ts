@@ -66,6 +66,7 @@ export class ConcurrencyLimit {
   }
 }
 
+/** A tracker's rate and concurrency limits, one for each kind of costly request. */
 export class AddressBudgets {
   readonly accounts = new AddressRateLimit('new accounts', ACCOUNTS_PER_ADDRESS);
   readonly userLookups = new AddressRateLimit('questions about user names', ACCOUNTS_PER_ADDRESS);

@@ -9,6 +9,7 @@ import { sessionInfo } from '../../state/lookups.ts';
 import { locateFile } from '../../state/queries/locating.ts';
 import type { Handler, ServerContext } from './context.ts';
 
+/** Requests connection reversal: a seeder that cannot be dialled is to dial the caller. */
 export const callPeer: Handler<'call_peer'> = async (context, caller, params, { timeoutMs }) => {
   const { session, group_id, file_name, version, manifest_hash } = params;
   const { budgets, engine, reaches } = context;

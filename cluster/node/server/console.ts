@@ -29,6 +29,7 @@ import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { codeVerdictField } from './one-time-codes.ts';
 
+/** Returns a predicate for whether a session's daemon reports that it runs on the server. */
 export function isServerIn({ reaches }: ServerContext): IsServer {
   return (session) => reaches.of(session)?.is_server === true;
 }

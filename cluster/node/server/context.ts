@@ -24,6 +24,7 @@ import type { ServerHealth } from './server-health.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { TreeWatches } from './watch-tree.ts';
 
+/** The dependencies that a tracker's RPC handlers share. */
 export interface ServerContext {
   readonly engine: Engine;
   /** Returns the current state. Do not keep the result, since a Raft snapshot may replace the state. */
@@ -74,6 +75,7 @@ export interface Caller {
 }
 
 type Output<M extends keyof TrackerApi> = v.InferOutput<TrackerApi[M]['params']>;
+/** The function that serves one method of the daemon-to-tracker API. */
 export type Handler<M extends keyof TrackerApi> = (
   context: ServerContext,
   caller: Caller,

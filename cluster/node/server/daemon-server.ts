@@ -76,6 +76,7 @@ export interface DaemonServerOptions {
   readonly isStale: () => boolean;
 }
 
+/** Accepts daemons' connections at a tracker, and serves the tracker API on each. */
 export class DaemonServer {
   readonly #options: DaemonServerOptions;
   #isClosed = false;

@@ -2,11 +2,13 @@
 // many watchers delay no other work, and all changes until a stream's turn leave as one event.
 import { DELIVERY_MS_MAX } from '../base/settings.ts';
 
+/** An event stream that `Deliveries` can flush. */
 export interface Deliverable {
   /** Sends the pending event, if there is one. */
   deliver(): void;
 }
 
+/** Flushes the streams that have a pending event, for a bounded time in each turn of the event loop. */
 export class Deliveries {
   readonly #due = new Set<Deliverable>();
   #isScheduled = false;

@@ -8,6 +8,7 @@ interface Waiting {
   refuse(error: MtError): void;
 }
 
+/** Runs a limited number of jobs at once, round-robin by requester. */
 export class FairQueue {
   readonly #atOnce: number;
   readonly #waitingMax: number;

@@ -11,6 +11,7 @@ const QUIET_MS = 250;
 /** The changes of one command or batch are gathered into one notification. */
 const GATHER_MS = 2;
 
+/** A notification to a keeper that files of one group have changed. */
 export type ChangedGroup = NonNullable<EventOf<TrackerApi, 'watch_session'>['changed_groups']>[number];
 type Listener = (groups: ChangedGroup[]) => void;
 
@@ -27,6 +28,7 @@ const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
   'keeping_ended',
 ]);
 
+/** Notifies daemons with receive-only folders of changed files, at most four times a second. */
 export class KeeperNotifier {
   readonly #state: () => State;
   readonly #listeners = new Map<string, Listener>();

@@ -16,6 +16,7 @@ import { withReach } from './with-reach.ts';
 /** Once an item has this many sources, no further peer is added to the response for it. */
 const ITEM_SOURCES_ENOUGH = 6;
 
+/** Returns the sources of many small files, with one ticket for all of them. */
 export const locateBatch: Handler<'locate_batch'> = async (context, caller, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const { session, group_id, items } = params;
@@ -49,6 +50,7 @@ interface Batch {
   readonly locate: (item: Item) => LocatedFile;
 }
 
+/** Locates each small file of a batch, and signs one ticket for those that were found. */
 export function buildBatchResponse(context: ServerContext, caller: Caller, { grantee, items, locate }: Batch) {
   const piece_shifts = new Uint8Array(items.length);
   const granted: Uint8Array[] = [];

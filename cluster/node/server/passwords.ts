@@ -33,6 +33,7 @@ interface HashRequest {
   readonly subject: string;
 }
 
+/** Hashes and verifies passwords with scrypt, in a queue that is fair between addresses. */
 export class Passwords {
   readonly #queue = new FairQueue({ atOnce: AT_ONCE, waitingMax: WAITING_MAX });
   /** The dummy hash for an unknown user. No password matches it. */

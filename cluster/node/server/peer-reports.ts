@@ -8,6 +8,7 @@ import { AddressRateLimit } from './address-budgets.ts';
 /** Reports remembered for deduplication. The oldest is evicted. */
 const REMEMBERED_MAX = 10_000;
 
+/** Deduplicates and rate-limits daemons' reports of peers that sent corrupt data. */
 export class PeerReports {
   readonly #budget = new AddressRateLimit('reports', REPORTS_PER_USER);
   readonly #seen = new LRUCache<string, true>({ max: REMEMBERED_MAX });

@@ -36,6 +36,7 @@ const reportPeer: Handler<'report_peer'> = async (context, caller, params, { tim
   return {};
 };
 
+/** The RPC handlers that recheck ticket bearers' access, and take reports of banned peers. */
 export const peerHandlers: HandlerTable<'check_holders' | 'report_peer'> = {
   check_holders: checkBearers,
   report_peer: reportPeer,

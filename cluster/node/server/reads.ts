@@ -125,6 +125,7 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
   };
 };
 
+/** Signs a time-limited ticket for `grant` with the cluster key. */
 export function ticketFor({ medianClock, key }: ServerContext, grant: Omit<Ticket, 'not_before' | 'expires_at'>) {
   const nowMs = medianClock.nowMs();
   const ticket = { ...grant, not_before: nowMs - CLOCK_SKEW_MS, expires_at: nowMs + TICKET_TTL_MS };

@@ -63,6 +63,7 @@ const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, p
   return { snapshot: (await findSnapshot(context, caller, params, call)) === snapshot ? row : null };
 };
 
+/** The RPC handlers that read a group's earlier revisions and named snapshots. */
 export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
   resolve_moment: treeQueryHandler(({ state, medianClock }, actor, params) =>
     resolveMoment(state(), actor, params, medianClock.nowMs()),

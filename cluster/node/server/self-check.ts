@@ -70,6 +70,7 @@ async function dialCaller(
   }
 }
 
+/** The RPC handlers behind `mt doctor`'s checks of clocks and port reachability. */
 export const selfCheckHandlers: HandlerTable<'read_clocks' | 'dial_back'> = {
   read_clocks: readClocks,
   dial_back: dialBack,

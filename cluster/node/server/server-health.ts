@@ -9,6 +9,7 @@ const FRESH_MS = 10_000;
 const USABLE_MS = 45_000;
 const WAIT_MS_MAX = 5_000;
 
+/** Caches the health that `mt server` reports. Health that is too old is returned as unknown. */
 export class ServerHealth {
   readonly #read: () => Promise<Health>;
   readonly #nowMs: () => number;

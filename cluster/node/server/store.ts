@@ -35,4 +35,5 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
 };
 
+/** The RPC handlers that log in the server's store, and turn storing a group on or off. */
 export const storeHandlers = { store_login: storeLogin, store_group: storeGroup };

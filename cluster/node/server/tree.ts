@@ -85,6 +85,7 @@ function withoutDamaged(
   });
 }
 
+/** Wraps a query of a group's tree as an RPC handler that first waits for a read barrier. */
 export function treeQueryHandler<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {
   return async (
     context: ServerContext,
@@ -131,6 +132,7 @@ type TreeMethod =
   | 'list_devices'
   | 'watch_tree';
 
+/** The RPC handlers for a synced folder's commits and reads. */
 export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
   locate_holders: locate,

@@ -148,6 +148,7 @@ class FileStream implements FileWatcher {
   }
 }
 
+/** Streams the daemons that have a file: first all of them, then each change. */
 export const watchFile: Handler<'watch_file'> = async (context, caller, params, call) => {
   return runStream(context, caller, call, (end) => {
     const stream = new FileStream(context, caller, params, call, end);

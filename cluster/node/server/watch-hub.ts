@@ -10,6 +10,7 @@ import { EVENT_ROWS_MAX } from '../base/settings.ts';
 import type { Engine } from '../replication/engine.ts';
 import { type Deliverable, Deliveries } from './deliveries.ts';
 
+/** A `watch_file` stream, as `WatchHub` notifies it. */
 export interface FileWatcher extends Deliverable {
   readonly group_id: string;
   readonly file_name: string;
@@ -38,6 +39,7 @@ const GROUP_EVENTS = [
 /** The events that concern every session of a group's members. */
 export type GroupEvent = EventOfType<(typeof GROUP_EVENTS)[number]>;
 
+/** A `watch_session` stream, as `WatchHub` notifies it. */
 export interface SessionWatcher extends Deliverable {
   readonly userId: string;
   /** Receives one command's events in a group of which the user is a member. */
@@ -57,6 +59,7 @@ interface DaemonParams {
   readonly user: { readonly id: string };
 }
 
+/** Routes the state machine's events to the file and session streams that they concern. */
 export class WatchHub {
   readonly #state: () => State;
   readonly #byFile = new Index<FileWatcher>();

@@ -255,6 +255,7 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
   }
 }
 
+/** Streams the events that a logged-in daemon needs at once, such as revocations and its own logout. */
 export const watchSession: Handler<'watch_session'> = async (context, caller, params, call) => {
   const actor = {
     fingerprint: caller.fingerprint,

@@ -168,6 +168,7 @@ class TreeStream implements TreeWatcher {
   }
 }
 
+/** Streams a notification whenever a group has a new revision or new sources. */
 export const watchTree: Handler<'watch_tree'> = async (context, caller, { session, group_id }, call) => {
   await requireRules(context, RULES_SINCE.trees, 'A synced folder', call.timeoutMs || Number.POSITIVE_INFINITY);
   const actor: Actor = { fingerprint: caller.fingerprint, session };

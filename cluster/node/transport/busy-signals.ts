@@ -15,6 +15,7 @@ import { BUSY_SIGNAL } from '../base/settings.ts';
 /** The TLS server name that marks a connection for signals. */
 const SERVER_NAME = 'busy.invalid';
 
+/** The start-up data of the thread that signals to other trackers while the event loop is stalled. */
 export interface BusyWorkerData {
   /** Its one element changes with each tick of the event loop. */
   readonly ticks: Int32Array;
@@ -23,6 +24,7 @@ export interface BusyWorkerData {
   readonly stallMsMax: number;
 }
 
+/** Sends keepalives from a thread while the event loop stalls, so that a busy tracker causes no election. */
 export class BusySignals {
   readonly #data: BusyWorkerData;
   readonly #log: Logger;

@@ -12,6 +12,7 @@ import { RpcConnection } from '../../../codec/wire/rpc.ts';
 import { CHANNEL_KEEP_ALIVE, DIAL_BACKOFF_MS_MAX, DIAL_BACKOFF_MS_MIN } from '../base/settings.ts';
 import { type ClusterKey, dial } from './tls.ts';
 
+/** An outgoing RPC connection from one tracker to another. */
 export type ChannelConnection = RpcConnection<ChannelApi, Record<never, never>, typeof trackerHelloSchema>;
 
 export interface ChannelOptions {
@@ -26,6 +27,7 @@ export interface ChannelOptions {
   readonly onFrame: (channel: Channel, type: string, payload: Buffer) => void;
 }
 
+/** The outgoing connection to one other tracker, which is redialled with backoff. */
 export class Channel {
   readonly number: number;
   readonly address: Address;
@@ -151,6 +153,7 @@ export class Channel {
   }
 }
 
+/** Builds the error for a tracker whose data belongs to a different cluster. */
 export function otherCluster(number: number): MtError {
   return new MtError(
     'UNTRUSTED_CLUSTER',

@@ -39,6 +39,7 @@ export interface AcceptedChannel {
   send(type: string, payload: Uint8Array): void;
 }
 
+/** The callbacks through which `Channels` delivers other trackers' messages and connection changes. */
 export interface ChannelsHost {
   /** Receives a Raft message from a member of this cluster. */
   onMessage(message: Message): void;
@@ -57,6 +58,7 @@ export interface ChannelsHost {
 
 type Accepted = RpcConnection<Record<never, never>, ChannelApi, typeof trackerHelloSchema>;
 
+/** The transport between trackers: it owns their connections, and routes Raft messages by node id. */
 export class Channels {
   readonly busySignals: BusySignals;
   readonly #host: ChannelsHost;

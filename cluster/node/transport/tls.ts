@@ -24,6 +24,7 @@ export interface ClusterKey {
   readonly accepted: readonly KeyObject[];
 }
 
+/** Builds a `ClusterKey` in which the first key signs and all keys are accepted. */
 export function clusterKeyOf(privateKeys: readonly KeyObject[]): ClusterKey {
   return {
     signing: privateKeys[0]!,
@@ -32,6 +33,7 @@ export function clusterKeyOf(privateKeys: readonly KeyObject[]): ClusterKey {
   };
 }
 
+/** Creates a tracker's TLS key and certificate, signed by the cluster key. */
 export function makeIdentity(key: ClusterKey, number: number): Promise<TlsIdentity> {
   return makeTrackerIdentity(key.signing, number, key.companion);
 }
@@ -118,6 +120,7 @@ export function closeServer(server: Server, sockets: ReadonlySet<Socket>): Promi
   });
 }
 
+/** Returns the TLS options of a tracker's listener. The caller must check the client's certificate. */
 export function serverOptionsOf(identity: TlsIdentity): TlsOptions {
   return {
     key: identity.keyPem,

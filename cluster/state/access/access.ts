@@ -69,10 +69,12 @@ export function requireAccess(tx: Transaction, command: Command): void {
   if ('file_name' in payload) requireUnlocked(tx.state.entries.file(group, payload.file_name), user);
 }
 
+/** Returns the lock on an entry, if the entry is a current file and has one. */
 export function lockOf(entry: Entry | undefined): Lock | undefined {
   return entry?.kind === 'file' && entry.retired === 0 ? entry.group.tree?.locks.get(entry.id) : undefined;
 }
 
+/** Reports whether somebody other than `user` holds the entry's lock. */
 export function isLockedAgainst(entry: Entry | undefined, user: Pick<User, 'id'>): boolean {
   const lock = lockOf(entry);
   return lock !== undefined && lock.user.id !== user.id;

@@ -75,6 +75,7 @@ export function requireNotThrottled(state: State, attempt: LoginAttempt): void {
   if (waitMs > 0) throw tooManyAttempts(waitMs);
 }
 
+/** Builds the error for a throttled login, which states how long to wait. */
 export function tooManyAttempts(waitMs: number): MtError {
   const seconds = Math.ceil(waitMs / 1000);
   const wait = `${seconds} ${seconds === 1 ? 'second' : 'seconds'}`;
@@ -89,6 +90,7 @@ export function tooManyAttempts(waitMs: number): MtError {
   );
 }
 
+/** Adds a failed login to each throttling counter that applies to the attempt. */
 export function countFailure(state: State, attempt: LoginAttempt): void {
   for (const count of countsOf(state, attempt)) addTo(state, count);
 }

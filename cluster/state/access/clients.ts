@@ -10,6 +10,7 @@ import type { User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Transaction } from './transaction.ts';
 
+/** Registers a client id for exactly-once requests, evicting other clients if the table is full. Idempotent. */
 export function registerClient(
   tx: Transaction,
   { client_id }: Payloads['register_client'],
@@ -40,6 +41,7 @@ export type Admission =
   | { readonly client: Client }
   | { readonly client: null; readonly reply: Reply; readonly repeated: boolean };
 
+/** Deduplicates a command: returns its client if it is new, and otherwise the stored reply or a refusal. */
 export function admitRequest(state: State, command: Command): Admission {
   const client = state.clients.get(command.clientId!);
   if (client === undefined || client.fingerprint !== command.actor.fingerprint) {
@@ -60,6 +62,7 @@ export function admitRequest(state: State, command: Command): Admission {
   return { client };
 }
 
+/** Stores a command's reply for retries, and evicts clients if too many replies are stored. */
 export function recordReply(state: State, client: Client, seq: number, reply: Reply): void {
   state.addReply(new StoredReply(client, seq, JSON.stringify(reply)));
   if (state.replyCount > REPLIES_MAX) evictClients(state, REPLIES_MAX / EVICTED_SHARE, ({ replies }) => replies.size);

@@ -60,6 +60,7 @@ export function requireNotRetired(group: Group, daemon: Daemon): void {
   );
 }
 
+/** Returns the membership of the daemon's user. Throws if there is none, or the computer was retired. */
 export function requireMember(group: Group, daemon: Daemon): Member {
   const { user } = daemon;
   const member = group.memberOrStore(user.id);
@@ -94,6 +95,7 @@ export function requireMemberNamed(group: Group, userId: string): Member {
   );
 }
 
+/** Builds the error for naming the store's account where a person's is required. */
 export function notAPerson(storeId: string): MtError {
   return new MtError(
     'FORBIDDEN',
@@ -150,14 +152,17 @@ export function requireFile(state: State, group: Group, name: string): File {
   );
 }
 
+/** Throws PROTOCOL_VERSION for the feature `what` unless the log rules support synced trees. */
 export function requireTreeRules(state: State, what: string): void {
   if (state.version < RULES_SINCE.trees) throw needsNewerTrackers(what);
 }
 
+/** Throws PROTOCOL_VERSION for the feature `what` unless the log rules support group admins. */
 export function requirePeopleRules(state: State, what: string): void {
   if (state.version < RULES_SINCE.admins) throw needsNewerTrackers(what);
 }
 
+/** Builds the error for a feature that the cluster's log rules do not support yet. */
 export function needsNewerTrackers(what: string): MtError {
   return new MtError(
     'PROTOCOL_VERSION',

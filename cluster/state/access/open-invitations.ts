@@ -14,6 +14,7 @@ export function invitationsInto(state: State, group: Group): Invitation[] {
   return [...makers].flatMap((user) => [...user.invitations.values()].filter((one) => one.groups.includes(group)));
 }
 
+/** Reports whether an invitation is used up or has expired. */
 export function isInvitationExhausted(invitation: Invitation, elapsedMs: number, nowMs = 0): boolean {
   return invitation.usesLeft === 0 || invitation.endsAt <= elapsedMs || isPastDate(invitation, nowMs);
 }

@@ -16,6 +16,7 @@ import type { State } from '../model/state.ts';
 import { isRetiredFrom, requireSession } from './guards.ts';
 import { requirePerson } from './people.ts';
 
+/** Reports whether the user is an operator whose current authenticator app is trusted for that role. */
 export function hasOperatorAuthenticator(state: State, user: User): boolean {
   const app = state.factors.authenticatorOf(user);
   return app !== undefined && state.operators.roleOf(user)?.authenticatorVersion === app.version;

@@ -26,6 +26,7 @@ export function wrongCountOf({ user, wrongCount, wrongUnder }: Authenticator): n
   return wrongUnder === user.password.version ? wrongCount : 0;
 }
 
+/** Reports whether too many consecutive wrong codes have locked an authenticator app. */
 export function isAuthenticatorBlocked(app: Authenticator): boolean {
   return wrongCountOf(app) >= WRONG_CODES_MAX;
 }

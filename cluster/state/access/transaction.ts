@@ -12,6 +12,7 @@ import { requireSession } from './guards.ts';
  */
 export type Rules = { readonly [T in CommandType]: (tx: Transaction, payload: Payloads[T]) => ResultOf<T> };
 
+/** The context of one command's handler: the state, the caller and the emitted events. It has no rollback. */
 export class Transaction {
   readonly state: State;
   readonly actor: Actor;

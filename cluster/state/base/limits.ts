@@ -23,6 +23,7 @@ export const FILES_PER_USER_DEFAULT = 100_000;
 export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
 /** The limits of a new cluster: 4,000,000 files with their directories, and 50 TB. */
 export const FILES_PER_USER_NEW = 4_000_000;
+/** The per-user metadata quota of a new cluster, in bytes. */
 export const METADATA_PER_USER_NEW = 16 * GIB;
 /** A new cluster's limit on files, directories and symlinks across all accounts. Each takes about 750 bytes of disk. */
 export const ENTRIES_TOTAL_NEW = 5_000_000;
@@ -89,6 +90,7 @@ export const FOLDERS_PER_MEMBER_MAX = 256;
  * older ones reloads the tree.
  */
 export const TOMBSTONES_KEPT = 200_000;
+/** How many of a group's directory moves outlast expiry, so that lagging folders can still follow the feed. */
 export const MOVES_KEPT = 10_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;
@@ -127,6 +129,7 @@ export const CLIENT_IDLE_MS = 7 * 24 * HOUR_MS;
 
 /** Failed logins that cost nothing. An address has more, since a team may sit behind one. */
 export const FREE_FAILURES_PER_USER = 5;
+/** The failed logins from one address before throttling begins. */
 export const FREE_FAILURES_PER_ADDRESS = 20;
 /** The first wait; it doubles with each failure up to the longest one. */
 export const LOGIN_WAIT_FIRST_MS = SECOND_MS;
@@ -137,6 +140,7 @@ export const LOGIN_WAIT_MAX_MS = 5 * MINUTE_MS;
  * it delays the others for at most a tenth of the time.
  */
 export const FREE_FAILURES_OF_VISITORS = 50;
+/** The longest login delay that the failure counter shared by a gateway's visitors imposes. */
 export const VISITORS_WAIT_MAX_MS = 30 * SECOND_MS;
 /** A failure counter expires this long after its last failure. */
 export const FAILURES_TTL_MS = HOUR_MS;
@@ -148,6 +152,7 @@ export const EXPIRED_PER_COMMAND_MAX = 1_000;
 
 /** The commits in one `reports` entry, and the contents that they name in all: about 30 ms of work each. */
 export const REPORTS_MAX = 500;
+/** The most content hashes that the commits batched into one log entry may report. */
 export const REPORTED_CONTENTS_MAX = 2_000;
 
 /** The audit trail's rows for one session, app password or link. Its further downloads of that day are only counted. */

@@ -21,14 +21,17 @@ export function hasPast(past: string, hash: string): boolean {
   return split(past).includes(pastPrefixOf(hash));
 }
 
+/** Reports whether a path's list of past contents records `hash` as lost. */
 export function hasLost(past: string, hash: string): boolean {
   return lostPrefixesOf(past).includes(pastPrefixOf(hash));
 }
 
+/** Returns a path's list of past contents with `hash` added as superseded. */
 export function withPast(past: string, hash: string): string {
   return mergePast(past, pastPrefixOf(hash));
 }
 
+/** Returns a path's list of past contents with `hash` added as lost. */
 export function withLost(past: string, hash: string): string {
   return mergePast(past, toggled(pastPrefixOf(hash)));
 }
@@ -53,6 +56,7 @@ export function pastPrefixesOf(past: string): string[] {
   return split(past).map(plain);
 }
 
+/** Returns the hash prefixes that a path's list of past contents records as lost. */
 export function lostPrefixesOf(past: string): string[] {
   return LOST.test(past)
     ? split(past)

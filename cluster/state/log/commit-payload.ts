@@ -7,6 +7,7 @@ import { printable } from '../../../codec/ids.ts';
 import { type Commit, type CommitStep, folderStateSchema } from '../../../codec/tracker/tree-rpc.ts';
 import type { Payloads } from './payloads.ts';
 
+/** One step of a folder's commit, in the form that the log stores. */
 export type LoggedStep = Payloads['commit']['steps'][number];
 
 /** Returns the log payload for a commit request. @throws MtError PROTOCOL if a manifest is malformed. */

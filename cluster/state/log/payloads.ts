@@ -62,6 +62,7 @@ const codeVerdictSchema = v.strictObject({
   /** The time step of an app's code, or the position of a recovery code; null if the code is wrong. */
   match: v.nullable(countSchema),
 });
+/** The receiving tracker's result of checking a second-factor code, which is logged instead of the code. */
 export type CodeVerdict = v.InferOutput<typeof codeVerdictSchema>;
 const withCode = { code: since(RULES_SINCE.secondFactor, v.optional(codeVerdictSchema)) };
 const withLoginCode = { login_code: since(RULES_SINCE.secondFactor, v.optional(hashedCodeSchema)) };
@@ -99,6 +100,7 @@ const reportSchema = v.strictObject({
   ),
 });
 
+/** The payload schema of each log command, by command type. */
 export const payloads = {
   register_client: v.strictObject({ client_id: tokenSchema }),
 
@@ -302,8 +304,10 @@ export const payloads = {
 } as const;
 
 export type CommandType = keyof typeof payloads;
+/** The payload type of each log command, by command type. */
 export type Payloads = { readonly [T in CommandType]: v.InferOutput<(typeof payloads)[T]> };
 
 /** The sender: the fingerprint of the daemon's TLS key, or null for the cluster itself. */
 export const actorFingerprintSchema = v.nullable(fingerprintSchema);
+/** The session id of a command's caller, or null if it has none. */
 export const actorSessionSchema = v.nullable(tokenSchema);

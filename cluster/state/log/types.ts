@@ -74,6 +74,7 @@ export type ResultOf<T extends CommandType> = T extends keyof TrackerApi
       ? { readonly ended_invitations?: number; readonly suspended_links?: number }
       : Readonly<Record<never, never>>;
 
+/** The outcome of applying a command: its result or its error. */
 export type Reply<T extends CommandType = CommandType> =
   | { readonly ok: true; readonly result: ResultOf<T> }
   | { readonly ok: false; readonly error: ErrorWire };

@@ -5,6 +5,7 @@ import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import type { Entry } from './entry.ts';
 import { type Group, TABLE, type User } from './records.ts';
 
+/** The owner, scope, rights and expiry with which an app password was created. */
 export interface AppPasswordTerms {
   /** In hex. */
   readonly secretHash: string;
@@ -28,6 +29,7 @@ export interface AppPasswordTerms {
   readonly expiresAt: number;
 }
 
+/** The record of a credential that gives an app access to one group or directory through the gateway. */
 export class AppPassword extends StateRecord {
   readonly terms: AppPasswordTerms;
   /** The approximate time of the last use in Unix ms; 0 before the first. */

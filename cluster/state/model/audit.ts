@@ -46,9 +46,12 @@ const AUDIT = {
 } as const;
 export type NewAuditRow = RowOf<typeof AUDIT>;
 export type StoredAuditRow = Stored<typeof AUDIT>;
+/** An audit row's sort key, which also serves as a paging cursor. */
 export type AuditKey = readonly [at: number, logIndex: number, position: number];
+/** An indexed column by which the audit trail can be filtered. */
 export type AuditColumn = 'actor' | 'user' | 'group_id';
 
+/** The table of the audit trail. Only age removes a row. */
 export class Audit {
   readonly table: Table<typeof AUDIT>;
   readonly #storage: Storage;
@@ -84,6 +87,7 @@ export class Audit {
   }
 }
 
+/** Returns the key of the audit row that counts all of a link's downloads. */
 export function totalTallyOf(linkId: string): string {
   return `total ${linkId}`;
 }

@@ -36,6 +36,7 @@ export class Client extends StateRecord implements LruNode<Client> {
   }
 }
 
+/** A command's reply, kept until its client acknowledges it so that a retry gets the same reply. */
 export class StoredReply extends StateRecord {
   readonly client: Client;
   readonly seq: number;
@@ -69,6 +70,7 @@ export class StoredReply extends StateRecord {
  */
 export const FAILURE_KINDS = ['user', 'address', 'nobody', 'device'] as const;
 
+/** The count of failed logins under one key, such as an account or an address, for throttling. */
 export class FailureCounter extends StateRecord implements LruNode<FailureCounter> {
   readonly kind: (typeof FAILURE_KINDS)[number];
   readonly key: string;

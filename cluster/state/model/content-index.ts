@@ -12,12 +12,14 @@ const WRITES_PER_DELETION = 8;
 /** Sorts the earlier versions of a content behind its current ones. */
 const RETIRED_RANK = 2 ** 46;
 
+/** The SQL that creates the table of `ContentIndex`. */
 export const CONTENT_INDEX = `CREATE TABLE contents (level INTEGER, prefix INTEGER, rank INTEGER, entry INTEGER,
   PRIMARY KEY (level, prefix, rank, entry)) WITHOUT ROWID;`;
 /** Selects rows of `entries` by prefix and a range of ranks. */
 export const IN_CONTENT_INDEX =
   'rowid IN (SELECT entry FROM contents WHERE level IN (0, 1) AND prefix = ? AND rank > ? AND rank <= ?)';
 
+/** The columns of a file version from which `ContentIndex` derives its key. */
 export interface IndexedVersion {
   readonly rowid: number;
   readonly tree: number;
@@ -36,6 +38,7 @@ export function rankOf({ id, retired }: Pick<IndexedVersion, 'id' | 'retired'>):
   return retired === 0 ? id : RETIRED_RANK + retired;
 }
 
+/** Finds file versions by content hash. New keys go to a small level first, to limit random disk writes. */
 export class ContentIndex {
   readonly #storage: Storage;
   /** The number of keys in level 0, counted lazily. */

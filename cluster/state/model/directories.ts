@@ -68,6 +68,7 @@ const MOVES = {
     path: "old_parent, old_name || '/', revision, dir",
   },
 } as const;
+/** The stored record of one directory move. */
 export type Move = Stored<typeof MOVES>;
 
 /** The most directories in the cache: about 5 MiB. */
@@ -81,12 +82,14 @@ export function derivedNumber(...key: (string | number)[]): number {
   return 2 * (2 ** 48 + checksumOf(key));
 }
 
+/** Derives an unused number for a group created under log rules 1 to 3, which assigned none. */
 export function oldGroupNumber({ groupsByNumber }: State, id: string, createdAt: number): number {
   let number = derivedNumber(id, createdAt) + 1;
   while (groupsByNumber.has(number)) number += 2;
   return number;
 }
 
+/** A node in a group's directory hierarchy. It caches its path, which it derives from its ancestors. */
 export class Directory {
   readonly id: number;
   readonly group: Group;
@@ -142,6 +145,7 @@ export class Directory {
   }
 }
 
+/** The tables of all groups' directories and their moves, with a cache of `Directory` objects. */
 export class Directories {
   readonly table: Table<typeof DIRECTORIES>;
   readonly moves: Table<typeof MOVES>;

@@ -68,6 +68,7 @@ function keyOf(of: NameSubject): string {
   return 'id' in of ? `${of.kind}/${of.id}` : of.kind;
 }
 
+/** Reports whether two display names are equal, ignoring case. */
 export function isSameName(a: string, b: string): boolean {
   return fold(a) === fold(b);
 }

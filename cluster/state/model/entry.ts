@@ -78,6 +78,7 @@ export const ENTRIES = {
 } as const;
 export type EntryRow = Stored<typeof ENTRIES>;
 
+/** The placeholder for a change whose author and time are not recorded. */
 export const NO_STAMP: Stamp = { by: '', at: 0 };
 const NO_FILE_CONTENT: Content = { size: 0, sha1: '', pieceSize: 0, pieceCount: 0, manifestHash: '' };
 
@@ -201,6 +202,7 @@ export function hasValidPath({ dir, path }: Entry): boolean {
   return dir.lastMove === 0 || pathProblem(path) === null;
 }
 
+/** Converts an entry to the columns of its SQLite row. */
 export function rowOf(entry: Entry): RowOf<typeof ENTRIES> {
   const { dir, kind, retired, content, stamp, target } = entry;
   return {
@@ -275,6 +277,7 @@ export function packTime(mtime: number | null): number {
   return mtime === null ? 0 : mtime < 0 ? mtime : mtime + 1;
 }
 
+/** Decodes a stored modification time, in which 0 means unknown and times from 0 up are offset by 1. */
 export function unpackTime(packed: number): number | null {
   return packed === 0 ? null : packed < 0 ? packed : packed - 1;
 }

@@ -33,11 +33,13 @@ const EVENTS = {
   indexes: { age: 'tree, log_index, position', file: "tree, file, log_index, position WHERE file > ''" },
 } as const;
 export type HistoryEvent = Stored<typeof EVENTS>;
+/** A history event's sort key, which also serves as a paging cursor. */
 export type EventKey = Pick<HistoryEvent, 'log_index' | 'position'>;
 
 export const BEFORE_ALL_EVENTS: EventKey = { log_index: 0, position: 0 };
 export const AFTER_ALL_EVENTS: EventKey = { log_index: Number.MAX_SAFE_INTEGER, position: 0 };
 
+/** The table of the groups' history events, which `mt history` lists. */
 export class Events {
   readonly table: Table<typeof EVENTS>;
   readonly #state: State;

@@ -32,6 +32,7 @@ export interface GatewaySession {
   readonly isInherited: boolean;
 }
 
+/** The target, mode, limits and credentials of a public link. */
 export interface LinkTerms {
   readonly id: string;
   readonly group: Group;
@@ -67,6 +68,7 @@ export interface LinkLosses {
   readonly purged: number;
 }
 
+/** The record of a public link: its terms, its suspension, and what was uploaded through it. */
 export class Link extends StateRecord {
   /** Changed only by `GatewayRecords`. */
   terms: LinkTerms;

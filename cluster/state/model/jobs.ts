@@ -29,6 +29,7 @@ export interface JobKey {
   readonly subject: string;
 }
 
+/** Resumable work of the state machine that may be too large for one command. */
 export class Job extends StateRecord implements JobKey {
   readonly kind: JobKey['kind'];
   readonly tree: number;
@@ -67,6 +68,7 @@ const byKey: Compare<Job, JobKey> = (job, key) =>
   job.tree - key.tree ||
   compareText(job.subject, key.subject);
 
+/** The state machine's unfinished jobs, indexed by key and by the order in which they run. */
 export class Jobs {
   readonly byKey = new SortedList<Job, JobKey>(byKey);
   readonly byTurn = new SortedList<Job, Job>((job, other) => job.turn - other.turn || byKey(job, other));

@@ -15,6 +15,7 @@ const byGroupAndDaemon: Compare<Keeper, KeeperKey> = ({ group, daemon }, key) =>
   compareText(daemon.user.id, key.daemon.user.id) ||
   compareText(daemon.fingerprint, key.daemon.fingerprint);
 
+/** The record that a daemon keeps a copy of a group's files. */
 export class Keeper extends StateRecord implements KeeperKey {
   readonly group: Group;
   readonly daemon: Daemon;
@@ -31,6 +32,7 @@ export class Keeper extends StateRecord implements KeeperKey {
   }
 }
 
+/** The index of which daemons keep copies of which groups. */
 export class Keepers {
   readonly #keepers = new SortedList<Keeper, KeeperKey>(byGroupAndDaemon);
   readonly #groups = new Map<Daemon, Set<Group>>();

@@ -4,6 +4,7 @@ import type { Row } from '../storage/content-hash.ts';
 import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import { TABLE, type User } from './records.ts';
 
+/** The record that an account has the role that manages the server. */
 export class Operator extends StateRecord {
   readonly user: User;
   /** The version of the authenticator that is trusted for the role; 0 for none. */
@@ -46,6 +47,7 @@ export class SuspendedAccount extends StateRecord {
   }
 }
 
+/** The records of operator roles and of suspended accounts. */
 export class Operators {
   readonly #records: RecordStorage;
   readonly #roles = new Map<User, Operator>();

@@ -29,6 +29,7 @@ const PURGES = {
  */
 export const ANY_CONTENT = '*';
 
+/** The permanent record of which contents were purged from which paths of each group. */
 export class Purges {
   readonly table: Table<typeof PURGES>;
   readonly #state: State;

@@ -72,6 +72,7 @@ export interface StoredPassword {
   readonly version: number;
 }
 
+/** Orders groups by id. */
 export const byGroup: Compare<Group, string> = (group, id) => compareText(group.id, id);
 const byMember: Compare<Member, string> = (member, userId) => compareText(member.user.id, userId);
 const byRequest: Compare<JoinRequest, string> = (request, userId) => compareText(request.user.id, userId);
@@ -91,6 +92,7 @@ export function keyOfDaemon({ user, fingerprint }: DaemonKey): string {
 /** A read-only empty list, shared by all groups until their first join request (state.ts). */
 export const NO_REQUESTS = new SortedList<JoinRequest, string>(byRequest);
 const NO_FOLDERS: readonly Folder[] = [];
+/** Creates an empty sorted list of join requests. */
 export const requestList = () => new SortedList<JoinRequest, string>(byRequest);
 
 export class User extends StateRecord {
@@ -152,6 +154,7 @@ export class User extends StateRecord {
   }
 }
 
+/** The record of a set of members who share one file tree. */
 export class Group extends StateRecord {
   readonly id: string;
   /** The group's key in the tables. A later group of the same name gets a new number. */
@@ -217,12 +220,15 @@ export const COUNTED_KINDS = [
   'fetches',
   'moves',
 ] as const;
+/** The name of one counter in `GroupCounts`. */
 export type CountedKind = (typeof COUNTED_KINDS)[number];
 
 type Counts = Record<CountedKind, number>;
 
+/** Returns a new set of a group's counters, all zero. */
 export const noCounts = (): Counts => Object.fromEntries(COUNTED_KINDS.map((name) => [name, 0])) as Counts;
 
+/** A group's counts of files, versions and history rows, and how far its history has been trimmed. */
 export class GroupCounts extends StateRecord implements Counts {
   readonly group: Group;
   files = 0;
@@ -264,6 +270,7 @@ interface Added {
   readonly isTrusted: boolean;
 }
 
+/** The record of one user's membership and role in one group. */
 export class Member extends StateRecord {
   readonly group: Group;
   readonly user: User;
@@ -501,6 +508,7 @@ export interface SessionProof {
 
 const NO_PROOF: SessionProof = { isByClusterKey: false, authenticatorVersion: 0, codeAt: 0 };
 
+/** The record of a login, bound to one TLS key, with its address and presence. */
 export class Session extends StateRecord {
   readonly id: string;
   readonly daemon: Daemon;

@@ -22,6 +22,7 @@ const OLD_REVISIONS = { name: 'old_revisions', columns: {}, local: COLUMNS, inde
 
 const OLD_AT_ONCE = 20_000;
 
+/** The table that maps each revision of a group's tree to its time. */
 export class Revisions {
   readonly #table: Table<typeof REVISIONS>;
   readonly #old: Table<typeof OLD_REVISIONS>;

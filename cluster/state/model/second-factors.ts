@@ -4,6 +4,7 @@ import type { Row } from '../storage/content-hash.ts';
 import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import { TABLE, type User } from './records.ts';
 
+/** The record of a user's TOTP app: its secret, recovery codes and count of wrong codes. */
 export class Authenticator extends StateRecord {
   readonly user: User;
   /** In hex. Not encrypted: the backups of a server contain the only key that could seal it. */
@@ -31,6 +32,7 @@ export class Authenticator extends StateRecord {
   }
 }
 
+/** The owner, secret hash and expiry of a code that serves as the second factor for one login. */
 export interface LoginCodeTerms {
   readonly id: string;
   readonly user: User;
@@ -67,6 +69,7 @@ export class LoginCode extends StateRecord {
   }
 }
 
+/** The records of all users' authenticator apps and login codes. */
 export class SecondFactors {
   readonly #records: RecordStorage;
   readonly #apps = new Map<User, Authenticator>();

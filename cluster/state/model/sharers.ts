@@ -31,6 +31,7 @@ const CACHED_MAX = 50_000;
 /** The id of a set that has no row yet. */
 const UNSTORED = -1;
 
+/** A daemon that has, or is downloading, a version of a file. */
 export interface Sharer {
   readonly daemon: Daemon;
   /** False while the daemon downloads the file. */
@@ -93,6 +94,7 @@ export class SharerSet {
 
 export const NO_SHARERS = new SharerSet(0, [], []);
 
+/** Interns the sets of daemons that have a version, so that each distinct set is stored once. */
 export class SharerSets {
   readonly table: Table<typeof SETS>;
   readonly #state: State;
@@ -253,6 +255,7 @@ function textOf(items: readonly Sharer[], retiredHolders: readonly string[]): st
   return sharers.concat(retiredHolders).join(' ');
 }
 
+/** Orders daemons by user id, and then by key fingerprint. */
 export function compareDaemons(daemon: DaemonKey, key: DaemonKey): number {
   if (daemon === key) return 0;
   return compareText(daemon.user.id, key.user.id) || compareText(daemon.fingerprint, key.fingerprint);

@@ -67,6 +67,7 @@ export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits
   readonly lastDirectory: number;
 };
 
+/** The trackers' replicated state: accounts, groups and sessions in memory, and trees and history in SQLite. */
 export class State extends Callers {
   readonly storage: Storage;
   readonly records: RecordStorage;

@@ -26,6 +26,7 @@ const TALLIES = {
   local: {},
   indexes: { key: 'dir, sharers, kind, owner' },
 } as const;
+/** The count and size of the entries below a directory that have one kind, owner and set of sharers. */
 export type Tally = Stored<typeof TALLIES>;
 
 /** `version`: an earlier version, or one of a removed file. */
@@ -41,6 +42,7 @@ export function talliedSize(tallies: readonly Tally[]): number {
   return Math.min(size, Number.MAX_SAFE_INTEGER);
 }
 
+/** The table of each directory's recursive totals, by kind, owner and set of sharers. */
 export class Tallies {
   readonly table: Table<typeof TALLIES>;
   /** Changes of the directories' own entries that are not written yet. */

@@ -112,11 +112,13 @@ export class IgnoreRule extends StateRecord {
   }
 }
 
+/** Identifies a synced folder by its group, its daemon and its own id. */
 export interface FolderKey {
   readonly group: { readonly id: string };
   readonly daemon: { readonly user: { readonly id: string }; readonly fingerprint: string };
   readonly id: string;
 }
+/** Orders folders by group, user, daemon fingerprint and id. */
 export const byFolder: Compare<Folder, FolderKey> = ({ group, daemon, id }, key) =>
   compareText(group.id, key.group.id) ||
   compareText(daemon.user.id, key.daemon.user.id) ||

@@ -21,6 +21,7 @@ import { forgetVersion, versionsAt } from '../tree/versions.ts';
 const RETIRED_FILES_MAX = 100_000;
 /** Unpinned spans of all groups. Beyond that, a sixteenth of the largest timeline goes. */
 const SPANS_MAX = 500_000;
+/** The cluster's limit on history rows that snapshots retain, under log rules 1 to 3. */
 export const PINNED_SPANS_MAX = 2_000_000;
 const TOMBSTONES_MAX = 1_000_000;
 const TOMBSTONES_PER_GROUP_MAX = 200_000;

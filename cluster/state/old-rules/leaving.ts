@@ -9,6 +9,7 @@ import type { State } from '../model/state.ts';
 import { dropFile, endShare, setPublisher } from '../rules/files/files.ts';
 import { enforceMetadataQuota } from './count-limits.ts';
 
+/** Removes a departing member's shares one file at a time, as log rules 1 to 3 require. */
 export function endSharesSingly(tx: Transaction, group: Group, user: User): void {
   const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(tx.state, group, daemon) }));
   // Retired versions go first, since a file that is removed now inherits the sharers of its content's earlier versions.

@@ -6,6 +6,7 @@ import { type Group, type Invitation, Redemption, type User } from '../model/rec
 import type { State } from '../model/state.ts';
 import { fileTallies } from '../queries/totals.ts';
 
+/** Migrates the state to log rules 8, inferring who used each invitation and what retired computers held. */
 export function beginRules8(state: State): void {
   for (const invitation of state.invitations.values()) {
     if (isInvitationExhausted(invitation, state.elapsed)) continue;

@@ -23,6 +23,7 @@ const RECENT_PER_GROUP_MAX = 10;
 const RECENT_EXAMINED_MAX = 4_000;
 const FILE_CHANGES: ReadonlySet<string> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
 
+/** Returns one filtered page of a group's changes, newest first. */
 export function listActivity(state: State, actor: Actor, query: ActivityQuery): ActivityPage {
   const group = requireSyncedGroup(state, actor, query.group_id);
   const reader = new ActivityReader(state, group, query.before ?? AFTER_ALL_EVENTS, query.after ?? undefined);
@@ -47,6 +48,7 @@ function filterOf(state: State, group: Group, { user_id, directory }: ActivityQu
   return (event) => (user_id === null || event.user === user_id) && (directory === '' || isInDirectory(event));
 }
 
+/** Returns the latest changes across the caller's groups, newest first. */
 export function listRecent(state: State, actor: Actor): { rows: RecentRow[] } {
   const { daemon } = requireSession(state, actor);
   const groups = [...daemon.user.groups]

@@ -9,6 +9,7 @@ import type { State } from '../model/state.ts';
 import { type PathState, stateOf, stateOfPath } from '../tree/path-history.ts';
 import { describeEvent } from './version-queries.ts';
 
+/** A history event, resolved to the entry that it changed. */
 export interface EntryActivity {
   readonly event: HistoryEvent;
   /** '' if the event concerns no entry. */
@@ -19,6 +20,7 @@ export interface EntryActivity {
   readonly subject: PathState | null;
 }
 
+/** Reads a group's history backwards as changes to entries, pairing the two events of each rename. */
 export class ActivityReader {
   readonly #state: State;
   readonly #group: Group;

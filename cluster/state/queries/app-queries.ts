@@ -79,10 +79,12 @@ export function isOwnNewFile(app: AppPassword, { writer, by, publishedAt }: Entr
   return writer === app.writer && by === app.terms.user.id && nowMs - publishedAt <= NEW_FILE_MS;
 }
 
+/** Reports whether an app password's recorded last use is old enough to be updated. */
 export function shouldRecordUse({ usedAt }: AppPassword, nowMs: number): boolean {
   return nowMs - usedAt >= USE_NOTED_MS;
 }
 
+/** Returns what a gateway needs to serve an app password: its user, directory, rights and ignore rules. */
 export function appViewOf(state: State, { app, root }: ResolvedAppPassword, nowMs: number): AppView {
   const { user, group, firstPath } = app.terms;
   const isVacant = firstPath !== root && state.entries.at(group, firstPath) === undefined;
@@ -109,6 +111,7 @@ export function pathBelow(root: string, path: string): string {
   throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
 }
 
+/** Looks up a path below an app password's directory, with its parent and any name that differs only in case. */
 export function statForApp(state: State, { app, root }: ResolvedAppPassword, relative: string): AppStat {
   const { group, entry: id } = app.terms;
   const may_write = mayWrite(app);

@@ -4,6 +4,7 @@ import type { File } from '../model/entry.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
 import { remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
+/** A function that returns whether a version can be fetched now, later or never. */
 export type AvailabilityOf = (file: File | undefined) => Availability;
 
 /**

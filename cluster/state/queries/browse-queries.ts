@@ -49,6 +49,7 @@ interface Range {
   readonly resume: string | null;
 }
 
+/** Returns one sorted page of a directory or a search, or a single entry, for the file manager. */
 export function browse(
   state: State,
   actor: Actor,

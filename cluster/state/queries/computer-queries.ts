@@ -267,6 +267,7 @@ function withReleased(state: State, damagedIn: DamagedIn): DamagedIn {
   };
 }
 
+/** Converts a version to its row in a list of versions that have no other copy. */
 export function onlyCopyOf({ group, path, version }: File): OnlyCopy {
   return { group_id: group.id, path, version };
 }

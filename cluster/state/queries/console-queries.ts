@@ -33,6 +33,7 @@ const HIDDEN_PATH = '…';
 type OfPart = PageParams & { readonly part?: string | undefined };
 type UserParams = PageParams & { readonly user_id: string | null };
 
+/** Returns whether the caller is an operator, and whether their authenticator app is trusted for that role. */
 export function roleOf(state: State, actor: Actor): { operator: boolean; app: boolean; can_set_up?: true } {
   const { daemon, proof } = requireSession(state, actor);
   const operator = state.operators.roleOf(daemon.user) !== undefined;
@@ -45,6 +46,7 @@ function hasUntrustedAuthenticator(state: State, user: User): boolean {
   return isOperator && state.factors.authenticatorOf(user) !== undefined && !hasOperatorAuthenticator(state, user);
 }
 
+/** Returns one page of the server's accounts, filtered by id or name. Only an operator may call it. */
 export function listPeople(state: State, actor: Actor, { part, ...params }: OfPart, nowMs: number) {
   requireOperator(state, actor);
   const nameOf = ({ id }: User) => state.displayNames.get({ kind: 'user', id });

@@ -213,6 +213,7 @@ export interface SoleCopies {
   files(from: string): Iterable<File>;
 }
 
+/** Yields, for each of its user's groups, the files of which this daemon has the only copy. */
 export function* soleCopiesByGroup(
   state: State,
   daemon: Daemon,

@@ -34,6 +34,7 @@ const SKIPPED_BYTES = 64;
  */
 const CURSOR_SEPARATOR = '/\x01';
 
+/** The revision and paging cursor from which a folder reads its group's change feed. */
 export interface FeedRequest {
   readonly since: number;
   readonly after: string | null;
@@ -62,6 +63,7 @@ type Position = v.InferOutput<typeof positionSchema> & { readonly revision: numb
 /** A row that was read, and what it adds to the feed. */
 type Item = readonly [Position, Change | null];
 
+/** Returns one page of the changes to a group's tree after the requested revision. */
 export function feedPage(state: State, group: Group, request: FeedRequest, rowsMax = Number.POSITIVE_INFINITY): Page {
   const start = positionOf(group, request);
   const move = request.whole_move && request.after === null ? onlyMoveAfter(state, group, start.floor) : undefined;
@@ -295,7 +297,9 @@ function changeOf(entry: Entry): Change {
   };
 }
 
+/** The SQL condition that selects the next current entries of the change feed. */
 export const FEED_ROWS_SQL = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
+/** The SQL condition that selects the next directory moves of the change feed. */
 export const FEED_MOVES_SQL = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
 const IN_DIRECTORY = `dir = ? AND stage = ? AND name > ? ORDER BY name ${LIMIT}`;
 const NEXT_CHILD = `SELECT min(id) FROM (SELECT min(id) AS id FROM directories INDEXED BY directories_child WHERE parent = ? AND id >= ?

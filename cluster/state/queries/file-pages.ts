@@ -4,10 +4,12 @@ import { rowsOfName } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Reader } from '../log/types.ts';
 
+/** Reports whether a listing may include a file. Legacy daemons do not get files that they cannot represent. */
 export function isVisible({ hidden }: { readonly hidden: boolean }, { isLegacy }: Reader): boolean {
   return !(hidden && isLegacy);
 }
 
+/** Collects one page of a file listing. Long names count as several rows, so that the page fits its frame. */
 export class FilePage<T extends { readonly hidden: boolean }> {
   readonly rows: T[] = [];
   readonly #reader: Reader;

@@ -59,6 +59,7 @@ export function listLinks(
   };
 }
 
+/** Returns one page of the files that a public link exposes, for a member of its group. */
 export function listLinkedFiles(
   state: State,
   actor: Actor,
@@ -83,6 +84,7 @@ export function listLinkedFiles(
   return response;
 }
 
+/** Returns one page of the paths whose only copy is in a gateway's spool. */
 export function listSpooled(state: State, actor: Actor, params: GroupParams & { readonly from: string | null }) {
   const group = requireGroupAsMember(state, actor, params.group_id);
   const sets = fileTallies(state, { id: group.number }).map(({ sharers }) => state.sharerSets.get(sharers));

@@ -49,6 +49,7 @@ export function requireLink(state: State, secretHash: string, elapsedMs: number,
   throw noSuchLink();
 }
 
+/** Returns the public link with this secret hash, or null if it is unknown, expired or suspended. */
 export function findLink(state: State, secretHash: string, elapsedMs: number): Link | null {
   const link = state.gateway.links.get(secretHash.slice(0, LINK_ID_LENGTH));
   const isOpen = link?.terms.secretHash === secretHash && link.terms.endsAt > elapsedMs && link.suspension === null;
@@ -87,6 +88,7 @@ interface PathParams {
   readonly detailed?: boolean | undefined;
 }
 
+/** Looks up a path for a link's visitor, within the paths and revisions that the link exposes. */
 export function findLinkEntry(
   state: State,
   link: LinkScope,
@@ -98,6 +100,7 @@ export function findLinkEntry(
   return { revision, entry: entry && forVisitors(entry) };
 }
 
+/** Returns one page of a directory for a link's visitor, within what the link exposes. */
 export function listLinkDirectory(
   state: State,
   link: LinkScope,
@@ -161,6 +164,7 @@ export function requireTarget(state: State, link: LinkScope, revision: number): 
   throw noSuchLink();
 }
 
+/** Reports whether a link's path holds an entry of the right kind at this revision. */
 export function hasTarget(state: State, { terms }: LinkScope, revision: number): boolean {
   const { group, path, isDirectory, mode } = terms;
   if (!state.isApplying) state.directories.limitCache();

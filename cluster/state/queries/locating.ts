@@ -32,6 +32,7 @@ export interface LocatedFile {
   readonly epoch: number;
 }
 
+/** Checks the caller's access to a version, and returns its metadata and the peers to download it from. */
 export function locateFile(
   state: State,
   actor: Actor,
@@ -42,6 +43,7 @@ export function locateFile(
   return locatedFor(daemon, resolveVersion(state, daemon, params), servablePiecesOf);
 }
 
+/** Returns a version's metadata and the peers from which `daemon` can fetch it. It checks no rights. */
 export function locatedFor(daemon: Daemon, file: File, servablePiecesOf: ServablePiecesOf): LocatedFile {
   const peers: PeerInfo[] = [];
   for (const share of sharersFor(file, daemon)) {
@@ -120,6 +122,7 @@ function wasRemoved({ group, name, version }: File): MtError {
   );
 }
 
+/** Converts a version to the metadata that daemons receive. */
 export function fileInfo(file: File): FileInfo {
   const { size, sha1, pieceSize, pieceCount, manifestHash } = file.content;
   return {

@@ -41,6 +41,7 @@ export const NO_VIEWER: Viewer = { seesPaths: () => false, isServer: () => false
 type Lost = Pick<SoleCopies, 'count' | 'files'>;
 type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
 
+/** Returns a user's groups, sorted by id. */
 export function groupsOf({ groups }: User): Group[] {
   return [...groups].sort((a, b) => compareText(a.id, b.id));
 }
@@ -50,6 +51,7 @@ export function computersOf({ daemons }: User): Daemon[] {
   return daemons.items().filter(({ session }) => session?.gateway?.kind !== 'spool');
 }
 
+/** Returns the public links that a user has created in these groups. */
 export function linksOf(state: State, user: User, groups: readonly Group[] = groupsOf(user)): Link[] {
   if (state.gateway.linkCountOf(user) === 0) return [];
   return groups.flatMap(({ id }) => state.gateway.linksIn(id)).filter(({ terms }) => terms.maker === user);
@@ -77,6 +79,7 @@ export function grantsAfterTheft(state: State, user: User, stolen: string): { li
   };
 }
 
+/** Previews what suspending an account would revoke or make unavailable. */
 export function planSuspension(state: State, user: User, viewer: Viewer): SuspensionPlan {
   const computers = computersOf(user);
   const effects = invitationEffects(state, user, [...state.invitations.values()], viewer);
@@ -154,6 +157,7 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
   };
 }
 
+/** Previews the removal of an account: which groups change owner or are deleted, and which copies are lost. */
 export function planRemoval(state: State, user: User, successor: User | null, viewer: Viewer): RemovalPlan {
   const name = makeNamer(viewer);
   const groups = groupsOf(user).map((group) => {

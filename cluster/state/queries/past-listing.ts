@@ -18,6 +18,7 @@ const PAGE_BYTES = 256 * 1024;
 const ITEM_BYTES = 24;
 const START: PastPosition = { phase: 'moves', revision: 0, dir: 0, name: '' };
 
+/** Returns one page of a group's directory moves, or after those, of its paths' earlier contents. */
 export function listPast(
   state: State,
   actor: Actor,

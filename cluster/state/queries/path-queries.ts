@@ -40,11 +40,13 @@ export function detailsOf(
   return detailed ? makeAvailabilityOf(servablePiecesOf) : null;
 }
 
+/** Returns the entry at a path of a group, as of the requested revision. */
 export function findEntry(state: State, actor: Actor, params: PathParams, servablePiecesOf = allPiecesServable) {
   const { group, revision } = groupAt(state, actor, params);
   return { revision, entry: entryIn(state, group, params.path, revision, detailsOf(params, servablePiecesOf)) };
 }
 
+/** Returns where a path of an earlier revision is now, and any entry whose path differs from that only in case. */
 export function followPath(state: State, actor: Actor, params: PathParams) {
   const group = requireSyncedGroup(state, actor, params.group_id);
   const revision = group.tree?.revision ?? 0;
@@ -84,6 +86,7 @@ export function listDirectory(
   return directoryIn(state, group, { ...params, revision }, detailsOf(params, servablePiecesOf));
 }
 
+/** Returns one page of a directory as of a revision. It checks no rights. */
 export function directoryIn(
   state: State,
   group: Group,
@@ -105,6 +108,7 @@ export function directoryIn(
   return { revision, entries, next: null };
 }
 
+/** Returns the users who have a complete copy of a version, and whether each has one online. */
 export function listHolders(state: State, actor: Actor, params: ContentParams) {
   const isOnline = new Map<string, boolean>();
   for (const { complete, daemon } of resolveVersion(

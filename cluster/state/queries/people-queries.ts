@@ -8,6 +8,7 @@ import type { Actor } from '../log/types.ts';
 import type { State } from '../model/state.ts';
 import { additionOf, nextPageKey, type PageParams } from './queries.ts';
 
+/** Returns one page of the groups that the caller is a member of and can use from this computer. */
 export function listOwnGroups(state: State, actor: Actor, { after, limit: requested }: PageParams) {
   const limit = Math.min(requested, GROUP_ROWS_MAX);
   const { daemon } = requireSession(state, actor);

@@ -20,6 +20,7 @@ interface Confirmer {
   file: File;
 }
 
+/** Finds the other daemons that can confirm their copies of these contents before the caller evicts its own. */
 export function locateHolders(
   state: State,
   actor: Actor,

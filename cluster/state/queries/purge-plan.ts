@@ -44,6 +44,7 @@ export interface PurgedPlace {
   readonly isFile: boolean;
 }
 
+/** What one step of a permanent deletion covers, and the cursor of the next step. */
 export interface PurgePlan {
   readonly places: readonly PurgedPlace[];
   readonly files: number;
@@ -197,6 +198,7 @@ function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly 
   );
 }
 
+/** Reports for each content and path whether the group's owner has permanently deleted it. */
 export function checkPurged(
   state: State,
   actor: Actor,

@@ -47,9 +47,12 @@ export interface FileParams extends GroupParams {
  * damaged, 0 if it is gone or changed. This comes from heartbeats, not from the state.
  */
 export type ServablePiecesOf = (session: string, groupId: string, fileName: string) => number | null;
+/** The default `ServablePiecesOf`, which treats no copy as damaged. */
 export const allPiecesServable: ServablePiecesOf = () => null;
 
+/** A page of a file listing, in columnar form. */
 export type FileColumns = Columns<Row<typeof listedFile>>;
+/** A user's relation to a group. `requested`: a join request is pending. */
 export type GroupStanding = 'owner' | 'member' | 'requested' | 'none';
 
 export interface GroupRow extends GroupParams {
@@ -63,6 +66,7 @@ export interface GroupRow extends GroupParams {
   readonly added?: Addition;
 }
 
+/** Returns one page of all of the cluster's groups, with the caller's relation to each. */
 export function listGroups(state: State, actor: Actor, { after, limit: requested }: PageParams) {
   const limit = Math.min(requested, GROUP_ROWS_MAX);
   const { user } = requireSession(state, actor).daemon;
@@ -114,6 +118,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
   };
 }
 
+/** Returns one page of a group's pending join requests, for its owner or an admin. */
 export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const group = requireGroupAsManager(state, actor, group_id);
   const requests = group.requests.page(after, limit);
@@ -291,6 +296,7 @@ export function remainingPiecesOf(
   return complete && daemon.session ? servablePiecesOf(daemon.session.id, file.group.id, file.name) : null;
 }
 
+/** Returns the `tree_size` field of a bundle's row, or no field for a plain file. */
 export function treeSizeRow(treeSize: number | null): { tree_size?: number } {
   return treeSize === null ? {} : { tree_size: treeSize };
 }
@@ -321,6 +327,7 @@ function standingOf(group: Group, user: User): GroupStanding {
   return group.requests.has(user.id) ? 'requested' : 'none';
 }
 
+/** Counts the online daemons that have a complete, undamaged copy of a version. */
 export function seedersOnline(file: File, servablePiecesOf: ServablePiecesOf): number {
   let count = 0;
   for (const share of file.sharers.values()) {

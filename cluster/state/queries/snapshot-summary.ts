@@ -9,6 +9,7 @@ import type { PathState } from '../tree/path-history.ts';
 import { pathsOf, stateAt, wholeTree } from '../tree/path-history.ts';
 import { sourceOf } from './timeline-queries.ts';
 
+/** Reads a named snapshot's listing incrementally, and totals its files, size and complete copies. */
 export class SnapshotSummary {
   files = 0;
   size = 0;

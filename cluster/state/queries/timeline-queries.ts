@@ -38,6 +38,7 @@ import { requireSyncedGroup } from './tree-queries.ts';
 
 /** Page limits. A page fits in a frame, and takes a few milliseconds even if no path on it has changed. */
 export const PAGE_BYTES_MAX = 272 * 1024;
+/** The bytes budgeted for one row of a response page, apart from its paths. */
 export const ROW_BYTES_MAX = 192;
 const PAGE_PATHS_MAX = 2_000;
 
@@ -144,6 +145,7 @@ interface DifferenceParams extends GroupParams {
   readonly by_entry?: boolean | undefined;
 }
 
+/** Returns one page of the paths that have changed since an earlier revision, for planning a rewind. */
 export function listDifferences(state: State, actor: Actor, params: DifferenceParams) {
   const group = requireSyncedGroup(state, actor, params.group_id);
   const { daemon } = requireSession(state, actor);

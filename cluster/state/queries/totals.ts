@@ -75,6 +75,7 @@ export function fileTallies(state: State, directory: Pick<Directory, 'id'> | und
   return directory ? state.tallies.of(directory).filter(({ kind }) => kind === 'file') : [];
 }
 
+/** Counts the computers that have the files that a tally covers. */
 export function copiesIn(state: State, { sharers }: Tally): number {
   return countComputers(state.store, state.sharerSets.get(sharers));
 }

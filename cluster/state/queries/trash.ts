@@ -138,6 +138,7 @@ export function listRemoved(
   return { columns: fileColumns(page.rows, servablePiecesOf), next: page.next((file) => file.name) };
 }
 
+/** Returns one page of the deleted entries below a path, or the path to which that directory has moved. */
 export function listDeleted(
   state: State,
   actor: Actor,

@@ -76,6 +76,7 @@ interface PastItem {
   readonly began?: number | undefined;
 }
 
+/** Reports for each item whether the path held that content earlier, which makes a local copy outdated. */
 export function checkPast(state: State, actor: Actor, params: GroupParams & { readonly items: readonly PastItem[] }) {
   const group = requireSyncedGroup(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);
@@ -119,6 +120,7 @@ function isLostElsewhere(state: State, group: Group, hash: string): boolean {
   return last !== undefined && hasLost(state.entries.current(last)?.past ?? '', hash);
 }
 
+/** Reports for each content hash whether it is current or retired, and whether any daemon has it. */
 export function checkContents(
   state: State,
   actor: Actor,
@@ -157,6 +159,7 @@ export function checkContents(
   };
 }
 
+/** Returns the trackers' record of the caller's folder, or null if the folder must register. */
 export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupParams & { readonly id: string }) {
   const group = requireSyncedGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
@@ -211,6 +214,7 @@ export function listDevices(state: State, actor: Actor, { group_id }: GroupParam
   return { revision: group.tree?.revision ?? 0, devices: devices.slice(0, PAGE_ITEMS_MAX), ...history };
 }
 
+/** Returns a group after checking that the caller is a member and that the log rules support synced folders. */
 export function requireSyncedGroup(state: State, actor: Actor, groupId: string): Group {
   requireTreeRules(state, 'A synced folder');
   return requireGroupAsMember(state, actor, groupId);

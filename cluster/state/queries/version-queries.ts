@@ -76,6 +76,7 @@ export function history(
   };
 }
 
+/** Converts a stored history event to its row in a response. */
 export function describeEvent(state: State, groupId: string, event: HistoryEvent) {
   return {
     at: event.at,

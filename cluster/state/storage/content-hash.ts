@@ -13,6 +13,7 @@ export type Row = readonly (string | number | boolean | null)[];
 /** Checksums have 48 bits, so that SQLite stores one in six bytes and the sum of two is exact. */
 const CHECKSUM_RANGE = 2 ** 48;
 
+/** Returns a non-cryptographic 48-bit checksum of a range of a row's values. */
 export function checksumOf(values: readonly unknown[], start = 0, end = values.length): number {
   mix(values, start, end);
   return (laneA >>> 0) * 0x1_0000 + (laneB >>> 16);
@@ -24,6 +25,7 @@ export function addChecksum(sum: number, checksum: number, by: 1 | -1 = 1): numb
   return total < 0 ? total + CHECKSUM_RANGE : total >= CHECKSUM_RANGE ? total - CHECKSUM_RANGE : total;
 }
 
+/** An order-independent 64-bit hash of a set of rows, updated as rows are added and removed. */
 export class ContentHash {
   /** Each lane a signed 32-bit integer. */
   a = 0;

@@ -5,14 +5,17 @@
 // SQLite compiles a statement again at every call if it has `column = ?` with an ORDER BY; `column = +?` avoids that.
 // It does not return the memory of a large sort, so large tables are read in their stored order.
 
+/** A value that can be bound to an SQL statement. */
 export type Parameter = string | number | Uint8Array | null;
 
+/** A prepared SQL statement. */
 export interface Statement {
   run(parameters: readonly Parameter[]): { readonly lastInsertRowid: number | bigint };
   /** Returns all rows, each as an array of its columns. */
   all(parameters: readonly Parameter[]): unknown[][];
 }
 
+/** The part of a SQLite connection that the state machine uses. The caller owns its transactions. */
 export interface Database {
   exec(sql: string): void;
   prepare(sql: string): Statement;
@@ -44,6 +47,7 @@ export function storedName(name: string): string {
   return name.replace(SORTS_DIFFERENTLY, (character) => ESCAPE + (character === ESCAPE ? '!' : character));
 }
 
+/** Unescapes an entry's name as read from SQLite; the inverse of `storedName`. */
 export function nameOfStored(stored: string): string {
   if (!stored.includes(ESCAPE)) return stored;
   return stored.replace(ESCAPED, (_, character: string) => (character === '!' ? ESCAPE : character));

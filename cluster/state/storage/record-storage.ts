@@ -7,6 +7,7 @@ import { StateDamageError } from './database.ts';
 import type { Storage } from './storage.ts';
 import type { Receipt, Table } from './table.ts';
 
+/** The base class of the state's objects that stay in memory and are persisted as one row each. */
 export abstract class StateRecord {
   // Two fields instead of an object, because a cluster may have a million records.
   #rowid = 0;
@@ -54,6 +55,7 @@ const RECORDS = {
   indexes: {},
 } as const;
 
+/** Tracks changes to the in-memory records, and hashes and writes them to SQLite lazily. */
 export class RecordStorage {
   readonly #table: Table<typeof RECORDS>;
   /** Invariant: the hash of all records that are not in `#unhashed`. */

@@ -21,6 +21,7 @@ interface Values {
 type Kind = keyof Values;
 type Columns = Readonly<Record<string, Kind>>;
 
+/** The declaration of one of the state's tables: its columns and indexes. */
 export interface Schema {
   readonly name: string;
   /** Equal on every tracker, and part of the digest. */
@@ -37,6 +38,7 @@ export interface Schema {
   readonly isLate?: true;
 }
 
+/** The object type with all columns of a table's schema. */
 export type RowOf<S extends Schema> = {
   -readonly [C in keyof (S['columns'] & S['local'])]: Values[(S['columns'] & S['local'])[C]];
 };
@@ -46,6 +48,7 @@ export interface Receipt {
   checksum: number;
   digest: number;
 }
+/** A row that is in its table: its columns, plus its rowid and checksums. */
 export type Stored<S extends Schema> = RowOf<S> & Receipt;
 type Fields = Record<string, unknown>;
 
@@ -58,6 +61,7 @@ const SQL_TYPES: Readonly<Record<Kind, string>> = {
   bytes: 'BLOB',
 };
 
+/** A SQLite table that verifies each row's checksum on reading, and keeps running sums of the checksums. */
 export class Table<S extends Schema = Schema> {
   readonly name: string;
   /** The sum of the rows' checksums, and the same over the replicated columns only. */

@@ -8,6 +8,7 @@ import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
 import { isFolderMissing, isReceivingMode } from './folders.ts';
 import { isReleasing } from './holding-jobs.ts';
 
+/** Returns those of a daemon's folders that receive the group's files. */
 export function receiversOf({ folders }: Daemon, group: Group): Folder[] {
   return folders.filter((folder) => folder.group === group && isReceivingMode(folder.mode));
 }

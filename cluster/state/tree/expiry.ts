@@ -15,16 +15,19 @@ import { noteForgotten } from './link-losses.ts';
 import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
 
+/** Stores a daily checkpoint, which maps the log's clock to a log index for expiring history. */
 export function addDay(state: State, day: DailyCheckpoint): void {
   state.days.push(day);
   state.records.insert(day);
 }
 
+/** Reports whether a day has passed on the log's clock since the last daily checkpoint. */
 export function isDayOver(state: State, elapsedMs: number): boolean {
   const last = state.days.at(-1);
   return last !== undefined && elapsedMs - last.elapsed >= DAY_MS;
 }
 
+/** Adds a daily checkpoint if one is due, and starts expiring the history beyond the retention period. */
 export function advanceDay(state: State): void {
   const { days, elapsed } = state;
   if (!isDayOver(state, elapsed)) return;
@@ -83,6 +86,7 @@ export function sweepGroups(state: State, job: Job): boolean {
   return isDone;
 }
 
+/** Runs one step of the job that deletes a group's history by age. Returns whether the job is done. */
 export function expireGroup(state: State, group: Group, job: Job): boolean {
   return forgetHistory(state, group, job, false);
 }

@@ -7,6 +7,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
 
+/** A directory that is, or once was, at a given path. */
 export interface FormerDirectory {
   readonly dir: Directory;
   /** Unix ms of the move by which it or an ancestor left the path; infinite if it is still there. */

@@ -12,6 +12,7 @@ import { filesWith, type State } from '../model/state.ts';
 /** This many versions of a content never need a job, and take nothing of the budget. */
 const TWINS_FREE = 4;
 
+/** A daemon's report that it has gained or lost a content. */
 export type HoldingDeclaration =
   /** `isFetch`: record a fetch in the group's history. */
   | { readonly kind: 'hold'; readonly isFetch: boolean }
@@ -27,6 +28,7 @@ export interface HoldingPosition {
   readonly hasChanged: boolean;
 }
 
+/** The stored field names of the cursor of a `hold` or `release` job. */
 export const HOLDING_POSITION_FORMAT = storedFormat<HoldingPosition>({
   declaration: ['declaration', storedFormat({ kind: 'kind', isFetch: 'isFetch', fallsBack: 'fallsBack' })],
   after: 'after',

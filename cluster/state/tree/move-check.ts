@@ -19,6 +19,7 @@ import { followsMove } from './moves.ts';
 import type { Node, Slot } from './overlay.ts';
 import { mayEdit, versionsAt } from './versions.ts';
 
+/** Why a step of a commit is refused, without the step's index. */
 export type Problem = Omit<Refusal, 'step'>;
 
 /** An entry and the path that it would get. */
@@ -27,6 +28,7 @@ export interface Moved {
   readonly path: string;
 }
 
+/** Builds the refusal for an entry that cannot be moved. */
 export const unmovable = (message: string): Problem => ({ reason: 'unmovable', message });
 const TOO_MANY = unmovable('It has too many files to move in one commit');
 const UNSERVED = unmovable('No computer that has the file could serve it under the new name');
@@ -34,6 +36,7 @@ const PINNED = unmovable('A version in a snapshot is available only under the ol
 /** The most bytes of a name with its slash. */
 const NAME_BYTES_MAX = 256;
 
+/** Returns the refusal if a lock or missing edit rights keep `user` from changing an entry; otherwise null. */
 export function forbiddenChange(
   group: Group,
   user: User,

@@ -102,6 +102,7 @@ export class Children {
   }
 }
 
+/** A copy-on-write view of a group's tree, on which a commit's steps are tried without changing the state. */
 export class Overlay {
   readonly #top: Children;
 

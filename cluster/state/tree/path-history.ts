@@ -34,6 +34,7 @@ export interface PathState {
   readonly entry?: Entry;
 }
 
+/** What a path held until a later revision replaced it. */
 export interface PastState extends PathState {
   /** The revision that replaced the state. */
   readonly ended: number;
@@ -42,6 +43,7 @@ export interface PastState extends PathState {
   readonly exactUntil: number;
 }
 
+/** A path's current state and its earlier states. */
 export interface PathRecords {
   readonly path: string;
   readonly now: PathState | undefined;
@@ -56,6 +58,7 @@ export interface RevisionWindow {
   /** Paths that have not changed after `since` may be left out. */
   readonly onlyChanged?: true;
 }
+/** Returns the open-ended window of revisions that starts at `revision`. */
 export const since = (revision: number): RevisionWindow => ({ since: revision, until: FOREVER });
 
 /** A directory while it was at some path: from the revision `from` to before `until`. */
@@ -73,6 +76,7 @@ export interface Scope {
   readonly stays: readonly DirectoryStay[];
 }
 
+/** Returns the scope that covers every path of a group. */
 export function wholeTree(state: State, group: Group): Scope {
   return scopeOfDirectory(state.directories.rootOf(group));
 }
@@ -277,6 +281,7 @@ function stitched(path: string, stays: readonly DirectoryStay[], rows: readonly 
   return { path, now, spans: spans.sort((a, b) => a.revision - b.revision) };
 }
 
+/** Returns the past state that covers a revision. The current state is not considered. */
 export function spanAt({ spans }: PathRecords, revision: number): PastState | undefined {
   return spans.find((span) => span.revision <= revision && revision < span.ended);
 }
@@ -289,6 +294,7 @@ export function stateAt(records: PathRecords, revision: number): PathState | nul
   return span === undefined || span.kind === 'removed' ? null : span;
 }
 
+/** Returns what a path held at a revision, or null if it held nothing. */
 export function stateOfPath(state: State, group: Group, path: string, revision: number): PathState | null {
   return stateAt(recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }), revision);
 }
@@ -303,6 +309,7 @@ export function stateOfEntry(state: State, group: Group, id: number, revision: n
   return span !== undefined && revision < span.ended ? stateOfSpan(span, path) : null;
 }
 
+/** Converts a current entry to the form in which a path's history is read. */
 export function stateOf(entry: Entry, path: string): PathState {
   const { revision, stamp, kind, id, content, target, mtime, executable } = entry;
   return {
@@ -341,6 +348,7 @@ function stampOf({ author, at }: Span | Move): Stamp {
   return { by: author, at };
 }
 
+/** Returns the distinct directories among those that have occupied a path. */
 export function directoriesOf(stays: readonly DirectoryStay[]): Directory[] {
   return stays.length === 1 ? [stays[0]!.dir] : [...new Map(stays.map(({ dir }) => [dir.id, dir])).values()];
 }

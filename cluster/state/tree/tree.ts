@@ -42,6 +42,7 @@ export function addTree(state: State, tree: Tree): Tree {
   return tree;
 }
 
+/** Updates the fields of a tree's record, and records the time of a new revision. */
 export function changeTree(
   state: State,
   tree: Tree,
@@ -87,6 +88,7 @@ export function newIdentity(state: State, group: Group): Pick<Entry, 'id' | 'rev
   return { id: tree.lastId, ...stampRevision(state, group) };
 }
 
+/** Creates the missing directory entries above a place. */
 export function makeParents(state: State, { dir }: Place, parents: Parents): void {
   const parent = placeOfDirectory(dir);
   if (parent !== undefined && state.entries.live(parent) === undefined) createDirectory(state, parent, parents);
@@ -198,6 +200,7 @@ export function directoryAt(state: State, { dir, leaf }: Place): Directory | und
   return state.directories.child(dir, leaf);
 }
 
+/** Returns the up-to-date recursive totals of the directory at a place, or none if there is no directory. */
 export function talliesBelow(state: State, place: Place): Tally[] {
   const directory = directoryAt(state, place);
   state.settle();

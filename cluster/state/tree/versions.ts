@@ -30,10 +30,12 @@ export interface Versions {
   readonly removed: readonly File[];
 }
 
+/** Returns the retired versions under a flat file name, as `versionsAt` does. */
 export function versionsOf(state: State, group: Group, name: string): Versions {
   return versionsAt(state, state.entries.place(group, pathOfFileName(name)));
 }
 
+/** Returns a place's retired versions, split into those since the file's last removal and those before. */
 export function versionsAt(state: State, place: Place | undefined): Versions {
   const all = state.entries.versions(place);
   const removedCount = all.map(({ removed }) => removed).lastIndexOf(true) + 1;
@@ -196,6 +198,7 @@ export function addVersion(state: State, file: File, attributes: Attributes): vo
   state.entries.add(file);
 }
 
+/** Copies only the modification time and the executable and hidden flags. */
 export function attributesOf({ mtime, executable, hidden }: Attributes): Attributes {
   return { mtime, executable, hidden };
 }
@@ -328,6 +331,7 @@ function isPublisherOrManager({ group, publisher }: Pick<File, 'group' | 'publis
   return publisher === user || isGroupManager(group, user);
 }
 
+/** Reports whether the group's edit policy lets a user change a file. It checks neither locks nor the reader role. */
 export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): boolean {
   return file.group.everyoneEdits || user.isStore || isPublisherOrManager(file, user);
 }

@@ -3,6 +3,7 @@
 /** Defined by the bundler (cli/packaging/commit.ts). */
 declare const BUILD_COMMIT: string | undefined;
 
+/** The Git commit that this program was built from, or 'unknown'. */
 export const COMMIT: string = typeof BUILD_COMMIT === 'undefined' ? 'unknown' : BUILD_COMMIT;
 
 /** Answers `--version`. The details go to stderr, because scripts and released installers match all of stdout. */

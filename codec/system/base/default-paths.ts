@@ -82,6 +82,7 @@ export function ownServerDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'server');
 }
 
+/** Returns the path of the tracker info file that a tracker started without one keeps beside its data. */
 export function ownTrackerInfoPath(dataDir: string): string {
   return `${dataDir}.txt`;
 }

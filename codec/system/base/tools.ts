@@ -37,6 +37,7 @@ export function pathDirectories(): string[] {
   return (process.env.PATH ?? '').split(delimiter).filter((directory) => isAbsolute(directory));
 }
 
+/** Returns the path of the first of these executables that is in one of the directories, or null. */
 export function findToolIn(directories: readonly string[], ...names: readonly string[]): string | null {
   return names.flatMap((name) => directories.map((directory) => join(directory, name))).find(isExecutable) ?? null;
 }

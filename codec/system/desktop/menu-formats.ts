@@ -1,6 +1,7 @@
 // The entries of the application menu and of file managers, in the formats of Linux and macOS. Pure.
 import { shellWord } from '../base/shell-word.ts';
 
+/** The label of this program's item in a file manager's context menu. */
 export const SHOW_LABEL = 'Show in mini-torrent';
 export const DEBIAN_EXECUTABLE = '/usr/bin/mini-torrent';
 /** The program without a console that runs mt.exe on Windows (cli/packaging/launcher.nsi). */

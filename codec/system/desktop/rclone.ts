@@ -30,6 +30,7 @@ const FLAGS = [
   '--poll-interval=0',
 ];
 
+/** The WebDAV client on Linux: `rclone mount`, over FUSE. */
 export const RCLONE: WebDavClient = {
   usesDriveLetters: false,
   openPaths,

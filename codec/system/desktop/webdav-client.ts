@@ -18,12 +18,14 @@ export interface MountRequest {
   readonly signal: AbortSignal;
 }
 
+/** A handle to a mounted WebDAV drive. */
 export interface Mount {
   /** Resolves if the mount ends by itself: with null if somebody unmounted it. */
   readonly ended: Promise<MtError | null>;
   close(): Promise<void>;
 }
 
+/** An operating system's means of mounting a WebDAV URL as a read-only drive. */
 export interface WebDavClient {
   /** Whether a mount point is a drive letter such as `M:`, not a directory. */
   readonly usesDriveLetters: boolean;

@@ -24,6 +24,7 @@ export function mayBeRemote(path: string): boolean {
 /** The unit of `Stats.blocks`. */
 const STAT_BLOCK_BYTES = 512;
 
+/** The file system calls that the disk checks make on a path. */
 export interface PathQueries {
   realpath(path: string): Promise<string>;
   stat(path: string): Promise<Pick<Stats, 'dev' | 'size' | 'blocks'>>;

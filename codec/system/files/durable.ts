@@ -39,6 +39,7 @@ export function isFailedFlush(error: unknown): boolean {
   );
 }
 
+/** Flushes the file at a path to disk with fsync, blocking the thread. */
 export function syncFileSync(path: string): void {
   using file = openDescriptor(path, FSYNC_OPEN_FLAGS);
   fsyncSync(file.fd);

@@ -35,6 +35,7 @@ export interface OpenFile {
   readonly isLocked: boolean;
 }
 
+/** The files that processes on this computer have open, by device and inode. */
 export interface OpenFiles {
   find(file: { readonly dev: bigint; readonly ino: bigint }): OpenFile | null;
   /** False: the handles of some processes are hidden. */

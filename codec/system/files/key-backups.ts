@@ -13,6 +13,7 @@ export const KEY_BACKUP_ID = 0x4d544b59;
  */
 const SQLITE_MAGIC = 'SQLite format 3\0';
 const ID_OFFSET = 68;
+/** How many leading bytes of a file show whether it is a backup that contains the cluster key. */
 export const KEY_BACKUP_HEAD_SIZE = ID_OFFSET + 4;
 /** The metadata directory at the root of every synced or kept folder. A watched folder has none. */
 const METADATA_DIR = '.mt-kept';

@@ -30,6 +30,7 @@ export function otherSyncAt(path: string): string | null {
   return null;
 }
 
+/** Returns the warning that another sync product manages the same directory. */
 export function describeOtherSync(product: string): string {
   return `${product} seems to sync this folder too. The two can undo or duplicate each other's changes, so choose a place outside its folder.`;
 }

@@ -13,6 +13,7 @@ import { hideDirectory } from './folders.ts';
 const METADATA_DIR = '.mt-kept';
 /** No group's id begins with a dot, so neither name can be that of an archive. */
 export const TOP_MARKER = `${METADATA_DIR}/.top-folder`;
+/** The relative path of the file that records which group a directory of the store belongs to. */
 export const STORED_TAG = `${METADATA_DIR}/.stored-group`;
 
 /**
@@ -22,6 +23,7 @@ export const STORED_TAG = `${METADATA_DIR}/.stored-group`;
 const tagSchema = v.object({ group_id: idSchema, created_at: v.nullable(countSchema) });
 export type StoredTag = v.InferOutput<typeof tagSchema>;
 
+/** Reports whether a directory has the identity file of a top folder. */
 export function hasTopMarker(directory: string): boolean {
   return existsSync(join(directory, TOP_MARKER));
 }
@@ -39,11 +41,13 @@ export function tagStoredDirectory(directory: string, { group_id, created_at }: 
   writeMetadataFile(directory, STORED_TAG, `${JSON.stringify({ group_id, created_at })}\n`);
 }
 
+/** Removes the file that assigns a directory of the store to a group. Errors are ignored. */
 export function untagStoredDirectory(directory: string): void {
   orNull(() => rmSync(join(directory, STORED_TAG)));
   orNull(() => rmdirSync(join(directory, METADATA_DIR)));
 }
 
+/** Reads which group a directory of the store belongs to; null if its tag is missing or invalid. */
 export function storedTagOf(directory: string): StoredTag | null {
   return orNull(() => v.parse(tagSchema, JSON.parse(readFileSync(join(directory, STORED_TAG), 'utf8'))));
 }

@@ -11,6 +11,7 @@ import { replaceFileSync } from '../files/durable.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 import { isRunning } from '../process/processes.ts';
 
+/** Whether the control socket is a Windows named pipe. */
 export const HAS_PIPES = SYSTEM === 'windows';
 
 const PIPE = /^\\\\[.?]\\pipe\\/i;
@@ -21,6 +22,7 @@ const pipeSchema = v.object({
   /** The daemon's process id. */
   pid: v.pipe(v.number(), v.safeInteger()),
 });
+/** The name and authentication key of a daemon's control pipe on Windows. */
 export type Pipe = v.InferOutput<typeof pipeSchema>;
 
 /** Chooses a random pipe for this daemon. If the socket's path is already a pipe name, that name is kept. */
@@ -54,6 +56,7 @@ export function isPipeInUse(pipe: Pipe): boolean {
   return pipe.pid !== process.pid && isRunning(pipe.pid, '');
 }
 
+/** Deletes the file that publishes the name and key of the daemon's Windows control pipe. */
 export function removePipeFile(socket: string): void {
   rmSync(pipeFileOf(socket), { force: true });
 }

@@ -17,6 +17,7 @@ const CHUNK_SIZE = 256 * 1024;
 
 type PackageFile = PackageIndex['files'][number];
 
+/** The result of verifying the offered installers against their index. */
 export interface PackageCheck {
   /** Lists only the intact files; null if there are none. */
   readonly index: PackageIndex | null;
@@ -30,6 +31,7 @@ export async function requireIntactPackages(directory: PackageDirectory): Promis
   if (problem) throw problem;
 }
 
+/** The directory of installers that a gateway offers. Each use verifies them against their index. */
 export class PackageDirectory {
   readonly #path: string;
   readonly #hashes = new Map<string, { readonly stamp: string; readonly sha256: Promise<string> }>();

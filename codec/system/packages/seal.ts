@@ -4,10 +4,12 @@ import { hash } from 'node:crypto';
 
 const HASH_BYTES = 32;
 
+/** Returns the SHA-256 that is appended to the Linux executable to detect corruption. */
 export function sealOf(executable: Buffer): Buffer {
   return hash('sha256', executable, 'buffer');
 }
 
+/** Reports whether a file ends with the SHA-256 of its preceding bytes. */
 export function isSealed(file: Buffer): boolean {
   return sealOf(file.subarray(0, -HASH_BYTES)).equals(file.subarray(-HASH_BYTES));
 }

@@ -30,6 +30,7 @@ interface Database {
 type Collect = (options: { type: 'major'; flavor: 'last-resort' }) => void;
 type DropCaches = () => void;
 
+/** A sample of this process's CPU time and resident memory. */
 export interface Usage {
   /** Since the process started. */
   readonly cpuMs: number;

@@ -6,6 +6,7 @@ import { loadFfi } from './addons.ts';
 /** A `void *` takes a Buffer or null. */
 type CType = 'int' | 'long' | 'void *';
 
+/** FFI access to Linux's C library, for the system calls that Node lacks. */
 export interface Libc {
   /**
    * Declares a function. A variadic one, such as `fcntl` or `syscall`, is declared with the arguments that it is called

@@ -14,6 +14,7 @@ import { stateError } from '../system/disk-error.ts';
 import type { DaemonArguments } from './arguments.ts';
 import { dataFiles } from './paths.ts';
 
+/** A daemon's data directory, locked until `release`. */
 export interface DataDir {
   readonly files: ReturnType<typeof dataFiles>;
   /** Records this process, for the error that a second daemon shows. */

@@ -19,8 +19,10 @@ const lastStartSchema = v.object({
   /** The options in their command-line form, with absolute paths. */
   options: v.record(v.string(), v.string()),
 });
+/** The recorded arguments of a daemon's last start, which a start without arguments repeats. */
 export type LastStart = v.InferOutput<typeof lastStartSchema>;
 
+/** Stores a daemon's start arguments, in one file for each data directory. */
 export function recordStart(env: NodeJS.ProcessEnv, start: LastStart): void {
   const folder = startRecordsDir(env);
   const name = createHash('sha256').update(start.data_dir).digest('hex').slice(0, 16);

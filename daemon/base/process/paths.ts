@@ -1,6 +1,7 @@
 // The names of the files in a daemon's data directory. Touches no disk.
 import { join } from 'node:path';
 
+/** Returns the paths of the files in a daemon's data directory. */
 export function dataFiles(dataDir: string) {
   return {
     store: join(dataDir, 'peerd.sqlite'),

@@ -5,6 +5,7 @@ const CONFLICT = /^(.*[^/]) \(([A-Za-z0-9][A-Za-z0-9._-]*) \d{4}-\d\d-\d\d(?: \d
 /** A longer extension counts as part of the name, and may be shortened with it. */
 const EXTENSION_LENGTH_MAX = 16;
 
+/** The user and date that appear in a conflict copy's name. */
 export interface ConflictAuthor {
   readonly userId: string;
   /** YYYY-MM-DD. */

@@ -3,6 +3,7 @@
 import type { BigIntStats } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 
+/** The stat fields that reveal whether a file was changed or replaced since it was hashed. */
 export interface FileIdentity {
   readonly inode: bigint;
   readonly sizeBytes: number;
@@ -13,6 +14,7 @@ export function identityOf(stats: BigIntStats): FileIdentity {
   return { inode: stats.ino, sizeBytes: Number(stats.size), mtimeNs: stats.mtimeNs };
 }
 
+/** Reports whether inode, size and mtime all match. */
 export function sameFile(a: FileIdentity, b: FileIdentity): boolean {
   return isSameNumber(a.inode, b.inode) && a.sizeBytes === b.sizeBytes && isSameNumber(a.mtimeNs, b.mtimeNs);
 }

@@ -1,6 +1,7 @@
 // The defaults of the peer listener: its port, and how many peers may be connected at once.
 import type { AdmissionLimits } from '../../../codec/service/admission.ts';
 
+/** The default port on which a daemon listens for peers. */
 export const PORT_DEFAULT = 18_000;
 
 /**

@@ -108,6 +108,7 @@ export function mayBePlantedHardLink(file: Access & Pick<BigIntStats, 'nlink'>, 
   return !(isForOneGroup && file.gid === directory.gid && has(file, constants.S_IRGRP));
 }
 
+/** Builds the error for a hard link that another local user may have created to expose a private file. */
 export function plantedHardLinkError(path: string): MtError {
   return new MtError(
     'PERMISSION',

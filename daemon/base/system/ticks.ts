@@ -9,10 +9,12 @@ export interface Ticker {
 /** A timer may fire slightly early, and must not fire again for the same multiple. */
 const EARLY_MS = 2;
 
+/** Returns the delay until the monotonic clock's next multiple of the interval. */
 export function msUntilTick(intervalMs: number): number {
   return Math.ceil(intervalMs + EARLY_MS - ((performance.now() + EARLY_MS) % intervalMs));
 }
 
+/** Runs `work` at multiples of the interval, so that timers share wake-ups. It keeps no process alive. */
 export function every(intervalMs: number, work: () => void): Ticker {
   let timer: NodeJS.Timeout;
   const schedule = (): void => {

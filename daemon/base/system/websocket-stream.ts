@@ -2,6 +2,7 @@
 import { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 
+/** The gateway's URL path for the WebSocket that carries connections to the tracker. */
 export const TUNNEL_PATH = '/tunnel';
 /**
  * The largest WebSocket message, since a receiver buffers each message whole. The stream that `ws` offers would send

@@ -71,6 +71,7 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
   };
 }
 
+/** Converts a computer from the trackers' listing to its row in the control API. */
 export function computerRowOf({ client, session }: Deps, computer: TrackedComputer): ComputerRow {
   const { user_id, name, online, last_seen, state, logged_in, fingerprint, app_password } = computer;
   const status = state === 'unpublished' ? 'attention' : state;

@@ -112,6 +112,7 @@ export function invitingHandlers(
   };
 }
 
+/** Generates an invitation's secret, registers its hash with the trackers, and returns the code. */
 export async function makeInvitation(
   client: TrackerClient,
   method: 'invite' | 'operator_invite',

@@ -36,6 +36,7 @@ interface Deps {
 /** The result when the trackers cannot list the last copies. */
 const UNKNOWN = { only_copies: null } as const;
 
+/** Returns the control handlers that end a membership or stop a folder, and report the last copies affected. */
 export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof leavingApi> {
   const { client, modes } = context;
 

@@ -20,6 +20,7 @@ import type { ShareMaintenance } from '../../transfers/shares/integrity/share-ma
 import type { Shares } from '../../transfers/shares/registry.ts';
 import type { Uploads } from '../../transfers/shares/upload.ts';
 
+/** The daemon's components that the control API's handlers use. */
 export interface ControlContext {
   readonly client: TrackerClient;
   readonly trust: ClusterTrust;

@@ -2,12 +2,14 @@
 // so that its memory does not grow with a group.
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 
+/** The files that exist only on certain computers, and that the group would lose with them. */
 export interface OnlyCopies {
   only_copies: OnlyCopy[];
   /** The number of further files that are not listed. */
   unnamed?: number;
 }
 
+/** Appends a paged listing of files without another copy to `copies`, only counting those beyond `namedMax`. */
 export async function collectOnlyCopies(
   pages: AsyncIterable<{ files: OnlyCopy[] }> | Iterable<{ files: OnlyCopy[] }>,
   namedMax = Infinity,

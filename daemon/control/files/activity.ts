@@ -7,6 +7,7 @@ import { undo } from '../../folder/rewind/undo.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
 
+/** Returns the control handlers for recent changes, history, undo, and search across groups. */
 export function activityHandlers(
   client: TrackerClient,
 ): Pick<Handlers<ControlApi>, 'list_recent' | 'search_groups' | 'list_activity' | 'undo_change'> {

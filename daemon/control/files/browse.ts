@@ -16,6 +16,7 @@ import { activityHandlers } from './activity.ts';
 /** The number of removals in flight. The trackers commit concurrent commands together. */
 const REMOVALS_AT_ONCE = 32;
 
+/** Returns the control handlers of the page's file manager. */
 export function browseHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof browseApi> {
   const { client, folders } = context;
   const findEdits = async (groupId: string): Promise<Engine['edits'] | undefined> =>

@@ -15,6 +15,7 @@ interface Target {
   readonly path: string;
 }
 
+/** Returns the control handlers that remove a directory, and that delete removed files permanently. */
 export function purgeHandlers({
   client,
 }: {
@@ -37,6 +38,7 @@ export function purgeHandlers({
   };
 }
 
+/** Permanently deletes a removed path's versions from the group, in as many commands as that takes. */
 export async function purgePath(client: TrackerClient, target: Target, wait: CallSettings): Promise<PurgeResult> {
   // The preview raises any refusal before the first change.
   const purged = { ...(await preview(client, target, wait)), files: 0, versions: 0 };

@@ -9,6 +9,7 @@ import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
 import { thumbnailResultOf } from '../../transfers/reader/thumbnails.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
+/** The name of a control method that reads files without syncing them. */
 export type ReadMethod = keyof typeof readApi;
 
 /** Returns the read handlers of one connection. @param socket the caller's connection, which `read_file` writes to. */

@@ -15,6 +15,7 @@ const COUNT_MS_MIN = 1_000;
 
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
+/** Returns the control handlers for the integrity of this daemon's shares, and their copies elsewhere. */
 export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { client, shares, maintenance, folders, scrubber } = context;
   return {

@@ -33,6 +33,7 @@ function remember(settings: SettingsTable, { up, down }: LimitChange): void {
   settings.set('limits', { up: up ?? before?.up ?? null, down: down ?? before?.down ?? null });
 }
 
+/** Returns the control handlers for downloads and rate limits. */
 export function transferHandlers({ dataPlane, settings }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     download_file: (params, { signal, emit }) => dataPlane.download(params, { signal, onProgress: emit }),

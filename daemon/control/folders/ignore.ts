@@ -111,6 +111,7 @@ export function ignoreHandlers({
   };
 }
 
+/** Converts ignore rules to the result of the `ignore` method. */
 export function ruleListingOf({ rules, usesGitignore }: Rules): Result<ControlApi, 'ignore'> {
   return { rules: [...rules], ...(usesGitignore && { gitignore: true }) };
 }

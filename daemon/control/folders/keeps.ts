@@ -15,6 +15,7 @@ type Methods = 'keep' | 'show_kept';
  */
 const MOVE_MS_MAX = 3_000;
 
+/** Returns the control handlers for receive-only folders (`mt keep`). */
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     keep: async ({ group_id, path, room, copies, versions, ...rest }, { signal }) => {

@@ -30,6 +30,7 @@ interface PathsParams {
   readonly timeout_ms?: number | undefined;
 }
 
+/** Returns the control handlers for selective sync, such as `pin` and `free`. */
 export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof spaceApi> {
   const { client, folders, modes, reads } = context;
 

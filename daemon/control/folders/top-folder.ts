@@ -24,6 +24,7 @@ import { currentStatus } from './folders.ts';
 
 type TopFolderHandlers = Pick<Handlers<ControlApi>, keyof typeof topFolderApi>;
 
+/** Returns the control handlers of `mt top_folder`, and for the status of the server's store. */
 export function topFolderHandlers({ client, folders, top }: ControlContext): TopFolderHandlers {
   /** Cached sizes of leftover directories. Nothing writes to a leftover, so it is measured once. */
   const leftoverSizes = new WeakMap<object, Promise<number>>();

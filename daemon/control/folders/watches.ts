@@ -7,6 +7,7 @@ import { currentStatus } from './folders.ts';
 
 type Methods = 'watch' | 'unwatch' | 'list_watches';
 
+/** Returns the control handlers for send-only folders (`mt watch`). */
 export function watchHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     watch: async ({ path, group_id, subdirectories: isDeep = null, ...rest }, { signal }) => {

@@ -14,12 +14,14 @@ import { absolutePathOf, isOutdated } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
 
+/** The two places in which this daemon may have a group's file. */
 export interface LocalHolders {
   readonly folders: Folders;
   readonly shares: Shares;
 }
 type EntryState = Pick<EntryRow, 'state' | 'note' | 'cause' | 'args' | 'local_path'>;
 
+/** Returns the state that the file manager shows for an entry: whether it is here, and whether it syncs. */
 export function entryStateOf(stores: LocalHolders, groupId: string, entry: ListedEntry): EntryState {
   const folder = stores.folders.receiver(groupId);
   const row = folder?.view.rows.get(entry.path);

@@ -3,6 +3,7 @@
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import { foldName, safeDirectoryName } from '../../../codec/text/directory-name.ts';
 
+/** The inputs for deciding whether a top folder creates a group's folder automatically. */
 export interface ProvisioningFacts {
   /** The account is the server's store. */
   readonly isStore: boolean;
@@ -36,6 +37,7 @@ export interface ProvisioningFacts {
  */
 export type ProvisioningDecision = 'leave' | 'place' | 'follow' | Exclude<WaitingGroup['cause'], 'error'>;
 
+/** Decides whether a top folder creates, follows or leaves alone a group's folder, or why the group must wait. */
 export function decideProvisioning(facts: ProvisioningFacts): ProvisioningDecision {
   const { folder, sizeBytes, askAboveBytes, roomBytes } = facts;
   if (folder === 'moved') return 'follow';

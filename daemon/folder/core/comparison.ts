@@ -19,11 +19,13 @@ export interface GroupEntry extends LocalFile {
   readonly mayEdit: boolean;
 }
 
+/** How one local file relates to the group, and what a first sync would do with it. */
 export interface FileVerdict extends LocalFile, Pick<ComparisonFinding, 'kind' | 'outcome'> {
   /** For `elsewhere`: the group's paths with this content. */
   readonly twins?: readonly string[];
 }
 
+/** Classifies local files by what a first sync would do with each, from the group's entries and history. */
 export class FirstSyncPredictor {
   readonly #entries: ReadonlyMap<string, GroupEntry>;
   readonly #past: GroupHistory;

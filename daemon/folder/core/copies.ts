@@ -21,6 +21,7 @@ export function heldContentOf({ base, local, state, problem, marks }: Row): stri
   return isSame(local, base.local) || isUndecided || local?.kind === 'problem' ? base.local.content : null;
 }
 
+/** Returns the base's content hash if a local change has replaced it and may still be published; otherwise null. */
 export function withheldContentOf(row: Row): string | null {
   const { base, local, state, problem, marks } = row;
   if (!base || marks.stopped || !hasContent(base.local) || heldContentOf(row) !== null) return null;

@@ -7,6 +7,7 @@ import type { FileVerdict } from './comparison.ts';
 const EXAMPLES_MAX = 5;
 const KINDS: readonly ComparisonFinding['kind'][] = ['equal', 'new', 'different', 'elsewhere', 'unchecked'];
 
+/** Groups the per-file verdicts of a first-sync comparison by kind and outcome, with totals and examples. */
 export function findingsOf(verdicts: readonly FileVerdict[]): ComparisonFinding[] {
   const groups = Map.groupBy(verdicts, ({ kind, outcome }) => `${KINDS.indexOf(kind)} ${outcome}`);
   return [...groups.keys()].sort().map((key) => {

@@ -40,11 +40,13 @@ export interface GuardTally {
  */
 export type GuardVerdict = 'publish' | 'wait' | 'hold';
 
+/** Decides whether deletions and overwrites are published, held as a mass change, or wait for the scanner. */
 export function guardVerdictOf({ published, pending, unsettled, files }: GuardTally): GuardVerdict {
   if (pending > 0 && isMassChange(published + pending, files)) return 'hold';
   return unsettled > 0 && isMassChange(published + pending + unsettled, files) ? 'wait' : 'publish';
 }
 
+/** Reports whether `count` destructive changes in a folder of `files` files reach the guard's threshold. */
 export function isMassChange(count: number, files: number): boolean {
   return count >= GUARD_FILES_MIN && count * GUARD_SHARE_DIVISOR >= files;
 }

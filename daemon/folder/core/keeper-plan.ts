@@ -69,6 +69,7 @@ export interface PlannedEviction<C extends Content> {
   readonly isExpired?: true;
 }
 
+/** The downloads, evictions and cancellations that a receive-only folder should make next. */
 export interface KeeperPlan<C extends Content> {
   /** The contents to fetch, by priority. All fit once the evictions are done. */
   readonly fetch: readonly C[];
@@ -85,6 +86,7 @@ export interface KeeperPlan<C extends Content> {
   readonly share?: TenantReport;
 }
 
+/** The contents, options and disk usage from which a keeper plans its downloads and evictions. */
 export interface PlanInput<C extends Content> {
   readonly contents: readonly C[];
   readonly options: KeepOptions;
@@ -102,6 +104,7 @@ export interface PlanInput<C extends Content> {
   readonly deficitBytes?: number;
 }
 
+/** Chooses which versions a receive-only folder fetches and evicts, to meet its options within its quota. */
 export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> {
   const { contents, options, usedBytes, nowMs, salt, neighbours, deficitBytes = 0 } = input;
   const isSpare = (content: C): boolean =>

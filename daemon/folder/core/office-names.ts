@@ -2,6 +2,7 @@
 
 const LOCK_FILE = /^(?:\.~lock\.(.+)#|~\$(.+))$/s;
 
+/** Reports whether a name is that of a LibreOffice or Microsoft Office lock file. */
 export function isLockFile(name: string): boolean {
   return LOCK_FILE.test(name);
 }

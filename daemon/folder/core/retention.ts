@@ -13,6 +13,7 @@ export const VERSIONS_PER_FILE_MAX = 200;
 const LATEST_KEPT = 20;
 const MIB = 2 ** 20;
 
+/** Why an archived file may be deleted permanently. */
 export type DestroyReason =
   | 'expired'
   | 'over the limit'
@@ -47,6 +48,7 @@ export interface RetentionStatus {
   readonly isLinkEnded?: boolean;
 }
 
+/** What the retention rules need to know to decide whether an archived file may be deleted. */
 export interface ArchivedFacts extends RetentionStatus {
   /** Unix ms. */
   readonly archivedAtMs: number;

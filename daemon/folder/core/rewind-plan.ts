@@ -9,6 +9,7 @@ export interface PlannedRevert {
   readonly from: Difference | null;
 }
 
+/** The ordered reverts that return a tree to an earlier revision, and the paths that are left out. */
 export interface RewindPlan {
   /** Moves, then removals with descendants first, then the rest with parents first. */
   readonly reverts: readonly PlannedRevert[];

@@ -15,6 +15,7 @@ export type StoredSelection = Selection & {
   readonly awaited?: readonly { readonly path: string; readonly content: string }[];
 };
 
+/** The selection that syncs every path. */
 export const EVERYTHING: Selection = { only: [], skip: [] };
 
 /**

@@ -28,11 +28,13 @@ export interface TenantReport {
   readonly isLacking: boolean;
 }
 
+/** A keeper that takes part in a `SharedDisk`. */
 export interface Tenant {
   canPlan(): boolean;
   requestPlan(): void;
 }
 
+/** Coordinates the store's folders on one disk, so that any group's old versions yield to current files. */
 export class SharedDisk {
   readonly #shares = new Map<Tenant, TenantReport>();
   #requests = new Map<Tenant, number>();

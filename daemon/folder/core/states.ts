@@ -11,6 +11,7 @@
 // Rows in `removing` run after all others, children first. Each of their files is still checked, archived and hashed,
 // because a write through mmap may leave its stamp unchanged.
 
+/** Where a path is in the sync process. The engine finds its work by these states. */
 export type RowState =
   /**
    * To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed.
@@ -50,6 +51,7 @@ const OUTCOMES: Partial<Record<RowState, readonly RowState[]>> = {
   leaving: ['problem'],
 };
 
+/** Reports whether a row may go from one state to the other. */
 export function isLegalChange(from: RowState, to: RowState): boolean {
   return (
     from === to ||

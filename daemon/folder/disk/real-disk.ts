@@ -95,6 +95,7 @@ interface Handles {
   readonly newModes: Map<string, number | null>;
 }
 
+/** Implements the engine's `Disk` with system calls that never follow a symlink below the root. */
 export class RealDisk implements Disk {
   /** Whether only this computer writes to the root's volume, so that the kernel reports every change. */
   #isLocal = false;

@@ -31,6 +31,7 @@ interface Place {
 const allWatchers = new Set<Watcher>();
 let eventsInTurn = 0;
 
+/** Watches one folder for file system events, which only request scans. */
 export class Watcher {
   /** The kernel refused a watch. */
   isAtLimit = false;

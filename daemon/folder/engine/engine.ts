@@ -49,6 +49,7 @@ export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
 /** The pause before a round that finds out what has taken the root's place. */
 const ROOT_CHANGED_MS = 200;
 
+/** Syncs one folder. Other code only sends it commands or reads its `view`. */
 export class Engine {
   readonly view: FolderView;
   /** What the daemon's other folders may read of this one. */

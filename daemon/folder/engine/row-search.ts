@@ -71,6 +71,7 @@ export function stateBelow({ trees, db }: Workspace, directory: string): 'proble
   return db.sql.prepare(query).pluck().get({ directory }) as ReturnType<typeof stateBelow>;
 }
 
+/** Counts the files below a directory whose current version is on this disk. */
 export function filesBelow({ trees, db }: Workspace, directory: string): number {
   const count = (range: string): string =>
     `(SELECT count(*) FROM entries WHERE ${range} AND size IS NOT NULL AND local IS NOT NULL AND behind = 0)`;

@@ -35,6 +35,7 @@ const IGNORED_ROWS_MAX = 100_000;
 /** The pause between two attempts to determine which of several documents a lock file belongs to. */
 const RESOLVE_MS = 1_000;
 
+/** Locks a document in the group for as long as an office program's lock file is beside it. */
 export class OfficeLocks {
   readonly #engine: Engine;
   readonly #client: TrackerClient;

@@ -21,6 +21,7 @@ export interface Stat {
   readonly linkCount: number;
 }
 
+/** The modification time and permissions to set on a file. */
 export interface Attributes {
   /** null: unchanged. */
   readonly mtimeMs: number | null;
@@ -29,6 +30,7 @@ export interface Attributes {
   readonly mode?: number | undefined;
 }
 
+/** A snapshot of which of a folder's files other programs have open. */
 export interface OpenHandles {
   /** Returns how other programs have the file at this path open. `isLocked`: one holds a write lock on it. */
   find(path: string): { readonly isWriting: boolean; readonly isLocked: boolean } | null;
@@ -53,6 +55,7 @@ export interface FlushListener {
   onFailed(file: Stat): void;
 }
 
+/** The engine's interface to the file system. Paths are relative to the folder's root. */
 export interface Disk {
   /** Absolute, without symlinks. */
   readonly root: string;
@@ -172,14 +175,17 @@ export class StaleScan extends Error {
   }
 }
 
+/** Builds a file's entry in the local tree. */
 export function fileEntry({ inode, size, mtime, ctime, executable, birth }: Stat, hash: string): Local {
   return { kind: 'file', content: hash, inode, size, mtime, ctime, executable, note: '', birth };
 }
 
+/** Builds a directory's entry in the local tree. Its `ctime` holds the birth time, and its `note` the volume. */
 export function directoryEntry({ inode, birth }: Stat, volume: string): Local {
   return { ...NO_LOCAL, kind: 'directory', inode, ctime: birth, note: volume };
 }
 
+/** Builds a symlink's entry in the local tree. Its `content` is the target. */
 export function symlinkEntry({ inode }: Stat, target: string): Local {
   return { ...NO_LOCAL, kind: 'link', inode, content: target };
 }

@@ -17,8 +17,10 @@ export interface ListedVersion extends Omit<Content, 'here'> {
   readonly isCounted: boolean;
 }
 
+/** The trackers' listing of the folders that sync a group, with their progress. */
 export type Devices = Result<typeof treeReads, 'list_devices'>;
 
+/** The interface through which a folder's engine calls the trackers, for one group. */
 export interface FolderTrackers {
   /** Returns the cluster's id; null while no tracker is connected. */
   epoch(): string | null;
@@ -45,6 +47,7 @@ export interface FolderTrackers {
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }
 
+/** Decodes a hash from hex. */
 export function hashBytesOf(hex: string): Uint8Array<ArrayBuffer> {
   return Buffer.from(hex, 'hex');
 }

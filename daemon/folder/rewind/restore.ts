@@ -11,6 +11,7 @@ import { type Reverter, sendReverts } from './reverts.ts';
 /** The trackers commit concurrent commands together. */
 const RESTORES_AT_ONCE = 32;
 
+/** A file, symlink or empty directory in a group's trash. */
 export type Deleted = (DeletedFile & { readonly kind: 'file' }) | DeletedEntry;
 
 interface Restored {
@@ -83,6 +84,7 @@ export async function restore(trackers: RestoreTrackers, deleted: readonly Delet
   return { restored: deleted.filter((one) => !refusals.has(one)), refusals: [...refusals.values()] };
 }
 
+/** Converts the trackers' reason for refusing a restore into an error for the user. */
 export function refusalOf(reason: string, path: string): MtError {
   switch (reason) {
     case 'forbidden':

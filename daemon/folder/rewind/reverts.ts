@@ -11,6 +11,7 @@ const REVERTS_AT_ONCE = REVERTS_MAX / 2;
 /** The encoded size of a revert without its paths. */
 const REVERT_BYTES_MAX = 112;
 
+/** The tracker call that returns paths of a group to earlier states. */
 export interface Reverter {
   /** Applies reverts to the group. @throws MtError */
   revert(reverts: Revert[]): Promise<{ refused: readonly { index: number; reason: string }[] }>;

@@ -35,6 +35,7 @@ export interface RewindTrackers extends Reverter {
   ): Promise<{ differences: readonly Difference[]; next: string | null }>;
 }
 
+/** Reverts a group's tree, or a part of it, to an earlier moment. With `dry_run`, it only previews that. */
 export async function rewind(trackers: RewindTrackers, request: RewindRequest): Promise<RewindResult> {
   const { revision, current, by_entry, history_since = null } = await trackers.resolve(request.to);
   const { path, by, until } = request;

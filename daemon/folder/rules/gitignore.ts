@@ -66,10 +66,12 @@ function hasNarrowText(bytes: Uint8Array, text: string): boolean {
   return bytes.length % 2 === 1 || STRAY_LETTER.test(text) || NARROW_LINE.test(Buffer.from(bytes).toString('latin1'));
 }
 
+/** Prefixes a .gitignore file's patterns with a line that records why it cannot be applied in full. */
 export function withFlaw(patterns: readonly string[], flaw: Flaw): string[] {
   return [FLAW_LINE + flaw, ...patterns.filter((line) => !line.startsWith(FLAW_LINE))];
 }
 
+/** Returns why a .gitignore file cannot be applied in full, as `withFlaw` recorded it, or null. */
 export function flawOf(patterns: readonly string[] | undefined): Flaw | null {
   return patterns?.[0]?.startsWith(FLAW_LINE) ? (patterns[0].slice(FLAW_LINE.length) as Flaw) : null;
 }

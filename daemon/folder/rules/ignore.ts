@@ -12,6 +12,7 @@ import { isPathRule, matches, reachesInto } from './path-rules.ts';
 
 /** The folder's private directory. It holds a marker, a staging area and an archive for each group. */
 export const PRIVATE_DIRECTORY = '.mt-kept';
+/** The path of the .gitignore that hides a folder's private directory from git. */
 export const GIT_EXCLUSION = `${PRIVATE_DIRECTORY}/.gitignore`;
 /** Temporary files of a move to another file system. */
 export const TEMPORARY_PREFIX = '.mt-tmp-';
@@ -86,6 +87,7 @@ const LEFTOVERS = [
 const MAY_BE_LEFTOVER = new RegExp(LEFTOVERS.map(expressionOf).join('|'));
 const CACHED_DIRECTORIES_MAX = 1_000;
 
+/** The settings and pattern lists from which a folder's ignore rules are built. */
 export interface RuleSources {
   readonly mode: Mode;
   readonly isTeam: boolean;
@@ -115,6 +117,7 @@ export interface RuleMatch {
 /** What decides whether a path is ignored. */
 export type Rules = Pick<IgnoreRules, 'rules' | 'usesGitignore' | 'ignoredBy'>;
 
+/** Matches paths against a folder's fixed, default, .gitignore, group and local ignore rules. */
 export class IgnoreRules {
   readonly rules: readonly IgnoreRule[];
   /** The group's setting, or the one that was kept over a restore. */
@@ -343,6 +346,7 @@ function hiddenOf({ mode, isTeam }: RuleSources): string[] {
   return mode === 'receive' ? ['.*/', '*/**/.*'] : ['.*'];
 }
 
+/** Returns the path of a folder's identity file, relative to its root. */
 export function markerPath(groupId: string, folderId: string): string {
   return `${PRIVATE_DIRECTORY}/${groupId}/.folder-${folderId}`;
 }

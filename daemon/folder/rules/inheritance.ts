@@ -16,6 +16,7 @@ export interface ExclusionRecord {
   readonly isOfRule: boolean;
 }
 
+/** The ignore state that a new folder takes from this computer's other folders of its group. */
 export interface Inheritance {
   readonly localRules: readonly string[];
   readonly keptRules: KeptRules;

@@ -5,6 +5,7 @@
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 
+/** Ignore rules that a folder retains after the trackers were restored from a backup; one list per restore. */
 export type KeptRules = readonly (readonly string[])[];
 
 const isNegation = (rule: string): boolean => rule.startsWith('!');

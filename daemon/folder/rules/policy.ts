@@ -23,6 +23,7 @@ export interface Quota {
   readonly lack: 'syncing' | 'attention' | null;
 }
 
+/** Builds a folder's ignore rules from its own settings and its group's. */
 export function rulesOf(
   { record, nested, data, isStore }: FolderSettings,
   group: Pick<GroupSettings, 'team' | 'rules'>,
@@ -32,6 +33,7 @@ export function rulesOf(
   return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, kept, nested, data, isDeep, isStore });
 }
 
+/** Builds the reconciler's policy from a folder's settings, its group's settings, its quota and the locks. */
 export function policyOf(
   settings: FolderSettings,
   group: GroupSettings,

@@ -4,6 +4,7 @@ import { storedFormat } from '../../../codec/stored-format.ts';
 import type { StoredSelection } from '../core/selection.ts';
 import type { FolderRecord } from './settings.ts';
 
+/** The stored JSON keys of a folder's selective sync settings. */
 export const SELECTION_FORMAT = storedFormat<StoredSelection>({
   only: 'only',
   skip: 'skip',

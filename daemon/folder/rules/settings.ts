@@ -13,6 +13,7 @@ export interface MoveSource {
   readonly isWhole: boolean;
 }
 
+/** The stored configuration of one synced folder. */
 export interface FolderRecord {
   /** Names the folder's marker and its database. */
   readonly id: string;
@@ -43,6 +44,7 @@ export interface FolderRecord {
   readonly isArrived?: boolean;
 }
 
+/** A folder's stored configuration, with the facts about its daemon that affect it. */
 export interface FolderSettings {
   readonly record: FolderRecord;
   /** Subdirectories that are folders of their own. */

@@ -39,6 +39,7 @@ interface FolderScrubDeps {
   readonly log: Logger;
 }
 
+/** Rehashes the folders' files in resumable passes, to detect corruption on the disk. */
 export class FolderScrub implements ScrubSource {
   readonly #deps: FolderScrubDeps;
   /** Folders whose pass is to start over. */

@@ -28,6 +28,7 @@ interface CostedPart extends Part {
   readonly cost: number;
 }
 
+/** The group, directory and selection for a check of whether a first sync fits on the disk. */
 export interface FitRequest {
   readonly group_id: string;
   /** Absolute. */
@@ -35,6 +36,7 @@ export interface FitRequest {
   readonly selection: Selection;
 }
 
+/** Checks whether a group's selected files fit on a disk, and if not, proposes a smaller selection. */
 export async function previewFetch(
   client: TrackerClient,
   request: FitRequest,

@@ -37,6 +37,7 @@ function keptRow(path: string, reason: Reason): FreeResult['kept'][number] {
   return { path, reason: reason.message, ...pickCause(reason) };
 }
 
+/** Follows one `mt free`, and reports which files the engine has evicted. It deletes nothing itself. */
 export class FreeOperation {
   readonly #engine: Engine;
   readonly #paths: readonly string[];

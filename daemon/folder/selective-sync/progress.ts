@@ -7,6 +7,7 @@ import { isTemporary } from '../rules/failures.ts';
 /** The rows are checked whenever the engine becomes idle, and otherwise this often. */
 const RECHECK_MS = 1_000;
 
+/** How long `mt pin` and `mt free` wait for a folder's engine. */
 export interface WaitOptions {
   readonly signal: AbortSignal;
   /** The timeout of a stall. Work that makes progress has no time limit. */

@@ -16,6 +16,7 @@ export interface SizesDeps extends LocalHolders {
   readonly tree: FileTree;
 }
 
+/** A request for one page of a directory's entries with their sizes and copy counts. */
 export interface SizesRequest {
   readonly group_id: string;
   readonly path: string;

@@ -22,6 +22,7 @@ const HASHING_MS_MAX = 10_000;
 const TURN_MS = 15;
 const PROGRESS_MS = 250;
 
+/** The inputs for comparing a local directory's files with a group before a first sync. */
 export interface CompareRequest {
   readonly client: Pick<TrackerClient, 'read' | 'connection'>;
   readonly wait: CallSettings;

@@ -21,6 +21,7 @@ export interface FolderFile {
   readonly row: Row;
 }
 
+/** Looks up the files of all folders by group and flat file name, for the commands on single files. */
 export class FolderFiles {
   readonly #all: () => readonly Folder[];
 
@@ -132,17 +133,20 @@ export function versionOf(file: FolderFile): LocalVersion {
   return { ...ref, path: absolutePathOf(file), manifestHash: hashBytesOf(local.content), ...identityIn(folder, local) };
 }
 
+/** Returns the inode, size and mtime that a folder's entry must have on disk, and a bundle's tree index. */
 export function identityIn({ view }: Folder, local: Local): FileIdentity & { tree: Uint8Array | null } {
   const isFile = local.kind === 'file';
   const tree = isFile ? null : (view.contents.get(local.content)?.tree ?? null);
   return { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs: isFile ? BigInt(local.mtime) : 0n, tree };
 }
 
+/** Adds a version's manifest from the folder's database, or returns null if that is missing. */
 export function withManifest({ view }: Folder, version: LocalVersion): ServableShare | null {
   const content = view.contents.get(hexOf(version.manifestHash));
   return content && { ...version, manifest: content.manifest };
 }
 
+/** Reports whether the group's entry differs from the one that was last synced. */
 export function isOutdated({ base, remote }: Row): boolean {
   return remote !== null && !isSame(remote, base?.remote);
 }

@@ -15,6 +15,7 @@ interface Row {
   settings: string;
 }
 
+/** The table of folder configurations in the daemon's database. */
 export class FolderRecords {
   readonly #of: Statement<[string | null], Row>;
   readonly #put: Statement<unknown[]>;

@@ -46,6 +46,7 @@ export interface FolderDeps
   readonly log: Logger;
 }
 
+/** One running folder: its sync engine, connected to the real disk, the trackers and the clock. */
 export class Folder {
   readonly engine: Engine;
   readonly view: FolderView;

@@ -62,6 +62,7 @@ export interface Unstarted {
   readonly records: readonly FolderRecord[];
 }
 
+/** Starts and stops the logged-in user's folders, and stores their settings. */
 export class Folders implements FolderPort {
   readonly files: FolderFiles;
   readonly contents: ServedContents;

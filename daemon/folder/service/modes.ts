@@ -41,6 +41,7 @@ export interface StartedFolder {
   readonly ended?: string | undefined;
 }
 
+/** The settings that `mt sync` changes. null leaves a setting as it is. */
 export interface SyncChange {
   readonly selection: Selection | null;
   readonly isPaused: boolean | null;
@@ -48,6 +49,7 @@ export interface SyncChange {
 
 type Sharing = Partial<FolderRecord> & Pick<FolderRecord, 'groupId' | 'path' | 'mode'>;
 
+/** Implements the commands that start, change and stop two-way, receive-only and send-only folders. */
 export class Modes {
   readonly #folders: Folders;
   readonly #client: TrackerClient;

@@ -25,6 +25,7 @@ const FILES_PER_TURN = 256;
  */
 const SQLITE_PAGE_BYTES_MIN = 512;
 
+/** A file or directory that the walk for a sync preview has found. */
 export interface Entry {
   /** As the disk spells it. */
   readonly path: string;
@@ -33,10 +34,12 @@ export interface Entry {
   readonly isTwin?: boolean;
 }
 
+/** A file that a first sync would include, with its path as the disk spells it. */
 export interface FoundFile extends LocalFile {
   readonly diskPath: string;
 }
 
+/** What the walk for a sync preview leaves out. */
 export interface WalkRules {
   readonly rules: IgnoreRules;
   /** Ignored though no rule matches them. */
@@ -44,6 +47,7 @@ export interface WalkRules {
   readonly onGitignore?: () => void;
 }
 
+/** Lists up to `countMax` files that a folder would sync from this disk. */
 export async function syncedFiles(
   disk: Disk,
   rules: WalkRules,
@@ -92,6 +96,7 @@ function isForeign(directory: string): boolean {
   return existsSync(join(directory, PRIVATE_DIRECTORY)) || (existsSync(identity) && existsSync(store));
 }
 
+/** Returns the patterns of a directory's .gitignore, or none if that is missing or unreadable. */
 export async function readGitignore(directory: string): Promise<string[]> {
   const file = join(directory, GITIGNORE);
   if (!(await lstat(file).catch(() => null))?.isFile()) return [];

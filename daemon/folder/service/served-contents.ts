@@ -11,6 +11,7 @@ import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder } from './folder.ts';
 
+/** Exposes the folders' files and archives to the data plane, by content hash and by name. */
 export class ServedContents implements Holder, NamedFolderFiles {
   readonly #all: () => readonly Folder[];
   readonly #files: FolderFiles;

@@ -35,6 +35,7 @@ export async function* listVersions(
   }
 }
 
+/** Converts a row of `list_contents` to the engine's form of a version. */
 export function listedOf(row: ContentRow, inSnapshot: boolean): ListedVersion {
   return {
     inSnapshot,

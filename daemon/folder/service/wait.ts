@@ -20,6 +20,7 @@ const RESTLESS_MS = 5_000;
  */
 const PASSES_MAX = 3;
 
+/** The parameters of `mt wait`, which blocks until computers have caught up with a group. */
 export interface WaitRequest {
   readonly userId: string | null;
   readonly everyone: boolean;

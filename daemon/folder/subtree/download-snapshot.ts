@@ -21,6 +21,7 @@ import type { Offers, TreeDownloads } from './tree-downloads.ts';
 import { TreeProgress } from './tree-progress.ts';
 import { listed, screenEntries, totalSize } from './write-subtree.ts';
 
+/** The dependencies for downloading a named snapshot, or comparing a directory with it. */
 export interface SnapshotPorts extends Hashing {
   readonly groupId: string;
   readonly transfers: FolderTransfers;

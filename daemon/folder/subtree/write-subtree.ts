@@ -23,6 +23,7 @@ export interface SubtreeEntry {
   readonly target: string;
 }
 
+/** An entry that a directory download does not write, and why. */
 export interface Refusal {
   readonly path: string;
   readonly code: 'FORBIDDEN' | 'INVALID_NAME';
@@ -55,6 +56,7 @@ function refusalOf(
   return kind === 'link' && !isInsideSymlink(path, target) ? invalid('the link leaves the directory') : null;
 }
 
+/** The destination of a directory download, and the function that fetches its files. */
 export interface SubtreeWriter<T> {
   readonly root: string;
   /**
@@ -83,6 +85,7 @@ export async function writeSubtree<T extends SubtreeEntry>(
   }
 }
 
+/** Creates a directory, accepting an existing one unless `isNew`. @throws MtError DESTINATION_EXISTS */
 export async function makeDirectory(path: string, { isNew = false, mode = 0o777 } = {}): Promise<void> {
   const found = await lstat(path).catch(() => null);
   if (!found) await mkdir(path, { mode });

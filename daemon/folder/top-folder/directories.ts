@@ -19,6 +19,7 @@ import type { FolderRecord } from '../rules/settings.ts';
 export const SYNCED_MODE = HAS_PROC_FD ? 0o777 : 0o700;
 const MARKER_BYTES_MAX = 64;
 
+/** A directory of the store, with the group that its tag file names. */
 export interface TaggedDirectory extends StoredTag {
   readonly path: string;
 }

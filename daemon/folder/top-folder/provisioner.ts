@@ -40,12 +40,14 @@ export interface ProvisionerDeps {
   readonly modes: Modes;
 }
 
+/** The logged-in account and the groups for which its top folder may create folders. */
 export interface Account {
   readonly userId: string;
   readonly isStore: boolean;
   readonly groups: readonly OwnGroup[];
 }
 
+/** The stored configuration of a user's top folder. */
 export interface TopSetting {
   /** Absolute, without symlinks. */
   readonly path: string;
@@ -56,6 +58,7 @@ export interface TopSetting {
   readonly resembling?: { groupId: string; createdAt: number; name: string }[] | undefined;
 }
 
+/** What one pass of creating folders has left undone. */
 export interface ProvisioningResult {
   readonly account: Account;
   readonly waiting: readonly WaitingGroup[];
@@ -63,6 +66,7 @@ export interface ProvisioningResult {
   readonly leftovers: readonly Pick<TaggedDirectory, 'group_id' | 'path'>[];
 }
 
+/** Makes one pass over an account's groups, and creates their missing folders in the top folder. */
 export class Provisioner {
   readonly #deps: ProvisionerDeps;
   readonly #account: Account;

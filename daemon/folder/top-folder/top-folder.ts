@@ -40,6 +40,7 @@ interface TopFolderDeps extends ProvisionerDeps {
   readonly log: Logger;
 }
 
+/** A change to the top folder's configuration. An absent field stays as it is. */
 export interface TopChange {
   /** null: stop using a top folder. */
   readonly path?: string | null | undefined;
@@ -50,6 +51,7 @@ export interface TopChange {
   readonly isMove?: boolean | undefined;
 }
 
+/** Manages the directory in which each of the user's team groups gets a folder automatically. */
 export class TopFolder {
   readonly renames: Renames;
   readonly #deps: TopFolderDeps;

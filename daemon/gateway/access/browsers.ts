@@ -27,12 +27,14 @@ interface BrowsersDeps {
   readonly log: Logger;
 }
 
+/** The content of a gateway's session cookie. The session's key is derived from the nonce. */
 export interface Credential {
   readonly nonce: string;
   readonly token: string;
   readonly userId: string;
 }
 
+/** A login attempt at the gateway. `visitor` is the client's address. */
 export interface Login {
   readonly userId: string;
   readonly password: string;
@@ -45,6 +47,7 @@ export interface Login {
   readonly otp?: string | undefined;
 }
 
+/** Logs members in at the gateway, and turns their cookies into active sessions. It stores no session. */
 export class Browsers {
   /** The cached password checks of WebDAV clients. */
   readonly passwords = new PasswordCheckCache<Credential>();

@@ -23,6 +23,7 @@ const HOLDERS_MS = 2_000;
 
 type Proof = NonNullable<LinkPass['proof']>;
 
+/** Opens public links and app passwords at the trackers, and pools their read access. */
 export class Links {
   readonly passwords = new PasswordCheckCache<Proof>();
   readonly #parts: { readonly client: TrackerClient; readonly peers: PeerPort; readonly log: Logger };

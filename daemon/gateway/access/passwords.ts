@@ -13,6 +13,7 @@ import { isMtError, type MtError } from '../../../codec/errors.ts';
  */
 export const PASSWORD_CALL_OPTIONS = { timeoutMs: 45_000 } as const;
 const REMEMBERED_MAX = 4_096;
+/** How long the gateway caches that a password was wrong. */
 export const REFUSAL_TTL_MS = 60_000;
 
 export interface PasswordAttempt {

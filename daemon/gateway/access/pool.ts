@@ -9,6 +9,7 @@ interface Pooled<T> {
   timer: NodeJS.Timeout | undefined;
 }
 
+/** A bounded, keyed cache of closable resources, which never evicts one that is in use. */
 export class Pool<T extends { close(): unknown }> {
   readonly #sizeMax: number;
   /** Least recently used first. */

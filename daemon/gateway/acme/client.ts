@@ -46,6 +46,7 @@ const authorizationSchema = v.object({
   ),
 });
 
+/** A request for one certificate from an ACME authority. */
 export interface Order {
   readonly domain: string;
   /** The certificate signing request: PKCS #10, as DER. */

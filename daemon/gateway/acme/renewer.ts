@@ -39,6 +39,7 @@ import { AcmeError } from './transport.ts';
 /** The interval of checks for a renewal request and of the wall clock, since timers pause while a computer sleeps. */
 const CHECK_MS = 2_000;
 
+/** The HTTPS listener into which the renewer installs certificates and challenge responses. */
 export interface Listener extends ListenResult {
   setCertificate(certificate: Certificate): void;
   /**
@@ -48,6 +49,7 @@ export interface Listener extends ListenResult {
   setChallenge(pem: string | null): void;
 }
 
+/** Obtains the gateway's certificate by ACME and renews it, within the CA's rate limits. */
 export class Renewer {
   readonly #args: AcmeArguments;
   readonly #dataDir: string;

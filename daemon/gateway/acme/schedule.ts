@@ -42,6 +42,7 @@ export function limitsAt({ failed_orders, paused_until }: CaLimits, nowMs: numbe
   };
 }
 
+/** Returns the earliest Unix ms at which the CA's rate limits allow another certificate order. */
 export function nextOrderAllowedAtMs({ failed_orders, paused_until }: CaLimits): number {
   const oldest = failed_orders.at(-FAILED_ORDERS_PER_HOUR_MAX);
   return Math.max(paused_until ?? 0, oldest === undefined ? 0 : oldest + HOUR_MS);
@@ -53,6 +54,7 @@ export function pauseMsAfter(error: unknown): number {
   return Math.min(PAUSE_MS_MAX, error.retryAfterMs ?? (error.type === 'rateLimited' ? HOUR_MS : 0));
 }
 
+/** The retry delays of ACME requests, counted separately for outages and for refusals. */
 export class Backoff {
   #outageCount = 0;
   #refusalCount = 0;

@@ -74,6 +74,7 @@ export function parseResponse<T>(schema: v.GenericSchema<unknown, T>, { text }: 
   throw new AcmeError('foreign', 'an answer lacks the expected fields');
 }
 
+/** Converts an ACME problem document to an error. */
 export function refusalError({ type, detail }: v.InferOutput<typeof problemSchema>): AcmeError {
   return new AcmeError('refused', detail ?? type ?? 'no reason', { type: type?.split(':').at(-1) ?? null });
 }

@@ -14,6 +14,7 @@ import type { FileContent } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';
 import { etagOfHash, type WriteRequest } from './write-request.ts';
 
+/** Handles WebDAV's PUT. It responds once the file is durable and, unless its name is temporary, published. */
 export async function put(request: WriteRequest): Promise<void> {
   const { exchange } = request;
   requireWholeBody(exchange);
@@ -32,6 +33,7 @@ export async function put(request: WriteRequest): Promise<void> {
   request.respond(exists(place) ? 204 : 201, { etag, ...(mtimeMs !== undefined && { 'x-oc-mtime': 'accepted' }) });
 }
 
+/** Handles WebDAV's MKCOL, which creates a directory. */
 export async function mkcol(request: WriteRequest): Promise<void> {
   if (contentLengthOf(request.exchange)) throw new DavRefusal(415, 'MKCOL takes no body');
   const place = await request.resource();
@@ -46,6 +48,7 @@ export async function mkcol(request: WriteRequest): Promise<void> {
   request.respond(201);
 }
 
+/** Handles WebDAV's DELETE. */
 export async function remove(request: WriteRequest): Promise<void> {
   const place = await request.resource();
   if (!exists(place)) throw notFoundError();
@@ -75,10 +78,12 @@ export async function requireUsableName(
   if (similar !== null && join(parentOf(path), similar) !== from) throw caseCollisionError(similar);
 }
 
+/** Reports whether a path is one that the gateway keeps in its spool instead of publishing it. */
 export function isStaged({ app, files }: WriteRequest, path: string, kind: 'file' | 'directory'): boolean {
   return (kind === 'file' ? files.kindOf(path) : stagedRootOf(app, path)) !== null;
 }
 
+/** Creates a directory in the group, or only in the spool if its name is a staged one. */
 export async function makeDirectory(request: WriteRequest, path: string): Promise<void> {
   if (!isStaged(request, path, 'directory')) return await request.app.edit({ op: 'mkdir', path });
   await request.files.makeDirectory(requireParent(await request.resourceAt(path)), path);

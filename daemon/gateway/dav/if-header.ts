@@ -11,6 +11,7 @@ interface Condition {
   readonly value: string;
 }
 
+/** One list of a WebDAV If header, all of whose conditions must hold. */
 export interface IfList {
   /** The list's resource tag; null for the request's own resource. */
   readonly address: string | null;
@@ -45,6 +46,7 @@ export function isSatisfied(
   return conditions.every(({ isNegated, kind, value }) => (state[kind] === value) !== isNegated);
 }
 
+/** Reports whether an If header names a condition of this kind and, if given, this value. */
 export function hasCondition(lists: readonly IfList[], kind: Condition['kind'], value?: string): boolean {
   return lists.some(({ conditions }) =>
     conditions.some((one) => one.kind === kind && one.value === (value ?? one.value)),

@@ -18,6 +18,7 @@ import { lockedError, type WriteRequest } from './write-request.ts';
 
 const HOLDER_LENGTH_MAX = 256;
 
+/** Handles WebDAV's LOCK: takes or refreshes an exclusive lock on a file. */
 export async function lock(request: WriteRequest): Promise<void> {
   const { exchange } = request;
   exchange.sendContinue();
@@ -35,6 +36,7 @@ export async function lock(request: WriteRequest): Promise<void> {
   sendBody(exchange.response, exists(place) ? 200 : 201, XML_TYPE, body);
 }
 
+/** Handles WebDAV's UNLOCK. */
 export async function unlock(request: WriteRequest): Promise<void> {
   const token = request.header('lock-token')?.replace(/^<(.*)>$/, '$1');
   if (token === undefined) throw new DavRefusal(400, 'UNLOCK needs a Lock-Token header');

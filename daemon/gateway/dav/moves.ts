@@ -31,6 +31,7 @@ import { type FileContent, isCopy, type StagedName, stagedNodeOf } from './stage
 import { isBackupName, type StagedKind } from './staged-names.ts';
 import type { WriteRequest } from './write-request.ts';
 
+/** Handles WebDAV's MOVE, within and between the group's entries and staged temporary files. */
 export async function move(request: WriteRequest): Promise<void> {
   const [from, to] = await placesOf(request);
   if (!exists(from)) throw notFoundError();

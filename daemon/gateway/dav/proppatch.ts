@@ -23,6 +23,7 @@ import type { WriteRequest } from './write-request.ts';
  */
 const MICROSOFT = 'urn:schemas-microsoft-com:';
 
+/** Handles WebDAV's PROPPATCH. Only a file's modification time is stored. */
 export async function proppatch(request: WriteRequest): Promise<void> {
   const { exchange, app, files } = request;
   exchange.sendContinue();

@@ -21,6 +21,7 @@ export interface DavResource extends Omit<AppStat, 'may_write'> {
   readonly below: StagedDescendants;
 }
 
+/** Resolves a WebDAV path to the group's entry, an add-only upload's alias, or staged files. */
 export async function findResource(app: AppAccess, files: StagedFiles, path: string): Promise<DavResource> {
   const stat = await app.stat(path);
   const root = stagedRootOf(app, path);
@@ -36,10 +37,12 @@ export async function findResource(app: AppAccess, files: StagedFiles, path: str
   return entry?.hash && hexOf(entry.hash) === alias.hash ? { ...place, entry, entryPath } : place;
 }
 
+/** Reports whether a WebDAV path has a published entry, a staged file, or staged files below it. */
 export function exists({ entry, staged, below }: DavResource): boolean {
   return entry !== null || staged !== undefined || below.size > 0;
 }
 
+/** Reports whether a WebDAV path is a plain file or does not exist. */
 export function isFileOrFree({ entry, below }: DavResource): boolean {
   return (entry?.kind ?? 'file') === 'file' && below.size === 0;
 }

@@ -27,6 +27,7 @@ export interface StagedName {
  */
 export type StagedDescendants = ReadonlyMap<string, StagedFile>;
 
+/** The body and metadata of a file that a WebDAV client writes. */
 export interface FileContent {
   /** null if the size is unknown until the body ends. */
   readonly sizeBytes: number | null;
@@ -46,6 +47,7 @@ interface Details {
   readonly sentTo?: Omit<Publication, 'expect'> & { readonly expect: string };
 }
 
+/** The stored JSON keys of a staged WebDAV file's details. */
 export const DAV_UPLOAD_FORMAT = storedFormat<Details>({
   mtimeMs: 'mtimeMs',
   isCopy: 'isCopy',
@@ -53,6 +55,7 @@ export const DAV_UPLOAD_FORMAT = storedFormat<Details>({
   sentTo: ['sentTo', storedFormat({ directory: 'directory', name: 'name', expect: 'expect', mtime_ms: 'mtime_ms' })],
 });
 
+/** One app password's temporary WebDAV files, which stay in the spool and are visible to nobody else. */
 export class StagedFiles {
   readonly #app: AppAccess;
   readonly #staging: Staging;
@@ -230,6 +233,7 @@ export function dropStagedCopies(staging: Staging): void {
   for (const staged of staging.idle('disposable').filter(isCopy)) staging.discard(staged);
 }
 
+/** Reports whether a staged file was copied from the group, rather than sent by the client. */
 export function isCopy(staged: StagedFile): boolean {
   return detailsOf(staged).isCopy === true;
 }
@@ -240,6 +244,7 @@ export function stagedNodeOf(staged: StagedFile, path: string): FileNode {
   return { kind: 'file', path, changed_at: detailsOf(staged).mtimeMs, executable: false, thinned: false, ...content };
 }
 
+/** Reports whether a listed file is a temporary one in the spool, rather than one of the group's. */
 export function isStagedNode({ file_name }: FileNode): boolean {
   return file_name === '';
 }

@@ -16,6 +16,7 @@ import { DavRefusal } from './refusals.ts';
 import { type DavResource, exists, findResource } from './resources.ts';
 import { type StagedFiles, stagedNodeOf } from './staged-files.ts';
 
+/** One WebDAV request that changes something. It resolves paths, and checks preconditions and locks. */
 export class WriteRequest {
   readonly exchange: Exchange;
   readonly app: AppAccess;

@@ -12,6 +12,7 @@ const REST_PARAMETER = 'rest';
 
 export const OLD_LINK_MESSAGE = 'This link is old, and may lack files that were changed or deleted after it was made';
 
+/** The error for a ZIP download that would lack files. It offers the URL of the partial archive. */
 export class IncompleteArchive extends PublicError {
   readonly missing: MissingFiles;
   /** The URL of the archive without the missing files. */
@@ -46,12 +47,14 @@ export function requireRequestedArchive(archive: Archive, url: string): void {
   throw archive.missing ? new IncompleteArchive(archive.missing, partialArchiveUrlOf(archive, url)) : versionReplaced();
 }
 
+/** Returns the URL that downloads exactly this ZIP archive although it lacks files. */
 export function partialArchiveUrlOf(archive: Archive, url: string): string {
   const parameters = parametersOf(url);
   parameters.set(REST_PARAMETER, shortTagOf(archive));
   return `${url.split('?', 1)[0]}?${parameters}`;
 }
 
+/** Builds the error for a download URL whose content has changed since it was issued. */
 export function versionReplaced(): PublicError {
   const advice = 'Open the link or the page again, and download it from the start.';
   return new PublicError('PATH_NOT_FOUND', 'This has changed since its address was made', advice);

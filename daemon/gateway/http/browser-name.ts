@@ -18,6 +18,7 @@ const SYSTEMS = {
   Linux: 'Linux',
 };
 
+/** Derives a label such as "Firefox browser on Android" from a User-Agent, using fixed words only. */
 export function browserNameOf(userAgent: string): string {
   const find = (names: Readonly<Record<string, string>>) =>
     Object.entries(names).find(([pattern]) => new RegExp(pattern).test(userAgent))?.[1];

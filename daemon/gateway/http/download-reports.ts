@@ -25,6 +25,7 @@ const VIEW_MS = 60_000;
 /** Beyond this many, the oldest view is forgotten, and may count again. */
 const VIEWS_MAX = 1_024;
 
+/** Batches a gateway's downloads, and reports them to the trackers periodically for the audit trail. */
 export class DownloadReports {
   readonly #client: Pick<TrackerClient, 'command'>;
   readonly #log: Logger;

@@ -30,8 +30,10 @@ export interface AuditedDownloader extends Downloader {
   readonly credential: ReportedDownload['credential'];
 }
 
+/** The group, revision and root directory that a request reads, and its credentials. */
 export type TreeChoice = Pick<GroupTreeOptions, 'access' | 'groupId' | 'revision' | 'root'>;
 
+/** A file, or a directory as a ZIP archive, to send to an HTTP client. */
 export interface Download {
   readonly by: AuditedDownloader;
   readonly from: TreeChoice;
@@ -50,11 +52,13 @@ export interface Download {
 export type TreeRoot = Pick<TreeChoice, 'groupId' | 'root'>;
 type Reported = Pick<Download, 'by' | 'node'> & { readonly from: TreeRoot; readonly isPreview?: boolean };
 
+/** Returns the identity under which a member's downloads are limited and audited. */
 export function memberDownloaderOf({ userId, client }: Browser): AuditedDownloader & Downloader<'member'> {
   const credential = { kind: 'browser', user_id: userId, fingerprint: client.identity.fingerprint } as const;
   return { kind: 'member', id: userId, credential };
 }
 
+/** Sends files, ZIP archives and previews over HTTP, within concurrency limits. */
 export class Downloads {
   sentBytes = 0;
   readonly #reader: Reader;

@@ -52,6 +52,7 @@ export function httpStatusOf({ code }: MtError): number {
   return STATUS_OF[code] ?? 503;
 }
 
+/** Converts an error to one that a member may see, hiding details of the gateway's host. */
 export function errorForMember(thrown: unknown): MtError {
   const error = toMtError(thrown);
   const { code } = error;
@@ -81,6 +82,7 @@ export function explainOldTrackers(what: string): (error: unknown) => never {
   };
 }
 
+/** Converts an error to one that a link's visitor may see, which names no member, group or path. */
 export function errorForVisitor(thrown: unknown): MtError {
   if (thrown instanceof PublicError) return thrown;
   const error = errorForMember(thrown);

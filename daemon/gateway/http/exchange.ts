@@ -9,6 +9,7 @@ import { isRetryable } from '../../network/trackers/errors.ts';
 import { PublicError } from './errors.ts';
 import { BODY_BYTES_MAX, TIMEOUTS } from './limits.ts';
 
+/** One HTTP request at the gateway and its response. */
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -43,6 +44,7 @@ export function checkMethod({ request, response }: Exchange, methods: readonly s
   return false;
 }
 
+/** Returns the request's URL path, without its query and still percent-encoded. */
 export function pathOf({ request }: Exchange): string {
   return (request.url ?? '').split('?', 1)[0]!;
 }
@@ -56,6 +58,7 @@ export function cookieOf({ request }: Exchange, name: string): string | undefine
   return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1);
 }
 
+/** Sets an HttpOnly, Secure, SameSite=Strict cookie. With a null TTL, it lasts for the browser's session. */
 export function setCookie({ response }: Exchange, pair: string, path: string, ttlMs: number | null): void {
   const maxAge = ttlMs === null ? '' : `; Max-Age=${Math.floor(ttlMs / 1_000)}`;
   response.appendHeader('set-cookie', `${pair}; Path=${path}${maxAge}; HttpOnly; Secure; SameSite=Strict`);

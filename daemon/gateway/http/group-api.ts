@@ -13,6 +13,7 @@ import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
 type GroupMethod = 'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'preview_purge';
 
+/** Returns the gateway's handlers for the page's calls on a group's ignore rules, locks, links and purges. */
 export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, GroupMethod> {
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {

@@ -42,6 +42,7 @@ export const TIMEOUTS = {
   /** The interval at which a transfer rechecks its access, so that a removal stops it within 5 s. */
   recheckMs: 2_000,
 } as const;
+/** The bytes that an upload must send within each `TIMEOUTS.bodyWindowMs` to stay connected. */
 export const UPLOAD_BYTES_PER_WINDOW_MIN = 16 * 1024;
 
 /** Requests of one address without a session or link that is known to be valid. */
@@ -52,6 +53,7 @@ export const PAGE_FILE_REQUESTS = { burst: 3_000, perSecond: 20 } as const;
 export const WRONG_LINKS = { burst: 20, perSecond: 0.2 } as const;
 /** Wrong invitation codes of one address. Beyond that, no code of that address reaches the trackers. */
 export const WRONG_CODES = { burst: 20, perSecond: 0.2 } as const;
+/** The most client addresses that one rate limiter tracks. */
 export const ADDRESSES_MAX = 20_000;
 
 export const DAV_LIMITS = {
@@ -100,6 +102,7 @@ interface SlotLimits {
   readonly each: number;
 }
 
+/** Limits concurrent work for each key and in total. It refuses excess work instead of queueing it. */
 export class Slots {
   readonly #limits: SlotLimits;
   readonly #taken = new Map<string, number>();

@@ -3,10 +3,12 @@
 import { MtError } from '../../../codec/errors.ts';
 import { pathOfUrl } from '../../../codec/http/webdav.ts';
 
+/** The first segment of a link's URL: `s` for its page, `d` for the current bytes, `f` for one version. */
 export const LINK_PREFIXES = ['s', 'd', 'f'] as const;
 /** Trailing punctuation that mail programs take for a part of a URL, and the white space that is copied with it. */
 const PUNCTUATION = /(?:[.,;:!?)\]>'"*]|%(?:22|27|29|3E|5D|20|09|0A|0D|C2%A0|E2%80%(?:8[0-9A-F]|AF)|E3%80%80)){1,8}$/i;
 
+/** The parsed URL path of a public link. */
 export interface LinkAddress {
   readonly prefix: (typeof LINK_PREFIXES)[number];
   /** The secret, as written in the URL. */

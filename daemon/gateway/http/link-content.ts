@@ -14,6 +14,7 @@ import { linkTargetOf, trimmedAddressOf } from './link-address.ts';
 import { directoryPage, filePage, sendPage } from './link-pages.ts';
 import type { LinkVisit } from './link-visit.ts';
 
+/** Responds to a link's visitor with the page or the bytes of the requested file or directory. */
 export async function serveContent(context: RouteContext, visit: LinkVisit, access: ReadAccess): Promise<void> {
   const { downloads, thumbnails } = context;
   const { exchange, link, address } = visit;

@@ -24,6 +24,7 @@ interface Place {
   readonly urlOf: (node: TreeNode) => string;
 }
 
+/** Sends an HTML page, and resolves once the response has closed. */
 export function sendPage({ response }: Exchange, status: number, page: Markup): Promise<void> {
   sendBody(response, status, 'text/html; charset=utf-8', page.text);
   return new Promise((resolve) => (response.closed ? resolve() : response.once('close', resolve)));
@@ -33,6 +34,7 @@ export function errorPage(sentence: string): Markup {
   return page('Not available', html`<h1>Not available</h1><p>${sentence}</p>`);
 }
 
+/** Renders the page that lists the files a ZIP archive would lack, and offers the rest. */
 export function incompletePage(sentence: string, { missing: { count, paths }, restUrl }: IncompleteArchive): Markup {
   return page(
     'Not available',
@@ -54,6 +56,7 @@ export function passwordPage(problem: string | null): Markup {
   );
 }
 
+/** Renders a public link's download page for one file. */
 export function filePage(place: Place, file: FileNode): Markup {
   const name = posix.basename(place.path) || place.top;
   return page(
@@ -64,6 +67,7 @@ ${isViewable(name) && html`<a hidden data-view="${name}" data-size="${file.size}
   );
 }
 
+/** Renders a public link's listing of a directory, as a grid if it has mostly pictures. */
 export function directoryPage(
   place: Place,
   directory: TreeNode,

@@ -33,6 +33,7 @@ const COOKIE = '__Secure-link';
 
 type Secret = LinkPass['secret'];
 
+/** Serves the URLs of public links, checking the link with the trackers at every request. */
 export class LinkRoutes {
   readonly #context: RouteContext;
   readonly #uploads: LinkUploads;

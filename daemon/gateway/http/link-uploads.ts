@@ -37,6 +37,7 @@ interface Details {
   readonly mtimeMs?: number | undefined;
 }
 
+/** The stored JSON keys of a partial tus upload through a link. */
 export const LINK_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
   metadata: 'metadata',
   details: ['details', storedFormat({ name: 'name', mtimeMs: 'mtimeMs' })],
@@ -48,6 +49,7 @@ interface IncomingFile extends Details {
   readonly signal: AbortSignal;
 }
 
+/** Receives files from the visitors of an upload link, by tus, PUT or an HTML form. */
 export class LinkUploads {
   readonly #context: RouteContext;
   readonly #slots = new Slots(CONCURRENCY.linkUploads);

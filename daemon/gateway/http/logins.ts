@@ -22,6 +22,7 @@ import { TIMEOUTS } from './limits.ts';
 const COOKIE = '__Host-session';
 const WAIT = { timeoutMs: TIMEOUTS.trackersMs } as const;
 
+/** Handles the page's requests that carry a password or an invitation code, and the session cookie. */
 export class Logins {
   readonly #context: RouteContext;
   #common: string | undefined;

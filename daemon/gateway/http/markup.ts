@@ -11,6 +11,7 @@ export class Markup {
 }
 type Value = Markup | readonly Markup[] | string | number | false | null;
 
+/** A template tag that escapes every interpolated value that is not `Markup` already. */
 export function html(parts: TemplateStringsArray, ...values: readonly Value[]): Markup {
   const textOf = (value: Value): string => {
     if (value instanceof Markup) return value.text;
@@ -21,6 +22,7 @@ export function html(parts: TemplateStringsArray, ...values: readonly Value[]): 
   return new Markup(parts.reduce((text, part, at) => text + textOf(values[at - 1]!) + part));
 }
 
+/** Wraps a body in the gateway's HTML document. */
 export function page(title: string, body: Markup): Markup {
   // cli/page/gateway/link-page.ts opens the viewer for these anchors.
   const script = body.text.includes(' data-view="') && html`<script type="module" src="/visit.js"></script>`;

@@ -33,6 +33,7 @@ type MemberMethod =
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
   | `${`${'create' | 'revoke' | 'preview' | 'resume'}_link` | 'allow_links'}`;
 
+/** Returns the gateway's handlers for the page's calls on files and links, under a browser's session. */
 export function memberHandlers(client: TrackerClient, userId: string): Pick<Handlers<ControlApi>, MemberMethod> {
   const { list_groups, list_members } = groupHandlers({ client });
   const { restore_file, resume_link, allow_links, remove_snapshot } = commandHandlers({ client });
@@ -115,6 +116,7 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
   };
 }
 
+/** Queries the trackers for the entry at a path; undefined if there is none. */
 export async function findListedEntry(client: TrackerClient, group_id: string, path: string, wait: CallSettings) {
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
   return (await client.read('browse', { group_id, from: null, ...query }, wait)).entries[0];

@@ -38,6 +38,7 @@ const contentSchema = v.object({ ...ofEntry, tag: v.string() });
 /** A route's handler. @returns the result of an API call, or nothing if it has sent the response itself. */
 type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefined>;
 
+/** Serves /api/ for the members' page at the gateway. */
 export class MemberRoutes {
   readonly #context: RouteContext;
   readonly #apiCalls = new Slots(CONCURRENCY.apiCalls);

@@ -53,6 +53,7 @@ interface Details {
   readonly expect_sha1?: string;
 }
 
+/** The stored JSON keys of a member's partial tus upload. */
 export const MEMBER_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
   metadata: 'metadata',
   details: [
@@ -67,6 +68,7 @@ export function isTusPath(path: string): boolean {
   return path === TUS_PATH || path.startsWith(`${TUS_PATH}/`);
 }
 
+/** Receives files from the members' page by tus or PUT, checking rights before it reads a body. */
 export class MemberUploads {
   readonly #context: RouteContext;
   readonly #slots = new Slots(CONCURRENCY.memberUploads);

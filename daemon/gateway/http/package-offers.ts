@@ -35,11 +35,13 @@ const USER_AGENTS: readonly (readonly [RegExp, Platform])[] = [
   [/Linux/, 'linux-x64'],
 ];
 
+/** The message shown when the gateway has no installers to offer. */
 export const NO_PACKAGES = {
   text: 'This server does not offer the program yet. Ask the person who runs it.',
   for_operator:
     'Build the downloads with “npm run package”, and copy dist/packages to the server. Then run “mt server stop” and “mt server start --packages DIR”, or add that option to “mt gateway”.',
 } as const;
+/** The message shown when the gateway's installers fail verification. */
 export const DAMAGED_PACKAGES = {
   text: 'The downloads on this server are missing or damaged. Tell the person who runs it.',
   for_operator:

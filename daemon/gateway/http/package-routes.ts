@@ -10,6 +10,7 @@ import { checkMethod, type Exchange, pathOf } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
 import { DAMAGED_PACKAGES, NO_PACKAGES, packageOffersFor } from './package-offers.ts';
 
+/** Serves the program's installers at /get/, without authentication. */
 export class PackageRoutes {
   readonly #context: RouteContext;
   /** Concurrent requests share one check. */

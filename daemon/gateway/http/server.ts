@@ -50,6 +50,7 @@ interface Watched {
   respondedAtMs: number;
 }
 
+/** The gateway's HTTP(S) listener, which limits connections, header sizes and stalled transfers. */
 export class HttpServer {
   readonly statusCounts = new Map<number, number>();
   readonly #server: Server;

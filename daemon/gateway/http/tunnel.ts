@@ -20,6 +20,7 @@ const NEW_TUNNELS = { burst: 300, perSecond: 30 } as const;
 /** How long one end may read the last bytes after the other has closed. */
 const LINGER_MS = 30_000;
 
+/** An HTTP request to upgrade its connection to a WebSocket. */
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
@@ -33,6 +34,7 @@ export function isForTunnel({ url, headers }: IncomingMessage): boolean {
   return url === TUNNEL_PATH && headers.upgrade?.toLowerCase() === 'websocket';
 }
 
+/** Forwards WebSocket connections to the local tracker's socket, for daemons that can only use HTTPS. */
 export class Tunnel {
   readonly #directory: string;
   readonly #slots = new Slots(TUNNELS_AT_ONCE);

@@ -21,6 +21,7 @@ const METADATA_LENGTH_MAX = 4_096;
  */
 const NEVER = new AbortController().signal;
 
+/** The decoded pairs of a tus `Upload-Metadata` header. */
 export type Metadata = Readonly<Record<string, string>>;
 
 /** What is stored with an upload: its `Upload-Metadata` header, and the endpoint's details. */

@@ -48,6 +48,7 @@ export interface Fetcher {
   close(): void;
 }
 
+/** The gateway's peer endpoint: it serves the spool, and fetches under each session's or link's key. */
 export class PeerPort {
   /** The gateway's own tracker calls. It has no session, so calls that need a session are refused. */
   readonly trackers: TrackerPort;

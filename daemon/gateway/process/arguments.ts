@@ -48,6 +48,7 @@ export interface GatewayArguments {
   readonly restartArgs: readonly string[];
 }
 
+/** The options of `mt gateway --stranded`, which handles uploads that the trackers no longer list. */
 export interface StrandedArguments {
   readonly copyTo: string | null;
   /** The ids of the uploads to discard, or `all`. */

@@ -69,6 +69,7 @@ CREATE INDEX dav_aliases_by_stored ON dav_aliases (owner, directory, stored);`;
 /** Entry n migrates the database from version n to n + 1. */
 const MIGRATIONS = [VERSION_1, VERSION_2, VERSION_3, VERSION_4];
 
+/** Returns the paths of the files in a gateway's data directory. */
 export function gatewayFiles(dataDir: string) {
   return {
     store: join(dataDir, 'gateway.sqlite'),

@@ -4,6 +4,7 @@ import { BlockList, isIP } from 'node:net';
 import { MtError } from '../../../codec/errors.ts';
 import { plainHost, printable } from '../../../codec/ids.ts';
 
+/** An IP range in CIDR form. */
 export interface Network {
   readonly address: string;
   readonly prefixBits: number;

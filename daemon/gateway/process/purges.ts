@@ -6,6 +6,7 @@ import type { Presence } from '../peers/presence.ts';
 /** A download of purged content may go on for this long, and cache more of it. */
 const LAST_READ_MS = 5_000;
 
+/** Calls `empty` at the start and after each purge in any group, so that no cache keeps purged content. */
 export async function emptyAfterPurges(
   empty: () => Promise<unknown>,
   presence: Presence,

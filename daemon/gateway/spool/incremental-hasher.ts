@@ -11,6 +11,7 @@ import type { FileHasher, HashRequest, PartialHash } from '../../storage/disk/ha
 const FILES_MAX = 32;
 const { signal: NEVER } = new AbortController();
 
+/** How much of an arriving upload is durable, and so may be hashed. */
 export interface FlushProgress {
   readonly path: string;
   /** The file's expected size. */
@@ -29,6 +30,7 @@ interface HashState {
   hasFailed: boolean;
 }
 
+/** Hashes uploads while they arrive, across requests, so that the last request waits only for the rest. */
 export class IncrementalHasher {
   readonly #hasher: FileHasher;
   /** By id, the longest idle first. */

@@ -28,6 +28,7 @@ export function diskFullError(): MtError {
   );
 }
 
+/** Builds the error for an upload beyond the spool's quota for groups that no computer syncs. */
 export function unsyncedQuotaError(): MtError {
   return new MtError(
     'DISK_FULL',

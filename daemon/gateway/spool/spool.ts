@@ -44,6 +44,7 @@ import { UploadWriter } from './upload-writer.ts';
 
 const COLUMNS = 'id, user_id, group_id, path, hash, size_bytes, stored_at, is_published';
 
+/** The database row of a complete file in the gateway's spool. */
 export interface Upload {
   readonly id: string;
   readonly user_id: string;
@@ -56,6 +57,7 @@ export interface Upload {
   readonly is_published: number;
 }
 
+/** An upload for the spool to receive, store and publish within one request. */
 export interface IncomingUpload {
   readonly userId: string;
   readonly groupId: string;
@@ -75,6 +77,7 @@ export interface IncomingUpload {
   readonly sender?: Sender;
 }
 
+/** How the spool publishes a staged file to the trackers. */
 export interface PublishOptions {
   /** The tracker client that `publish` uses. */
   readonly client: Registrar;
@@ -92,6 +95,7 @@ interface Active {
   writtenBytes: number;
 }
 
+/** Holds a gateway's uploads on its disk, and serves them to peers until another computer has them. */
 export class Spool implements Holder {
   readonly sizeBytesMax: number;
   readonly staging: Staging;

@@ -47,6 +47,7 @@ export interface NewStagedFile extends Sender {
   readonly details: string;
 }
 
+/** The database row of a resumable upload or a WebDAV temporary file in the spool. */
 export interface StagedFile extends NewStagedFile {
   readonly id: string;
   /** The bytes reserved. */
@@ -76,6 +77,7 @@ interface StagingDeps {
   readonly onReceived: (bytes: number) => void;
 }
 
+/** The spool's durable but unpublished files: partial uploads, and WebDAV's temporary files. */
 export class Staging {
   readonly #deps: StagingDeps;
   readonly #db: Sqlite;

@@ -5,6 +5,7 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { RequestIds } from '../../network/trackers/request-ids.ts';
 
+/** An exactly-once request id that may be stored, and used again after a restart. */
 export interface AllocatedRequest {
   readonly request: RequestId;
   /** Lets the trackers forget the request. Call it once the outcome is stored durably. */
@@ -13,6 +14,7 @@ export interface AllocatedRequest {
   keep(): void;
 }
 
+/** The tracker call that allocates a client id for exactly-once requests. */
 export type Registrar = Pick<TrackerClient, 'registerClient'>;
 
 const current = new WeakMap<Registrar, Promise<RequestIds>>();

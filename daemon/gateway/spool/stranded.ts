@@ -24,8 +24,10 @@ const strandedSchema = v.object({
   /** Unix ms. */
   stored_at: countSchema,
 });
+/** An acknowledged upload in the spool that the trackers no longer list for this gateway. */
 export type StrandedUpload = v.InferOutput<typeof strandedSchema>;
 
+/** Durably writes the list of uploads that the trackers no longer list, for `mt gateway --stranded`. */
 export function recordStranded(dataDir: string, uploads: readonly Upload[]): void {
   const rows = uploads.map(
     ({ id, user_id, group_id, path, size_bytes: size, stored_at }): StrandedUpload => ({

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../../../codec/limits.ts';
 import type { Presence } from '../peers/presence.ts';
 
+/** Tracks which groups any computer syncs or keeps, since other groups get less of the spool. */
 export class SyncedGroups {
   /**
    * The ids of the synced groups. null limits no group: either none is synced and needs the space, or the trackers do

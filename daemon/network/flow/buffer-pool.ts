@@ -24,6 +24,7 @@ export const PIECE_BUFFERS: PoolSize = { contentBytes: RUN_PIECE_SIZE_MAX, count
 /** One user's share of a pool. */
 const USER_PART = 1 / 4;
 
+/** A bounded pool of buffers for outgoing blocks, with a quota for each user. */
 export class BufferPool {
   readonly #free: Buffer[] = [];
   readonly #waiting: { readonly userId: string; readonly wake: () => void }[] = [];

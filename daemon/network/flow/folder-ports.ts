@@ -19,6 +19,7 @@ export interface WantedContent {
   readonly basis: string | null;
 }
 
+/** The manifest and attributes that come with a folder's download. */
 export interface FetchedContent {
   /** Encoded, and checked against the wanted hash. */
   readonly manifest: Uint8Array;
@@ -26,6 +27,7 @@ export interface FetchedContent {
   readonly attributes: FileAttributes | null;
 }
 
+/** A folder's request to fetch many small files into memory. */
 export interface BatchRequest {
   readonly groupId: string;
   /** At most BATCH_ITEMS_MAX files of 1 to SMALL_FILE_BYTES_MAX bytes, each content once. */
@@ -43,6 +45,7 @@ export interface BatchRequest {
   readonly onContent: (index: number, bytes: Uint8Array, content: FetchedContent) => void;
 }
 
+/** A folder's request for a resumable download of one content into its staging area. */
 export interface StagingRequest extends WantedContent {
   readonly groupId: string;
   /** Absolute, in the folder's staging area. The same request after an abort or a restart resumes the transfer. */
@@ -69,11 +72,13 @@ export interface StagingRequest extends WantedContent {
   readonly signal: AbortSignal;
 }
 
+/** The metadata of a verified download in a folder's staging area. */
 export interface StagedContent extends FetchedContent {
   /** The tree index, if the content is a directory. */
   readonly tree: Uint8Array | null;
 }
 
+/** The interface through which a folder has the data plane download content. */
 export interface FolderTransfers {
   /**
    * Fetches many small files, from copies on this computer if possible.
@@ -93,6 +98,7 @@ export interface FolderTransfers {
 /** Another daemon that the trackers list for a content. */
 export type RemoteHolder = Result<TrackerApi, 'locate_holders'>['holders'][number];
 
+/** The interface through which a folder has peers confirm their copies before an eviction. */
 export interface ProofTransfers {
   /**
    * Requests that another daemon confirm its copies. Never fails: an unreachable daemon confirms nothing.

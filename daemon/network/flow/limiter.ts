@@ -14,6 +14,7 @@ interface Request {
   readonly grant: () => void;
 }
 
+/** A token-bucket bandwidth limiter that serves waiting callers round-robin. */
 export class Limiter {
   #bytesPerS = 0;
   #bucket = new TokenBucket({ perSecond: 0, burst: 0 }, performance.now());

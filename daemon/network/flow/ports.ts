@@ -18,7 +18,9 @@ import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder
 
 export type DownloadRequest = Params<ControlApi, 'download_file'>;
 export type DownloadResult = Result<ControlApi, 'download_file'>;
+/** A file's metadata, its sources and a ticket, as the trackers return them. */
 export type LocatedFile = Result<TrackerApi, 'locate_file'>;
+/** The sources of many small files and one ticket for them, as the trackers return them. */
 export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
 
 export interface DownloadCallOptions {
@@ -109,6 +111,7 @@ export interface FetchRequest {
   readonly onStall: (why: string | null) => void;
 }
 
+/** The part of a daemon that transfers content to and from peers. */
 export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers, ProofTransfers {
   /** Fetches pieces to repair a share (piece-fetch.ts). */
   fetchPieces(request: FetchRequest): Promise<PieceFile>;
@@ -244,6 +247,7 @@ export interface PeerPorts {
   readonly identity: IdentityPort;
 }
 
+/** Everything that the data plane needs from the rest of the daemon. */
 export interface DataPlanePorts extends PeerPorts {
   readonly shares: SharePort;
   readonly folders: NamedFolderFiles;

@@ -38,6 +38,7 @@ const REFUSAL_LINGER_MS = 1_000;
 /** The maximum number of sockets per connection: the first and its parallel streams. */
 const SOCKETS_MAX = 5;
 
+/** The result of accepting a peer's ticket. `enter` takes the connection once it is established. */
 export interface AdmittedPeer {
   readonly ticket: Ticket;
   readonly isOnlyReceiver: boolean;
@@ -276,6 +277,7 @@ function nameOf(socket: Socket): string {
   return getOrInsert(tunnelledNames, socket, () => randomUUID());
 }
 
+/** Converts a failure to bind an address into an error with advice. */
 export function listenError(cause: Error, where: string): MtError {
   const { code } = cause as NodeJS.ErrnoException;
   if (code === 'EADDRINUSE') {

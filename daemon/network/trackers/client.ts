@@ -50,13 +50,18 @@ const GRACE_MS = 250;
 const RETRY_MS = 60;
 
 type MethodsWith<P> = { [M in keyof TrackerApi]: Params<TrackerApi, M> extends P ? M : never }[keyof TrackerApi];
+/** The name of a tracker method that takes a request id, and so is applied exactly once. */
 export type CommandMethod = MethodsWith<{ request: RequestId }>;
+/** The name of a tracker method that streams events. */
 export type WatchMethod = Extract<keyof TrackerApi, `watch_${string}`>;
+/** The name of a tracker method that returns its rows in pages. */
 export type ListMethod = MethodsWith<{ after: string | null; limit: number }>;
+/** The name of a tracker method that is not a command, a stream or a paged listing. */
 export type ReadMethod = Exclude<keyof TrackerApi, CommandMethod | WatchMethod | ListMethod | 'register_client'>;
 /** A command's parameters, without those that the client adds. */
 export type CommandParams<M extends CommandMethod> = Omit<Params<TrackerApi, M>, 'request' | 'session'>;
 
+/** The timeout, cancellation and session of one tracker call. */
 export interface CallSettings {
   /** The timeout of the whole call; default COMMAND_MS_DEFAULT. */
   readonly timeoutMs?: number;
@@ -85,6 +90,7 @@ export interface TrackerClientOptions {
   readonly onConnection?: (connection: TrackerConnection | null) => void;
 }
 
+/** Calls the tracker cluster with retries and failover. Commands apply exactly once, and streams reconnect. */
 export class TrackerClient {
   readonly clock = new ClusterClock();
   /** Further addresses to try, since an invitation may have newer ones than this daemon. */

@@ -55,6 +55,7 @@ interface Waiter {
   reject(error: MtError): void;
 }
 
+/** Keeps a connection to one working tracker, with failover and backoff. */
 export class TrackerConnector {
   readonly #options: ConnectorOptions;
   readonly #closing = new AbortController();

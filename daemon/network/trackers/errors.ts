@@ -19,6 +19,7 @@ export function outcomePending(method: string): MtError {
   );
 }
 
+/** Builds the NO_QUORUM error for a command that no tracker accepted before its deadline. */
 export function notAcceptedInTime(): MtError {
   return new MtError(
     'NO_QUORUM',
@@ -27,6 +28,7 @@ export function notAcceptedInTime(): MtError {
   );
 }
 
+/** Builds the error for a call that reached no tracker before its deadline. */
 export function noTracker(): MtError {
   return new MtError(
     'TRACKER_UNREACHABLE',

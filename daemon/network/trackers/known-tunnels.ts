@@ -8,6 +8,7 @@ import type { Setting, SettingsTable } from '../../storage/database/settings-tab
 import { StoredProxy } from './proxy.ts';
 import { type Route, tunnelRoutesOf } from './routes.ts';
 
+/** The gateway URLs through which this daemon can try to reach a tracker by WebSocket. */
 export class KnownTunnels {
   readonly proxy: StoredProxy;
   readonly #settings: SettingsTable;

@@ -53,6 +53,7 @@ const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
   check_purged: 'by_mark',
 };
 
+/** Removes the request parameter that a tracker of this protocol version does not support. */
 export function withoutNewerParams<P extends object>(method: keyof TrackerApi, params: P, version: number): P {
   if (version >= PROTOCOL_SINCE.pathDetails || !DETAILS[method]) return params;
   return Object.fromEntries(Object.entries(params).filter(([name]) => name !== DETAILS[method])) as P;
@@ -70,6 +71,7 @@ export interface Page {
   readonly columns?: Columns<object> | undefined;
 }
 
+/** Returns a listing page's rows, whether it was sent as rows or as columns. */
 export function rowsIn<P extends object>(page: P): RowsOf<P> {
   const { next, columns, ...listed } = page as Page;
   return (columns ? toRows(columns) : Object.values(listed).find(Array.isArray)) as RowsOf<P>;

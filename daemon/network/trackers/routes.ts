@@ -4,6 +4,7 @@ import type { ProxyVariables } from '../../../codec/control/proxy-api.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { parseProxy, type UnusableProxy } from './proxy.ts';
 
+/** A route to a tracker through its gateway's WebSocket. */
 export interface Tunnel {
   /** The gateway's origin. */
   readonly url: string;
@@ -30,6 +31,7 @@ export function tunnelRoutesOf(url: string, variables: ProxyVariables): Route[] 
   }));
 }
 
+/** Returns an HTTP or HTTPS URL's host and port, with the scheme's default port. */
 export function addressOf({ hostname, port, protocol }: URL): Address {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (protocol === 'https:' ? 443 : 80)) };
 }

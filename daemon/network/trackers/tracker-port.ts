@@ -96,6 +96,7 @@ export function versionParamsOf({ version, manifestHash, ...file }: VersionRef) 
   return { ...fileParamsOf(file), ...(version !== undefined && { version }) };
 }
 
+/** Converts ticket bearers to the parameters of `check_holders`. */
 export function bearerParamsOf(bearers: Parameters<TrackerPort['checkBearers']>[0]) {
   return {
     holders: bearers.map(({ userId, fingerprint, groupId }) => ({ user_id: userId, fingerprint, group_id: groupId })),

@@ -1,5 +1,6 @@
 // The tracker methods that need no login.
 
+/** The tracker methods that need no login. */
 export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'login',
   'create_user',

@@ -48,6 +48,7 @@ export type NewDownload = Omit<
   DownloadRecord,
   'id' | 'phase' | 'reasonCode' | 'reason' | 'inode' | 'settled' | 'bootId' | 'bytesFetched'
 >;
+/** The fields of a download's record that change when it switches to another version. */
 export type NewContent = Pick<DownloadRecord, 'publisher' | 'manifestHash' | 'manifest' | 'sizeBytes' | 'version'>;
 export type DownloadChange = Partial<
   Pick<DownloadRecord, 'phase' | 'reasonCode' | 'reason' | 'inode' | 'settled' | 'bootId' | 'force' | 'bytesFetched'>

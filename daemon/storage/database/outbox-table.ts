@@ -2,6 +2,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { Sqlite } from './database.ts';
 
+/** A tracker command that the daemon queues durably until it is accepted. */
 export type OutboxMethod = 'share_file' | 'record_share' | 'stop_share' | 'drop_copy' | 'logout';
 
 export interface NewOutboxRow {
@@ -28,6 +29,7 @@ interface Row {
   manifest_hash: Buffer | null;
 }
 
+/** The table of commands that must reach the trackers even if this daemon is killed first. */
 export class OutboxTable {
   readonly #insert: Statement<unknown[]>;
   readonly #oldest: Statement<[number], Row>;

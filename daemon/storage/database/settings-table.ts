@@ -31,6 +31,7 @@ const removedFolderSchema = v.object({
   records: v.pipe(v.array(exclusionSchema), v.readonly()),
 });
 
+/** The schema of each key in the daemon's persistent key-value table. */
 export const SETTINGS = {
   /** Who is logged in here. Kept until logout. */
   session: sessionSchema,

@@ -80,6 +80,7 @@ const NAMES_MAX = 4;
 /** The fields that record the scrub's progress. */
 const SCRUB_FIELDS: readonly string[] = ['scrubbedAtMs', 'scrubNext'] satisfies (keyof ShareChange)[];
 
+/** The table of files and directories that users share singly, outside synced folders. */
 export class ShareTable {
   readonly #db: Sqlite;
   readonly #insert: Statement<unknown[]>;

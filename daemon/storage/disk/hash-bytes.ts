@@ -10,6 +10,7 @@ export interface HashedManifest {
   readonly manifest: Uint8Array;
 }
 
+/** Computes the encoded manifest of a content in memory, and that manifest's hash. */
 export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.length)): HashedManifest {
   const size = bytes.length;
   const pieceCount = Math.ceil(size / pieceSize);
@@ -24,6 +25,7 @@ export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.leng
   return withManifestHash(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
 }
 
+/** Pairs an encoded manifest with its SHA-256. */
 export function withManifestHash(manifest: Uint8Array): HashedManifest {
   return { hash: digest('sha256', manifest, 'hex'), manifest };
 }

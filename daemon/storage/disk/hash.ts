@@ -48,6 +48,7 @@ export interface PartialHash {
   hashedBytes: number;
 }
 
+/** Computes files' manifests in one pass each on the hashing threads, a limited number at a time. */
 export class FileHasher {
   readonly #pool: HashPool;
   readonly #queue: fastq.queueAsPromised<() => Promise<unknown>>;

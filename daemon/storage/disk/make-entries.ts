@@ -24,6 +24,7 @@ const BUFFER_SIZE = 1024 * 1024;
 /** Large files written at once. */
 const FILES_AT_ONCE = 4;
 
+/** A file or directory to create when a downloaded bundle is unpacked. */
 export interface PlannedEntry {
   /** Relative to the new directory. */
   readonly path: string;
@@ -62,6 +63,7 @@ export interface ContentOrigin {
   readonly basisFiles: BasisFiles | null;
 }
 
+/** The cancellation and disk space checks for unpacking a bundle. */
 export interface MakeEntriesOptions {
   /** Polled between writes. */
   readonly isCancelled: () => boolean;

@@ -145,6 +145,7 @@ export interface PieceLocation {
   readonly mark: number;
 }
 
+/** Verifies and writes received pieces, on the main thread or in workers according to the file's size. */
 export class PieceDisk {
   readonly #pool: SlotPool;
   readonly #own: Lane;

@@ -23,11 +23,13 @@ export const SYNC_INTERVAL_MS = 2_000;
 /** With `writesBack`, a flush also begins after this many new bytes. An SSD writes them in less than 0.1 s. */
 const WRITE_BACK_BYTES = 32 * 1024 * 1024;
 
+/** The manifest and hash of the content that a `PieceFile` holds. */
 export interface PieceFileContent {
   readonly manifest: Manifest;
   readonly manifestHash: Uint8Array;
 }
 
+/** An open part file or complete share, accessed by piece. It owns the resume map and the background fsync. */
 export class PieceFile {
   readonly content: PieceFileContent;
   /** The I/O strategy for pieces that are received and served. */

@@ -25,6 +25,7 @@ export interface PieceIo {
   write(fd: number, bytes: Uint8Array, position: number): number | Promise<number>;
 }
 
+/** Piece I/O with blocking system calls. */
 export const SYNC_IO = {
   // Small enough to stay in the CPU cache until it is hashed.
   readSize: MIB / 4,
@@ -32,6 +33,7 @@ export const SYNC_IO = {
   write: (fd, bytes, position) => writeSync(fd, bytes, 0, bytes.length, position),
 } satisfies PieceIo;
 
+/** Piece I/O through Node's thread pool. */
 export const ASYNC_IO: PieceIo = {
   // Each read waits for a turn of a busy event loop. With 1 MiB, the whole-file SHA-1 finished 250 ms after the last
   // piece.

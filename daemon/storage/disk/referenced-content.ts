@@ -5,6 +5,7 @@ import type { PieceDisk, RunningHash } from './piece-disk.ts';
 /** The size of one read and one hash job. */
 const CHUNK_SIZE = 1024 * 1024;
 
+/** The unchanged pieces of a download that are read from the old local copy instead of being copied. */
 export interface ReferencedContent {
   has(piece: number): boolean;
   /**

@@ -24,6 +24,7 @@ import { bootId } from '../../../codec/system/process/boot.ts';
 
 const MAGIC = Buffer.from('MTRM');
 const VERSION = 1;
+/** The size in bytes of the header of a download's resume map. */
 export const MAP_HEADER_SIZE = 64;
 const MISSING = 0;
 const WRITTEN = 1;

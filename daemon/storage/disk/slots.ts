@@ -15,6 +15,7 @@ const SLOT_SIZE_MIN = 64 * 1024;
  */
 export const SLOTS_BYTES_MAX = 64 * SLOT_SIZE_MAX;
 
+/** A receive buffer in the memory that the main thread shares with the disk workers. */
 export interface Slot {
   /** The offset in the pool's memory. */
   readonly offset: number;
@@ -30,6 +31,7 @@ interface Slab {
   free: number[];
 }
 
+/** A bounded slab allocator of receive buffers in one SharedArrayBuffer. */
 export class SlotPool {
   readonly memory: SharedArrayBuffer;
   readonly #slabs: Slab[] = [];

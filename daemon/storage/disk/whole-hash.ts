@@ -13,6 +13,7 @@ const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
 /** With more unhashed slots than this, slots are released at once and the file is read back instead. */
 export const SLOTS_HELD_MAX = 32;
 
+/** Computes a download's whole-file SHA-1 incrementally while its pieces arrive out of order. */
 export class WholeHash {
   readonly #file: PieceFile;
   readonly #disk: PieceDisk;

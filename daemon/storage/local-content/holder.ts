@@ -5,6 +5,7 @@ import type { FileIdentity } from '../../base/system/file-identity.ts';
 /** Who gets the bytes: this daemon's user, or another daemon. */
 export type CopyPurpose = 'own' | 'peer';
 
+/** The group and hash of a content to look up on this computer, with hints for the search. */
 export interface ContentKey {
   readonly groupId: string;
   readonly manifestHash: Uint8Array;
@@ -24,6 +25,7 @@ export interface HashedFile extends FileIdentity {
   readonly fileName?: string;
 }
 
+/** A file or directory on this computer that had a given content when it was last seen. */
 export interface LocalCopy extends HashedFile {
   /**
    * `path` as a root without symlinks, and the names below it with `/` between them. null if `path` may have symlinks.
@@ -47,6 +49,7 @@ export interface CopyClaim {
   readonly path: string | null;
 }
 
+/** A local source of content by hash: the single shares, the folders, or a gateway's spool. */
 export interface Holder {
   /**
    * Returns the places that had the content when last seen, best first. Synchronous and lazy, since a batch calls it

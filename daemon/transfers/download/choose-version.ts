@@ -9,6 +9,7 @@ import { callOptions, type LocatedContent, locate } from '../fetch/locating.ts';
 import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
 
+/** The version that a download fetches, and the local copy that it may replace. */
 export interface VersionChoice {
   /** The located version; null if the trackers did not have to be queried. */
   readonly wanted: LocatedContent | null;

@@ -31,6 +31,7 @@ import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
 import { DownloadState } from './state.ts';
 
+/** The state machine of one download that a user has requested. It resumes after a crash. */
 export class Download {
   readonly #context: DownloadContext;
   readonly #state: DownloadState;

@@ -5,6 +5,7 @@ import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
 import type { StallReason } from '../fetch/reasons.ts';
 
+/** Converts a download's stored record to the request that fetches it from the swarm. */
 export function swarmRequestOf(record: DownloadRecord, mapPath: string): SwarmRequest {
   return { ...record, mapPath, versionRef: versionRef(record), kind: record.isEarlier ? 'earlier' : 'newest' };
 }

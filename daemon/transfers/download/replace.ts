@@ -30,6 +30,7 @@ const ATTEMPTS_MAX = 4;
  */
 export type EarlierVersionState = 'untouched' | 'edited' | 'differing' | null;
 
+/** Reports whether a download may overwrite the local earlier version. An edited one needs `force`. */
 export function mayReplace({ force }: DownloadRecord, earlier: EarlierVersionState): boolean {
   return earlier === 'untouched' || earlier === 'differing' || (earlier === 'edited' && force);
 }

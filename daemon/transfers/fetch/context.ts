@@ -15,6 +15,7 @@ export interface FetchContext {
   readonly log: Logger;
 }
 
+/** The dependencies of a swarm download, which also serves its verified pieces to peers. */
 export interface OpenContext extends FetchContext {
   readonly serving: PeerServer;
 }

@@ -4,6 +4,7 @@ import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts
 import { MtError } from '../../../codec/errors.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 
+/** A file's sources and ticket, with its verified, encoded manifest. */
 export interface LocatedContent {
   readonly located: LocatedFile;
   readonly manifest: Uint8Array;

@@ -14,11 +14,13 @@ import type { Slot } from '../../storage/disk/slots.ts';
 const CHECKS_AT_ONCE = 16;
 const COPY_SIZE = 1024 * 1024;
 
+/** The paths of an unfinished download's data file and resume map. */
 export interface PartPaths {
   readonly partPath: string;
   readonly mapPath: string;
 }
 
+/** An unfinished download's open data file, with the pieces that it already has. */
 export interface OpenedPart {
   readonly file: PieceFile;
   readonly verified: number[];

@@ -101,6 +101,7 @@ export interface SourcesOptions extends ConnectionSink {
   readonly onRefused: (error: MtError) => void;
 }
 
+/** Dials and redials the peers that have one download's content, and renews its ticket. */
 export class Sources {
   readonly #context: FetchContext;
   readonly #options: SourcesOptions;

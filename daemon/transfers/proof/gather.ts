@@ -18,6 +18,7 @@ export interface ProofPorts {
   confirm(holder: RemoteHolder, copies: readonly CopyClaim[]): Promise<readonly boolean[] | 'older'>;
 }
 
+/** A content to evict, and how many other daemons must first confirm their copies. */
 export interface ProofRequirement {
   readonly hash: string;
   /** Each of these must be confirmed by `others` daemons. */
@@ -28,6 +29,7 @@ export interface ProofRequirement {
 /** Why there is no proof. `last_copy`: the trackers list no other holder, online or not. */
 export type NoProofReason = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
 
+/** Other daemons' recent confirmations of their copies, which justify evicting the local ones. */
 export interface Proof {
   /** The field `proof` of the commit. */
   readonly commit: NonNullable<Commit['proof']>;

@@ -8,6 +8,7 @@ import { lruLimit } from '../../../codec/maps.ts';
 const BAN_MS = 10 * 60_000;
 const BANS_MAX = 10_000;
 
+/** Remembers for a limited time which daemons have sent corrupt bytes of which content. */
 export class Bans {
   readonly #bans = new LRUCache<string, true>({ ...lruLimit(BANS_MAX), ttl: BAN_MS });
 

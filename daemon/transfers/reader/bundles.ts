@@ -20,12 +20,14 @@ export interface BundleEntry extends TreeEntry {
   readonly rank: number;
 }
 
+/** The entries of a bundle, by path and by parent directory. */
 export interface BundleIndex {
   readonly entries: ReadonlyMap<string, BundleEntry>;
   /** By directory, '' for the top. An empty directory is absent. */
   readonly children: ReadonlyMap<string, readonly BundleEntry[]>;
 }
 
+/** Reads and caches the listings of bundles, whose file names the trackers do not know. */
 export class Bundles {
   readonly #reader: Reader;
   /** Cached by group and manifest hash, since anybody can publish a known manifest in another group. */

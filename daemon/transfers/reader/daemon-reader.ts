@@ -12,6 +12,7 @@ import { Reader } from './reader.ts';
 import { CACHE_BYTES_DEFAULT, SliceCache } from './slice-cache.ts';
 import { Thumbnails } from './thumbnails.ts';
 
+/** The dependencies of `DaemonReader`. */
 export interface OwnReadsDeps {
   readonly access: ReadAccess;
   readonly client: TrackerClient;
@@ -20,6 +21,7 @@ export interface OwnReadsDeps {
   readonly log: Logger;
 }
 
+/** Serves the logged-in user's reads without syncing, and thumbnails, with a cache in the data directory. */
 export class DaemonReader {
   readonly reader: Reader;
   readonly #bundles: Bundles;

@@ -1,6 +1,7 @@
 // A semaphore that grants permits to requesters round-robin, so that a requester with a long queue delays each of the
 // others by one job.
 
+/** A semaphore that grants permits round-robin by requester, with a limit for each and in total. */
 export class FairSemaphore {
   readonly #limits: { readonly total: number; readonly each: number };
   /** The waiters by requester, in round-robin order. No set is empty. */

@@ -58,6 +58,7 @@ interface Place {
 
 const TOP: PathRow = { path: '', kind: 'directory', size: 0, changed_at: 0 };
 
+/** A group as a `FileTree`, in which bundles appear as directories and symlinks as their targets. */
 export class GroupTree implements FileTree {
   readonly #options: GroupTreeOptions;
   readonly #root: string;

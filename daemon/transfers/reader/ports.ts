@@ -10,6 +10,7 @@ export interface ReadOptions {
   readonly timeoutMs: number;
 }
 
+/** A path in a group at a revision. */
 export interface GroupPath {
   readonly groupId: string;
   readonly path: string;

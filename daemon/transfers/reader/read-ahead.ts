@@ -26,6 +26,7 @@ export interface Demand {
   level: 'awaited' | 'ahead' | 'none';
 }
 
+/** A range of slices to read, with the functions that load and consume each. */
 export interface SliceStream extends SliceSpan {
   readonly sliceSize: number;
   readonly signal: AbortSignal;
@@ -51,6 +52,7 @@ interface Window {
   isSlow: boolean;
 }
 
+/** Prefetches the slices of all running reads within one memory budget, and delivers each read's in order. */
 export class ReadAhead {
   readonly #windows = new Set<Window>();
   /** Idle buffers by their size. */

@@ -50,6 +50,7 @@ interface Opened {
   linger: NodeJS.Timeout | null;
 }
 
+/** Reads verified byte ranges of a content from a local copy, the cache or a seeder, after authorisation. */
 export class Reader {
   readonly cache: SliceCache;
   readonly #memory = new ReadAhead();

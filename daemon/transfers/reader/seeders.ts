@@ -25,6 +25,7 @@ const REPLACE_FACTOR = 4;
 /** A slice fails after this many connections ended while sending it, since each may have counted as progress. */
 const LOSSES_MAX = 8;
 
+/** The peer that supplied a slice. */
 export interface Sender {
   readonly userId: string;
   readonly fingerprint: string;
@@ -35,6 +36,7 @@ export interface Affinity {
   fingerprint: string | null;
 }
 
+/** A request to fetch one slice from any seeder. */
 export interface SliceFetch extends SliceRequest {
   readonly demand: Demand;
   /** How long it may wait while no seeder of its piece makes progress. */
@@ -70,6 +72,7 @@ export interface SeedersOptions {
   readonly onRefused: (error: MtError) => void;
 }
 
+/** Fetches unverified slices of one content, each from the seeder that is expected to deliver it first. */
 export class Seeders {
   readonly #context: FetchContext;
   readonly #manifest: Manifest;

@@ -36,6 +36,7 @@ type SliceSource = (slice: Slice, into: Buffer, demand: Demand) => Promise<boole
 
 class NotThere extends Error {}
 
+/** Loads verified slices of one content from a local copy, else from the cache, else from a seeder. */
 export class SliceLoader {
   readonly #content: OpenContent;
   readonly #cache: SliceCache;

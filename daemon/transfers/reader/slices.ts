@@ -7,6 +7,7 @@ import { type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 
 export const SLICE_SIZE_MAX = 1024 * 1024;
 
+/** The unit of reading without syncing: a piece, or one MiB of a larger piece. */
 export interface Slice {
   /** The slice's index in the content. */
   readonly index: number;

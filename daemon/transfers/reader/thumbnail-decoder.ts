@@ -16,11 +16,13 @@ const START_MS_MAX = 30_000;
 const START_PAUSE_MS = 10_000;
 const STDERR_LENGTH_MAX = 1_000;
 
+/** The thumbnail subprocess's time limit for one picture, and its idle timeout. */
 export interface DecoderTimes {
   readonly decodeMsMax: number;
   readonly idleMs: number;
 }
 
+/** Decodes pictures one at a time in a subprocess, which is replaced after a crash or a timeout. */
 export class ThumbnailDecoder {
   readonly #log: Logger;
   readonly #times: DecoderTimes;

@@ -10,6 +10,7 @@ export interface DecodeOptions {
   readonly isUpright: boolean;
 }
 
+/** Writes bytes with a 4-byte big-endian length prefix. */
 export function writeFrame(output: Writable, bytes: Uint8Array): void {
   const header = Buffer.alloc(HEADER_SIZE);
   header.writeUInt32BE(bytes.length);

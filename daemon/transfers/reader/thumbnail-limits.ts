@@ -34,4 +34,5 @@ export const THUMBNAIL_CONCURRENCY = { total: 3, each: 2 } as const;
  * good.
  */
 export const FAILURE_MS = 10 * 60_000;
+/** How many pictures that failed to decode are remembered. */
 export const FAILURES_MAX = 10_000;

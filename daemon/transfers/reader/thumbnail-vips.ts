@@ -17,6 +17,7 @@ declare const WebAssembly: {
   readonly Instance: new (module: object, imports: object) => object;
 };
 
+/** Loads the WebAssembly build of the libvips image library, with a cap on its memory. */
 export function loadVips(memoryBytesMax: number): Promise<typeof Vips> {
   const script = readVipsFile('vips-node.js').toString();
   const compiled = new WebAssembly.Module(readVipsFile('vips.wasm'));

@@ -7,6 +7,7 @@ import type { SliceUnavailable } from './seeders.ts';
 const LISTED_MAX = 5;
 const NO_COPY = 'the copy there is changed, damaged or missing';
 
+/** What is known about a content's holders and sources, to explain why a read failed. */
 export interface SourceFacts {
   /** Users with a complete copy; null if the trackers did not respond. */
   readonly holders: readonly RemoteHolderRow[] | null;
@@ -16,6 +17,7 @@ export interface SourceFacts {
   readonly problems: SliceUnavailable['problems'];
 }
 
+/** Builds the NO_SEEDERS error that names each holder of a file, and why it did not deliver. */
 export function unavailableError(fileName: string, facts: SourceFacts): MtError {
   const start = `"${pathOfFileName(fileName)}" cannot be read right now`;
   const holderIds = (facts.holders ?? []).map(({ user_id }) => user_id);

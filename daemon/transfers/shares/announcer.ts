@@ -22,6 +22,7 @@ const RETRY_MS = 2_000;
 /** Shares compared with a listing in one turn. */
 const COMPARED_AT_ONCE = 200;
 
+/** The dependencies for reconciling this daemon's single shares with the trackers' listing. */
 export interface AnnouncerDeps {
   readonly client: TrackerClient;
   readonly shares: Shares;

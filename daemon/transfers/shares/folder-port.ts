@@ -2,6 +2,7 @@
 // whether the registry or a folder has the file.
 import type { FileRef } from '../../../codec/ids.ts';
 
+/** The interface through which the registry of single shares queries and notifies the synced folders. */
 export interface FolderPort {
   /** Reports whether a folder of the group syncs this absolute path. */
   owns(groupId: string, path: string): boolean;
@@ -15,6 +16,7 @@ export interface FolderPort {
   onLost(groupId: string, manifestHash: Uint8Array): void;
 }
 
+/** The `FolderPort` that owns and holds nothing, for use until the folders exist. */
 export const NO_FOLDERS: FolderPort = {
   owns: () => false,
   holds: () => false,

@@ -3,6 +3,7 @@
 import type { Holder } from '../../storage/local-content/holder.ts';
 import type { Shares } from './registry.ts';
 
+/** Adapts the registry of single shares to the lookup of local content by hash. */
 export function shareHolder(shares: Pick<Shares, 'find' | 'namesOf' | 'reportChanged' | 'bundles'>): Holder {
   return {
     *find({ groupId, manifestHash, fileName: preferred }) {

@@ -39,6 +39,7 @@ export interface LostVersionsDeps {
   readonly log: Logger;
 }
 
+/** Republishes the single shares' versions that a cluster lost when it was restored from a backup. */
 export class LostVersions {
   readonly #deps: LostVersionsDeps;
   /** The cluster that the shares were last reconciled with; null if none. */

@@ -23,6 +23,7 @@ import { scanTree } from '../../storage/disk/tree/scan.ts';
 import { findChangedFile, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
 
+/** An open file or directory that is about to be hashed and shared. */
 export interface UploadSource {
   /** Absolute, without symlinks. */
   readonly path: string;

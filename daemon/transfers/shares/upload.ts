@@ -50,6 +50,7 @@ export interface UploadResult {
 /** Cached manifests, up to 400 KB each, for files that get one version after another. */
 const HASHED_MAX = 8;
 
+/** Implements `mt upload_file`: hashes a local file or directory and registers it. No content is sent. */
 export class Uploads {
   readonly #shares: Shares;
   readonly #hasher: FileHasher;

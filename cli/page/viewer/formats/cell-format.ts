@@ -1,6 +1,7 @@
 // A cell's value as its number format shows it (ECMA-376 part 1, §18.8.31).
 import { format, formatColor, getFormatDateInfo, getFormatFromId, isValidFormat } from 'numfmt';
 
+/** Formats a spreadsheet cell's value for display. */
 export type CellFormat = (value: number | string) => string;
 
 /** From the 1900 date system's first day to the 1904 system's. */

@@ -5,8 +5,10 @@ import { isXml, OfficeRefusal, type Parts } from './office-zip.ts';
 import { resolveRelative } from './relative-path.ts';
 import { bomEncodingOf } from './text.ts';
 
+/** An XML element's attribute values by name. */
 export type Attributes = Readonly<Record<string, string | undefined>>;
 
+/** A relationship from one part of an office file to another (ECMA-376 part 2). */
 export interface Relation {
   readonly id: string;
   /** The last word of its URI, which is the same in strict and in transitional files. */
@@ -23,6 +25,7 @@ interface Visitor {
   close?(name: string): void;
 }
 
+/** Finds the parts of an unpacked docx or xlsx file by their relationships, and reads their XML. */
 export class OfficePackage {
   readonly #parts: Parts;
   /** The parts' paths by their lower case, since part names ignore case. */
@@ -99,10 +102,12 @@ export class OfficePackage {
   }
 }
 
+/** Returns the target part of the first relationship of the wanted type. */
 export function pathOfType(relations: readonly Relation[], wanted: string): string | undefined {
   return relations.find(({ type }) => type === wanted)?.path;
 }
 
+/** Parses an Office XML boolean: `1`, `true` or `on`. */
 export function isTrue(flag: string | undefined): boolean {
   return /^(1|true|on)$/i.test(flag ?? '');
 }

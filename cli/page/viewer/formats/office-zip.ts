@@ -5,11 +5,13 @@
 /** An office file's unpacked parts, by their names in the archive. */
 export type Parts = Map<string, Uint8Array>;
 
+/** An unpacked docx or xlsx file. */
 export interface OfficeFile {
   readonly kind: 'docx' | 'xlsx';
   readonly parts: Parts;
 }
 
+/** The message for each reason why an office file has no preview. */
 export const REFUSALS = {
   damaged: 'This file is damaged, so it has no preview',
   locked: 'This file has a password or is in an older format, so it has no preview',

@@ -1,6 +1,7 @@
 // Counts what a preview leaves out, for one sentence above it.
 import { plural } from '../../../render/numbers.ts';
 
+/** Counts the objects that a preview cannot show, by kind, for a note above it. */
 export class Omissions {
   readonly #counts = new Map<string, number>();
 

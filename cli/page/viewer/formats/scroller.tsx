@@ -8,6 +8,7 @@ interface ScrollerProps {
   readonly children: ComponentChildren;
 }
 
+/** A scrollable region that takes the keyboard focus. */
 export function Scroller({ class: className, label, element = null, children }: ScrollerProps) {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls only what has the focus

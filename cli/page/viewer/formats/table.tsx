@@ -7,8 +7,10 @@ const CELLS_PER_PART = 5_000;
 const CELL_CHARACTERS_MAX = 2_000;
 const NUMBER = /^[-+−(\s\p{Sc}]*\d[\d.,:'\s]*[%\p{Sc}]?\)?$/u;
 
+/** The cell texts of one table row. */
 export type Row = readonly (string | undefined)[];
 
+/** Renders the rows of a CSV file or a sheet, a limited number at a time. */
 export function Table({ rows, label }: { rows: readonly Row[]; label: string }) {
   const [partCount, setPartCount] = useState(1);
   const widest = useMemo(() => rows.reduce((most, { length }) => Math.max(most, length), 1), [rows]);

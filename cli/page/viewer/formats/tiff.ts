@@ -9,6 +9,7 @@ export function isTiff(head: Uint8Array): boolean {
   return ['II*\0', 'II+\0', 'MM\0*', 'MM\0+'].includes(String.fromCharCode(...head.subarray(0, 4)));
 }
 
+/** Reports whether a file is a TIFF with more than one page. */
 export async function hasSecondPage(read: ReadRange): Promise<boolean> {
   const head = await read(0, 16);
   if (!isTiff(head)) return false;

@@ -33,6 +33,7 @@ const REMARKS = {
   unformatted: 'Some numbers are shown without their format, which the viewer cannot read.',
 };
 
+/** A worksheet's visible cells as text, with notes on what the preview leaves out. */
 export interface Sheet {
   readonly name: string;
   readonly rows: readonly (readonly (string | undefined)[])[];

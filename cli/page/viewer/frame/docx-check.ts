@@ -6,6 +6,7 @@ import { queryAll } from './docx-xml.ts';
 const TAG = '\ufdd0';
 const TAGGED = /^\ufdd0(\d+)\ufdd0/;
 
+/** The text of a docx file that its rendered preview lacks. */
 export interface Comparison {
   /** The texts of the body that were not rendered, joined by paragraph. */
   readonly missing: readonly string[];
@@ -15,6 +16,7 @@ export interface Comparison {
   readonly hiddenCount: number;
 }
 
+/** Tags each text of a docx file before rendering, to find afterwards which texts were lost. */
 export class TextCheck {
   readonly #texts: { readonly text: string; readonly root: Element; readonly paragraph: Element | null }[] = [];
 

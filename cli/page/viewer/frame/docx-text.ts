@@ -29,6 +29,7 @@ interface Field {
   hasResult: boolean;
 }
 
+/** Replaces a docx part's special characters, symbol fonts and field values with plain text. */
 export function spellOutText(root: Element, styles: Styles, omissions: Omissions): void {
   for (const run of queryAll(root, 'r')) {
     const font = [run, ...styleChainOf(styles, valueAt(run, 'rPr', 'rStyle'))].map(fontOf).find(Boolean);
@@ -52,6 +53,7 @@ export function spellOutText(root: Element, styles: Styles, omissions: Omissions
   spellOutFields(root, omissions);
 }
 
+/** Returns the Latin font that a docx run or style sets. */
 export function fontOf(owner: MaybeElement): string | undefined {
   const fonts = childAt(owner, 'rPr', 'rFonts');
   return attributeOf(fonts, 'ascii') ?? attributeOf(fonts, 'hAnsi');

@@ -13,6 +13,7 @@ export function queryAll(root: MaybeElement, selector: string): Element[] {
   return [...(root?.querySelectorAll(selector) ?? [])];
 }
 
+/** Follows a path of local names, taking the first matching child at each level. */
 export function childAt(parent: MaybeElement, ...path: readonly string[]): MaybeElement {
   let found = parent;
   for (const name of path) {
@@ -22,10 +23,12 @@ export function childAt(parent: MaybeElement, ...path: readonly string[]): Maybe
   return found;
 }
 
+/** Returns an attribute's value by local name, in any namespace. */
 export function attributeOf(element: MaybeElement, name: string): string | undefined {
   return [...(element?.attributes ?? [])].find(({ localName }) => localName === name)?.value;
 }
 
+/** Returns the `val` attribute of the descendant at `path`. */
 export function valueAt(parent: MaybeElement, ...path: readonly string[]): string | undefined {
   return attributeOf(childAt(parent, ...path), 'val');
 }
@@ -35,6 +38,7 @@ export function isOn(property: MaybeElement): boolean {
   return !!property && isTrue(valueAt(property) ?? '1');
 }
 
+/** Indexes elements by the value of one attribute. */
 export function byAttribute(elements: readonly Element[], name: string): Map<string | undefined, Element> {
   return new Map(elements.map((element) => [attributeOf(element, name) ?? '', element]));
 }
@@ -51,6 +55,7 @@ export function styleChainOf(styles: Styles, id: string | undefined): Element[] 
   return chain;
 }
 
+/** Creates an element in the WordprocessingML namespace. */
 export function makeElement(
   name: string,
   children: Iterable<Node | string> = [],
@@ -62,10 +67,12 @@ export function makeElement(
   return element;
 }
 
+/** Creates a WordprocessingML text element, `w:t`. */
 export function makeText(text: string): Element {
   return makeElement('t', [text]);
 }
 
+/** Creates a thin grey WordprocessingML border for one side. */
 export function makeBorder(side: string): Element {
   return makeElement(side, [], { val: 'single', sz: '4', color: '999999' });
 }

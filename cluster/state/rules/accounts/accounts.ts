@@ -18,6 +18,7 @@ import { endSession } from './end-session.ts';
 import { requireSecondFactor } from './factor-checks.ts';
 import { addLoginCode } from './login-codes.ts';
 
+/** The handlers of the commands that create accounts and open and close sessions. */
 export const accountRules = {
   create_user(tx, { user_id, password }) {
     if (tx.state.users.has(user_id)) {
@@ -177,6 +178,7 @@ export function badCredentials(): MtError {
   );
 }
 
+/** Converts a logged scrypt hash to the form that the state keeps. */
 export function storedPassword(password: PasswordHash, version: number): StoredPassword {
   const { n, r, p, salt, hash } = password;
   return { n, r, p, salt: toHex(salt), hash: toHex(hash), version };

@@ -42,6 +42,7 @@ export function requireUnusedKey(state: State, user: User | undefined, fingerpri
   throw new MtError('FORBIDDEN', 'This key belongs to another computer');
 }
 
+/** Returns a user's browser and WebDAV sessions. */
 export function browsersOf(user: User): Session[] {
   return [...user.daemons.values()].flatMap(({ session }) =>
     session?.gateway && session.gateway.kind !== 'spool' ? session : [],

@@ -10,6 +10,7 @@ import { copyOfText } from '../../base/bytes.ts';
 import { DisplayName, isSameName } from '../../model/display-names.ts';
 import type { State } from '../../model/state.ts';
 
+/** The handlers of the commands that set the display name of a user, a group or the server. */
 export const displayNameRules = {
   set_display_name(tx, { of, display_name }) {
     const { daemon } = tx.session();

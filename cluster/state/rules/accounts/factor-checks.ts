@@ -143,6 +143,7 @@ function loginCodeNeeded(): MtError {
   );
 }
 
+/** Builds the error for a WebDAV login with the password of an account that needs a second factor. */
 export function appPasswordNeeded(): MtError {
   return needed(
     'This account needs a second factor, so WebDAV does not take its own password',

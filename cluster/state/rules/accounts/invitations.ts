@@ -32,6 +32,7 @@ import { addUser, logIn, requireUserCapacity } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
 import { appPasswordNeeded } from './factor-checks.ts';
 
+/** The handlers of the commands that create, redeem and revoke invitations. */
 export const invitationRules = {
   invite(tx, payload) {
     if (payload.reader) requireTreeRules(tx.state, 'A role');

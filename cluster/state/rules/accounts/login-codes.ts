@@ -14,6 +14,7 @@ import { LoginCode, type LoginCodeTerms } from '../../model/second-factors.ts';
 import type { State } from '../../model/state.ts';
 import { groupsOf } from '../../queries/offboarding.ts';
 
+/** The handler of the command that creates a code that serves as the second factor for one login. */
 export const loginCodeRules = {
   create_login_code(tx, code) {
     const { id: session, daemon } = tx.session();

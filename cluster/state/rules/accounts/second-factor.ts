@@ -14,6 +14,7 @@ import { endSession } from './end-session.ts';
 import { requireCode } from './factor-checks.ts';
 import { revokeLoginCodes } from './login-codes.ts';
 
+/** The handlers of the commands that enrol and remove an authenticator app. */
 export const secondFactorRules = {
   /**
    * Enrols or replaces an authenticator. Computers stay logged in, so that no folder stops, and the user is shown which

@@ -223,6 +223,7 @@ export function requireReporter({ gateway }: State, fingerprint: string | null):
     throw new MtError('FORBIDDEN', 'Only a gateway whose key is recorded reports downloads');
 }
 
+/** The handlers of the commands that record restores and a gateway's downloads in the audit trail. */
 export const auditRules = {
   /** The state's clock is still at the backup's last command, so the row carries a time of its own. */
   record_restore({ state }, { restored_at }) {

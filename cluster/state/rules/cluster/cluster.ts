@@ -16,6 +16,7 @@ import { expireLocks } from '../files/locks.ts';
 import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
 
+/** The handlers of the commands for quotas, periodic expiry and upgrades of the log rules. */
 export const clusterRules = {
   /** Sets quotas and policy. A lower quota applies only to what is created from now on. */
   set_limits(tx, { groups_per_user, files_per_user, ...more }) {

@@ -35,6 +35,7 @@ import { resumeAccount, suspendAccount } from './suspensions.ts';
 
 const BY_OPERATOR = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: false } as const;
 
+/** The handlers of the commands that an operator's session sends. Each checks its privilege level. */
 export const operatorRules = {
   operator_confirm(tx, { code }) {
     const session = requireOperatorSession(tx);

@@ -22,6 +22,7 @@ const ONLY_GIVES_BACK: Problem = { reason: 'forbidden', message: 'The store only
 const DIRECTORY_BYTES = entrySizeOf({ target: '' });
 const NO_CONTENTS: DirectoryContents = { entries: 0, files: 0, pieces: 0 };
 
+/** The daemon that makes a commit, with the quota and revision against which its steps are checked. */
 export interface Author {
   readonly daemon: Daemon;
   /** The most current versions that the daemon's user may share. */

@@ -45,6 +45,7 @@ import { hasLinksOrAppPasswords, noteReplaced } from './replacements.ts';
 
 type Commit = Payloads['commit'];
 
+/** The handler of `commit`, which applies a folder's report, steps and holdings atomically. */
 export const commitRules = {
   commit(tx, commit) {
     const { state } = tx;

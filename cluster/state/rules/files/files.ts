@@ -52,6 +52,7 @@ import { emitFetches } from './holding-job.ts';
 /** The attributes of a version whose command carries none. */
 const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
 
+/** The handlers of the commands that name a single file, such as sharing or replacing it. */
 export const fileRules = {
   share_file(tx, payload) {
     const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
@@ -339,6 +340,7 @@ export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_
   tx.emit({ type: 'file_removed', ...eventFileFields(file), reason, manifest_hash, version });
 }
 
+/** Extracts a content's size, hashes and piece layout from a command's payload. */
 export function contentIn(payload: Omit<Payloads['share_file'], 'group_id' | 'file_name'>): Content {
   const { size, piece_size: pieceSize, piece_count: pieceCount } = payload;
   return { size, sha1: toHex(payload.sha1), pieceSize, pieceCount, manifestHash: toHex(payload.manifest_hash) };

@@ -88,6 +88,7 @@ function countsHolders(state: State, file: File): boolean {
   );
 }
 
+/** Emits the events of a folder's downloads: one for each file up to a limit, and a count of the rest. */
 export function emitFetches(tx: Transaction, group: Group, { id: user_id }: User, fetched: readonly File[]): void {
   const isCounted = !hasOldRules(tx.state);
   const named = Math.max(FETCHED_PER_COMMIT_MAX, isCounted ? NAMED_FETCHES_MAX - group.counts.fetches : 0);

@@ -14,6 +14,7 @@ import { needsCopy } from '../../tree/holding.ts';
 import { versionsWithContent } from '../../tree/versions.ts';
 import { dropShares, requireCallerInGroup } from './files.ts';
 
+/** The handlers of the commands by which a daemon keeps a group or evicts its copy of a file. */
 export const keeperRules = {
   /** Registers the daemon as a keeper of the group. Idempotent. */
   keep_group(tx, { group_id }) {

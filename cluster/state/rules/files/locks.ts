@@ -24,6 +24,7 @@ export const LOCKS_PER_GROUP_MAX = 1_000;
 /** Locks per page, which fits in a frame even with the longest paths. */
 const LOCKS_PER_PAGE_MAX = 100;
 
+/** The handlers of the commands that take, renew and release file locks. */
 export const lockRules = {
   /** Takes or renews a lock. An automatic request leaves the holder's manual lock unchanged. */
   lock(tx, { group_id, path, life_ms, automatic }) {

@@ -17,6 +17,7 @@ import { dropFile, requireCallerInGroup } from './files.ts';
 /** Entries removed per command. Each leaves a version, a span, a tombstone and an event. */
 const ENTRIES_PER_COMMAND = JOB_ROWS_PER_COMMAND / 2;
 
+/** The handler of `remove_directory`, which deletes a bounded number of entries, deepest first. */
 export const removalRules = {
   remove_directory(tx, { group_id, path }) {
     const { state } = tx;

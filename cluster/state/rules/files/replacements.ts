@@ -17,6 +17,7 @@ export function hasLinksOrAppPasswords({ gateway, appPasswords }: State, group: 
   return gateway.hasLinksIn(group.id) || appPasswords.in(group.id).length > 0;
 }
 
+/** Records that entries were replaced, so that the links and app passwords bound to them stop working. */
 export function noteReplaced(tx: Transaction, group: Group, replaced: readonly Entry[]): void {
   for (const entry of replaced) tx.state.gateway.noteReplaced(entry);
   revokeAppPasswordsWithin(tx, group, replaced);

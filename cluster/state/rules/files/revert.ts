@@ -31,6 +31,7 @@ import { refusalsOf } from './commit-plan.ts';
 import { emitVersionEvent, requireCallerInGroup } from './files.ts';
 import { hasLinksOrAppPasswords, noteEntered, otherDirectoriesAbove } from './replacements.ts';
 
+/** The handler of `revert`, which applies one batch of a rewind or of a restore from the trash. */
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
     requireTreeRules(tx.state, 'A rewind');

@@ -24,6 +24,7 @@ import { requireCallerInGroup } from './files.ts';
 /** Snapshots are limited because every change of a path checks all of its group's. */
 export const SNAPSHOTS_PER_GROUP_MAX = 256;
 
+/** The handlers of the commands that create and remove a group's named snapshots. */
 export const snapshotRules = {
   create_snapshot(tx, { group_id, name }) {
     const { state } = tx;

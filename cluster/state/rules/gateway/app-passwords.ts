@@ -26,6 +26,7 @@ import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { unknownGateway } from './gateway-keys.ts';
 
+/** The handler of the command that creates an app password. */
 export const appPasswordRules = {
   create_app_password(tx, { group_id, path, write, add, name, life_ms, fingerprint, secret_hash }) {
     const { state } = tx;

@@ -13,6 +13,7 @@ import type { State } from '../../model/state.ts';
 /** The most registered keys, beyond which the oldest is evicted. A reinstalled gateway has a new key. */
 const KEYS_MAX = 32;
 
+/** Registers a gateway's key as trusted for uploads, dropping the oldest key beyond the limit. */
 export function recordGatewayKey({ gateway }: State, fingerprint: string): void {
   const others = gateway.keys?.filter((key) => key !== fingerprint) ?? [];
   gateway.setKeys(new GatewayKeys([...others, fingerprint].slice(-KEYS_MAX)));
@@ -32,6 +33,7 @@ export function countsAsGateway({ gateway }: State, fingerprint: string): boolea
   return gateway.keys?.includes(fingerprint) ?? true;
 }
 
+/** Builds the error for an upload through a gateway whose key is not registered. */
 export function unknownGateway(): MtError {
   const advice = withCommand(
     'Whoever runs the gateway records it with the command that ',

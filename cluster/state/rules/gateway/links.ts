@@ -47,6 +47,7 @@ import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
  */
 const LOST_IDS = 2 ** 24;
 
+/** The handlers of the commands in a public link's lifecycle. */
 export const linkRules = {
   create_link(tx, { group_id, path, mode, life_ms, password, live, ...link }) {
     const { state } = tx;
@@ -264,6 +265,7 @@ const CHANGES_OF_RIGHTS: ReadonlySet<string> = new Set([
   'links_allowed',
 ]);
 
+/** Reports whether any link or gateway session has passed its expiry. */
 export function isExpiryDue({ gateway }: State, elapsedMs: number): boolean {
   const [link] = gateway.linksByExpiry.values();
   const [session] = gateway.sessionsByExpiry.values();
@@ -281,6 +283,7 @@ export function expireLinksAndBrowsers(tx: Transaction): void {
   }
 }
 
+/** Deletes a public link, and emits an event with the reason. */
 export function endLink(tx: Transaction, link: Link, reason: LinkEnd): void {
   tx.state.gateway.removeLink(link);
   emitLinkEnded(tx, link, reason);

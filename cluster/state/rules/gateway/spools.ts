@@ -34,6 +34,7 @@ interface SpoolParams {
   readonly group_id: string;
 }
 
+/** The handlers of the commands by which a gateway announces and releases the uploads that it holds. */
 export const spoolRules = {
   resume_spools(tx, { address }) {
     for (const spool of tx.state.gateway.spoolsOf(tx.actor.fingerprint!)) setOnline(tx, spool, address);

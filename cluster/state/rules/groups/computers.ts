@@ -28,6 +28,7 @@ import { forgetGatewayKey } from '../gateway/gateway-keys.ts';
 import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
 
+/** The handlers of the commands that name and retire computers. */
 export const computerRules = {
   name_computer(tx, { name, version = '' }) {
     requirePeopleRules(tx.state, 'Naming a computer');
@@ -148,6 +149,7 @@ function recordCopies(state: State, group: Group, daemon: Daemon): void {
   }
 }
 
+/** Stores the record that a computer was retired from a group. */
 export function addRetirement(state: State, retirement: Retirement): void {
   const { group, key } = retirement;
   group.retirements ??= new Map();

@@ -40,6 +40,7 @@ import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
 import { initStoreChoice, removeStoreMember } from './store.ts';
 
+/** The handlers of the commands that create, join and leave groups. */
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {
     const { state } = tx;
@@ -250,6 +251,7 @@ export function removeMember(tx: Transaction, member: Member): void {
   excludeFromInvitations(tx.state, member.group, member.user);
 }
 
+/** Removes a member with their locks, invitations and shares, and raises the group's epoch. */
 export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
   const { state } = tx;
   const { group, user } = member;

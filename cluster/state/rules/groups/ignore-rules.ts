@@ -9,6 +9,7 @@ import type { State } from '../../model/state.ts';
 import { IgnoreRule } from '../../model/tree-records.ts';
 import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 
+/** The handler of the command that edits a group's ignore patterns. */
 export const ignoreRules = {
   /** Adds and removes rules. Later rules override earlier ones, so adding an existing rule moves it to the end. */
   change_ignore_rules(tx, { group_id, add, remove }) {

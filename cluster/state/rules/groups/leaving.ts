@@ -108,6 +108,7 @@ export function closeAccount(tx: Transaction, user: User): void {
   startJob(state, closingOf(user));
 }
 
+/** Reports whether the job that cleans up after an account's removal is still running. */
 export function isAccountClosing(state: State, user: User): boolean {
   return state.jobs.byKey.has(closingOf(user));
 }

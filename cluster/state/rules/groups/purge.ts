@@ -17,6 +17,7 @@ import { eventFileFields } from '../../tree/versions.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { revokePurgedLinks } from '../gateway/links.ts';
 
+/** The handler of `purge`, which permanently deletes a removed path's versions. */
 export const purgeRules = {
   purge(tx, payload) {
     const { state } = tx;
@@ -45,6 +46,7 @@ export const purgeRules = {
   },
 } satisfies Partial<Rules>;
 
+/** Returns what a purge would delete, and which of its contents would remain at other paths. */
 export function previewPurge(state: State, actor: Actor, params: Payloads['purge']) {
   const group = requireGroupAsMember(state, actor, params.group_id);
   const { places, files, versions, next } = planPurge(state, group, requireSession(state, actor).daemon.user, params);

@@ -41,6 +41,7 @@ export function anchorOverRestore({ db: { progress }, trees, record }: Workspace
   );
 }
 
+/** Updates the paths of the entries to which the selection is tied, as the change feed reports their moves. */
 export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?: DirectoryMove): void {
   for (const anchor of Object.values(db.progress.anchors ?? {}))
     if (move && isBelow(anchor.to, move.from)) anchor.to = move.to + anchor.to.slice(move.from.length);

@@ -23,6 +23,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { anchorSelection } from './anchors.ts';
 import { recordMove } from './rebase.ts';
 
+/** The steps and evictions of one commit, with the changes to the base if it is applied. */
 export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
   readonly effects: readonly Effect[];
 }
@@ -43,8 +44,10 @@ const NO_CLAIMS: Claims = { held: [], released: [], isWithheld: false, isGone: f
 /** A folder that has reported `up_to_date` reports nothing else for a change that takes less than this. */
 const BRIEF_MS = 5_000;
 
+/** The batch of a commit that changes no entry and evicts nothing. */
 export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
 
+/** Sends a folder's commits. It stores each intent first, so that the outcome can be found after a crash. */
 export class Committer {
   /** False from the start of a commit until the feed has been read after it. */
   isFeedCurrent = false;

@@ -10,6 +10,7 @@ import { isSameTarget, needsListing } from '../scan/names.ts';
 import { hasBirths } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+/** Checks, immediately before a step, that the disk is still as the reconciler saw it. */
 export class Preconditions {
   readonly #space: Workspace;
   /** Directories that were found unchanged since the engine last paused. */

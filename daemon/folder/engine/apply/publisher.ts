@@ -46,6 +46,7 @@ interface Queued {
   readonly endsBundle?: boolean;
 }
 
+/** Batches the reconciler's outgoing steps into one commit, and records the outcome in the rows. */
 export class Publisher {
   readonly #space: Workspace;
   readonly #preconditions: Preconditions;

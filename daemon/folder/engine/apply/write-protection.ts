@@ -12,6 +12,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 const WRITE_BITS = 0o222;
 
+/** Makes files read-only while other members have them locked, and restores their write bits afterwards. */
 export class WriteProtection {
   readonly #space: Workspace;
   /**

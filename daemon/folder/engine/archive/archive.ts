@@ -30,6 +30,7 @@ const VERIFIED_AT_ONCE = 1_000;
 /** Returned files that are still polled, because events of a writer's old handle name the old place. */
 const POLLED_MAX = 100;
 
+/** Keeps the files that syncing replaces or removes, in `.mt-kept`, and verifies them there. */
 export class Archive {
   /** Paths in the folder to which archived files have returned. */
   readonly returned = new LRUCache<string, true>({ max: POLLED_MAX });
@@ -411,6 +412,7 @@ export function freeConflictName(space: Workspace, path: string, userId?: string
   });
 }
 
+/** Returns a name for a file in the archive: its content hash and a random suffix. */
 export function newArchiveName({ content }: Local): string {
   // Unlike `randomBytes`, this uses buffered entropy.
   return `${content}-${randomUUID().slice(0, 8)}`;

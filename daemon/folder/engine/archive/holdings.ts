@@ -10,6 +10,7 @@ import { hasStamp } from '../../ports/disk.ts';
 import { extrasIn } from '../bundles/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+/** Where a folder has a content: in one of its files, or in its archive. */
 export interface Holding {
   readonly diskPath: string;
   /** The path in the trees; null if the file is archived. */
@@ -17,6 +18,7 @@ export interface Holding {
   readonly local: Local;
 }
 
+/** Finds a content by its hash among a folder's files and in its archive. */
 export class Holdings {
   readonly #space: Workspace;
 

@@ -19,6 +19,7 @@ import { type Archive, newArchiveName } from './archive.ts';
 import type { Destroyer } from './destroyer.ts';
 import type { Holding, Holdings } from './holdings.ts';
 
+/** The parts of the engine that archive copies of the versions that a fixed public link shows. */
 export interface LinkCopyDeps {
   readonly space: Workspace;
   readonly archive: Archive;

@@ -13,6 +13,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { extrasIn, extrasTest, membersOf } from './contents.ts';
 import { BundleCopies } from './copies.ts';
 
+/** Hashes the files inside bundles, so that each has a base when both sides change a bundle. */
 export class Bundles {
   readonly copies: BundleCopies;
   readonly #space: Workspace;
@@ -166,6 +167,7 @@ export class Bundles {
   }
 }
 
+/** Builds the base of one file or directory of a bundle that is being unpacked. */
 export function baseOfMember([, kind, content, size, executable]: BundleMember, began: number): Base {
   return baseOf({ ...NO_LOCAL, kind, content, size, executable, ctime: kind === 'file' ? IMPORTED : '' }, began);
 }

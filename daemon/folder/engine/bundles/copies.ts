@@ -24,6 +24,7 @@ interface Job {
   outcome: HashedManifest | 'pending' | 'failed';
 }
 
+/** Recognises a bundle by rehashing its directory when its files' metadata has changed, as after `cp -a`. */
 export class BundleCopies {
   readonly #space: Workspace;
   /**

@@ -5,6 +5,7 @@ import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
 import { type Local, NO_LOCAL } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 
+/** The options for fingerprinting a bundle's directory by its files' metadata. */
 export interface StampOptions {
   /** Called for each directory before it is read. */
   readonly onDirectory?: ((path: string) => void) | undefined;

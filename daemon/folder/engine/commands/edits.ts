@@ -24,6 +24,7 @@ import { deleteOsMetadata } from '../scan/os-metadata.ts';
 const ROUND_MS_MAX = 1_000;
 const WRITE_BITS = 0o222;
 
+/** Applies the file manager's operations to a two-way folder's disk, between rounds of the engine. */
 export class Edits {
   readonly #deps: Deps;
   readonly #tasks: TaskQueue;

@@ -30,6 +30,7 @@ interface ImportDeps extends Deps {
   readonly shares: Shares;
 }
 
+/** Transfers single shares whose files are inside a folder to that folder, so that each file has one owner. */
 export class Importer {
   readonly #loop: Loop;
   #isDue = true;

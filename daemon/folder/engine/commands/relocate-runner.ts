@@ -9,6 +9,7 @@ import { Relocation } from './relocate.ts';
 /** An attempt compares everything that was copied before, so attempts take at most this share of the time. */
 const RETRY_SHARE = 1 / 10;
 
+/** Runs a folder's move to another directory in the background, and retries it after a failure. */
 export class MoveRunner {
   readonly #loop: Loop;
   readonly #tasks: TaskQueue;

@@ -34,6 +34,7 @@ import type { MovePorts } from '../workspace/engine-ports.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+/** One resumable attempt to move a folder's files and marker to a new root directory. */
 export class Relocation {
   readonly #loop: Loop;
   readonly #tasks: TaskQueue;

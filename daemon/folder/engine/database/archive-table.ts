@@ -8,6 +8,7 @@ import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import { packLocal, unpackLocal } from './row-codec.ts';
 
+/** Why a file is in the archive. */
 export type ArchiveDisposition = ArchivedFacts['disposition'];
 
 export interface ArchivedFile {

@@ -3,6 +3,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { FolderDb } from './folder-db.ts';
 
+/** A content's manifest as a folder's database stores it. */
 export interface StoredContent {
   readonly manifest: Uint8Array;
   /** The tree index of a bundle. */
@@ -18,6 +19,7 @@ export type BundleMember = [
   executable: boolean,
 ];
 
+/** A folder's manifests by hash, and the gained or lost contents that it must still report to the trackers. */
 export class Contents {
   /** Hashes of unpublished files that have changed again. Their manifests can go unless something else uses them. */
   readonly abandoned = new Set<string>();

@@ -50,6 +50,7 @@ const EFFECT_FORMAT = storedFormat<Effect>({
   parents: ['parents', storedFormat({ path: 'path', local: ['local', LOCAL_FORMAT] })],
 });
 
+/** The stored JSON keys of a row's `Problem`. */
 export const PROBLEM_FORMAT = storedFormat<Problem>({
   code: 'code',
   message: 'message',
@@ -58,6 +59,7 @@ export const PROBLEM_FORMAT = storedFormat<Problem>({
   retry: 'retry',
 });
 
+/** The stored JSON keys of a row's `Marks`. */
 export const MARKS_FORMAT = storedFormat<Marks>({
   spelling: 'spelling',
   unverified: 'unverified',
@@ -97,6 +99,7 @@ export const MARKS_FORMAT = storedFormat<Marks>({
   rule: 'rule',
 });
 
+/** The stored JSON keys of a folder's `Progress`. */
 export const PROGRESS_FORMAT = storedFormat<Progress>({
   generation: 'generation',
   root: 'root',

@@ -11,6 +11,7 @@ const KEYS_MAX = 8_192;
 const MISSES_BEFORE_CEILING = 4;
 const SEVERAL = Symbol('several rows may have the key');
 
+/** The database index that a `KeyCache` caches. */
 export interface KeyIndex {
   readonly keysOf: (row: Row) => number[];
   readonly rowAt: (path: string) => Row;
@@ -18,6 +19,7 @@ export interface KeyIndex {
   readonly highestKey: () => number;
 }
 
+/** Caches the lookups of rows by a numeric key, such as inode or entry id, including lookups that find none. */
 export class KeyCache {
   readonly #index: KeyIndex;
   /** Invariant: no row at another path has the key. null: no row has it. */

@@ -228,6 +228,7 @@ interface Anchor {
   readonly content?: string;
 }
 
+/** The folder-wide state of a folder that has never synced. */
 export const FIRST_PROGRESS: Progress = {
   generation: 0,
   epoch: null,

@@ -4,6 +4,7 @@ import type { Statement } from 'better-sqlite3';
 import type { FolderDb } from './folder-db.ts';
 import { contentKey } from './row-codec.ts';
 
+/** The files added within the mass-change guard's window. Each offsets one deletion of the same content. */
 export class RecentAdditions {
   readonly #db: FolderDb;
   readonly #put: Statement<unknown[]>;

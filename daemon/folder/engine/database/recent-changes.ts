@@ -2,6 +2,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { FolderDb } from './folder-db.ts';
 
+/** The totals of the deletions and overwrites within the mass-change guard's window. */
 export interface RecentTotals {
   readonly files: number;
   /** How many files the folder has lost since its peak. */
@@ -10,6 +11,7 @@ export interface RecentTotals {
   readonly revision: number | null;
 }
 
+/** The files that this computer has deleted or overwritten within the mass-change guard's window. */
 export class RecentChanges {
   readonly #db: FolderDb;
   readonly #put: Statement<unknown[]>;

@@ -17,8 +17,10 @@ import type { RowState } from '../../core/states.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { MARKS_FORMAT, PROBLEM_FORMAT } from './formats.ts';
 
+/** The columns of the table `entries` that `decodeRow` needs, in order. */
 export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
 type Json = string | null;
+/** The raw values of `READ_COLUMNS` for one path. */
 export type StoredRow = [string, string, RowState, Json, Json, Json, Json, Json, 1 | null];
 type Value = string | number | null;
 
@@ -49,6 +51,7 @@ type RemoteTuple = [
 /** The JSON path of the remote entry's revision in the column `base`. */
 export const BASE_REVISION = '$[1][2]';
 
+/** Converts a local entry to the compact tuple that the database stores. */
 export function packLocal(l: Local): LocalTuple {
   return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note, l.birth];
 }
@@ -63,6 +66,7 @@ export function hasStoredStamp(stored: string, { kind, inode, size, mtime, ctime
   return kind === 'file' && stored.startsWith(`"${inode}",${size},"${mtime}","${ctime}",${Number(executable)},`);
 }
 
+/** Converts a stored tuple back to a local entry. */
 export function unpackLocal([
   kind,
   content,
@@ -111,6 +115,7 @@ function unpackRemote(tuple: RemoteTuple): Remote {
   return fallbackTo ? { ...remote, fallbackTo } : remote;
 }
 
+/** Splits a path into the primary key of the table `entries`. */
 export function keyOf(path: string): [parent: string, name: string] {
   return [parentOf(path), leafName(path)];
 }
@@ -187,6 +192,7 @@ const COLUMNS: Readonly<Record<string, Column>> = {
       local && state !== 'ignored' && conflictOriginalOf(path, remote?.publisher) !== null ? 1 : null,
   },
 };
+/** The columns of the table `entries` that a write sets, apart from its key. */
 export const VALUE_COLUMNS: readonly string[] = Object.keys(COLUMNS);
 const ENCODERS = Object.values(COLUMNS);
 
@@ -227,6 +233,7 @@ function keyOrNull(hash: string | null): number | null {
   return hash === null ? null : contentKey(hash);
 }
 
+/** Returns an inode's last 15 digits as an index key. Different inodes may share a key. */
 export function inodeKey(inode: string): number {
   return Number(inode.slice(-15));
 }

@@ -20,6 +20,7 @@ interface Change {
   row: Row;
 }
 
+/** A write-back buffer for the table `entries`, which merges a row's changes into one statement. */
 export class RowWriter {
   readonly #db: FolderDb;
   readonly #changes = new Map<string, Change>();

@@ -8,8 +8,10 @@ import { emptyRow, isIdentical, type Row } from '../../core/entries.ts';
 import type { FolderDb } from './folder-db.ts';
 import { PathRecords } from './path-records.ts';
 
+/** The disk (`local`) or the group (`remote`). */
 export type Side = 'local' | 'remote';
 
+/** A directory move that one side has made and the other has not followed yet. */
 export interface Split {
   readonly from: string;
   readonly to: string;
@@ -22,6 +24,7 @@ export interface Split {
 const IS_AGREED = `state = 'synced' AND local IS '=' AND remote IS '=' AND marks IS NULL AND problem IS NULL`;
 /** `isPlain` in SQL. */
 export const IS_PLAIN = `(${IS_AGREED} AND base ->> '$[0][0]' IN ('file', 'directory'))`;
+/** The SQL condition for a file's row on which the base, the disk and the group agree. */
 export const IS_PLAIN_FILE = `(${IS_AGREED} AND substr(base, 1, 8) IS '[["file"')`;
 
 /** Reports whether the row is a synced file or directory, about which nothing is known that depends on its path. */

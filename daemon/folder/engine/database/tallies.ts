@@ -10,12 +10,14 @@ import { hasContent, isIdentical, type Row } from '../../core/entries.ts';
  */
 export const IS_SHARED = `base IS NOT NULL AND size IS NOT NULL AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 
+/** The queries from which `Tallies` computes its initial counts. */
 export interface TallySource {
   sharedCount(): number;
   outdatedPaths(): string[];
   ignoredPaths(): string[];
 }
 
+/** A folder's counts of shared, outdated and ignored entries, updated incrementally as rows change. */
 export class Tallies {
   readonly #source: TallySource;
   #shared: { count: number; readonly outdated: Set<string> } | null = null;

@@ -68,6 +68,7 @@ const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselecte
 
 type RowChange = Partial<Omit<Row, 'path'>>;
 
+/** A folder's base, local and remote trees in SQLite, as one row for each path. */
 export class Trees implements TreeView {
   /** A base has changed since the last checkpoint. */
   isBaseChanged = false;

@@ -5,12 +5,14 @@ import type { Quota } from '../../rules/policy.ts';
 import type { Trees } from '../database/trees.ts';
 import { isOutdated } from './inventory.ts';
 
+/** A keeper's planned removal of one local copy. */
 export interface Eviction {
   readonly hash: string;
   /** How many other daemons must have the content. */
   readonly others: number;
 }
 
+/** The callbacks through which `Admissions` queries and notifies its keeper. */
 export interface AdmissionPorts {
   /** Whether a download needs a plan: there is a limit, or the disk is nearly full. */
   readonly isLimited: () => boolean;
@@ -20,6 +22,7 @@ export interface AdmissionPorts {
   readonly lack: () => Quota['lack'];
 }
 
+/** The paths that a keeper's latest plan lets the reconciler fetch, and those that it must evict. */
 export class Admissions implements Quota {
   readonly #ports: AdmissionPorts;
   /** The hash of the admitted version, by path. */

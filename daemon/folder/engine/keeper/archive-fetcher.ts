@@ -25,6 +25,7 @@ interface Job {
   readonly abort: AbortController;
 }
 
+/** Downloads versions straight into a keeper's archive: retired ones, and those whose name is taken. */
 export class ArchiveFetcher {
   readonly #space: Workspace;
   readonly #archive: Archive;

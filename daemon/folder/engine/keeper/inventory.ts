@@ -7,6 +7,7 @@ import type { Content } from '../../core/keeper-plan.ts';
 import type { ListedVersion } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+/** One version in the input of a keeper's plan, with its local location. */
 export interface InventoryItem extends Content {
   readonly hash: string;
   readonly path: string;
@@ -27,6 +28,7 @@ export interface InventoryDeps {
   readonly hasFailed: (hash: string) => boolean;
 }
 
+/** The group's versions and what a keeper has of them, as input for its plan. */
 export interface Inventory {
   readonly items: InventoryItem[];
   /**
@@ -49,6 +51,7 @@ export function isOutdated({ base, local, remote }: Row): boolean {
   return hasContent(local) && isSame(local, base?.local) && !isSame(local, remote);
 }
 
+/** Joins the trackers' list of versions with a folder's trees and archive, for the keeper's planner. */
 export async function buildInventory(listing: readonly ListedVersion[], deps: InventoryDeps): Promise<Inventory> {
   const { space } = deps;
   const unlisted = space.trees.count('deferred').missing;

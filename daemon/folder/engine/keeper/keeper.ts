@@ -46,6 +46,7 @@ const FAILURE_MS: Readonly<Record<string, number>> = { INTEGRITY: 60 * 60_000, L
 
 const NO_SHORTFALL: Shortfall = { short: 0, isDiskFull: false, sourceless: 0, losses: [] };
 
+/** Enforces a receive-only folder's quota, copy target and retention, by planning downloads and evictions. */
 export class Keeper {
   shortfall = NO_SHORTFALL;
   readonly #space: Workspace;

@@ -21,6 +21,7 @@ export interface Shortfall {
   readonly losses: readonly Loss[];
 }
 
+/** How much of its group a receive-only folder has, and the quota that it uses. */
 export interface KeptTotals {
   /** Files whose current version is here, and their size. */
   readonly files: number;
@@ -31,6 +32,7 @@ export interface KeptTotals {
   readonly used: number;
 }
 
+/** Computes a receive-only folder's file counts and disk usage, for `mt show_kept` and the metrics. */
 export function keptTotals(
   { space, holdings }: Deps,
   { missing, problems }: { missing: number; problems: readonly Row[] },

@@ -9,6 +9,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** Disk space left to other programs. */
 const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 
+/** The disk space that a keeper's files take. */
 export interface Usage {
   /** The size of the synced and archived files. Files that the group does not have are the user's, and do not count. */
   readonly usedBytes: number;
@@ -16,6 +17,7 @@ export interface Usage {
   readonly releasedBytes: number;
 }
 
+/** Sums the disk space of a keeper's synced and archived files. */
 export function usageOf({ trees, archived, contents }: Workspace): Usage {
   const cost = ({ kind, content, size }: Pick<Local, 'kind' | 'content' | 'size'>): number => {
     const manifest = kind === 'bundle' ? contents.get(content)?.manifest : null;

@@ -36,6 +36,7 @@ import type { WaitingEntries } from './waiting-entries.ts';
 
 const CODE = 'NEEDS_ATTENTION';
 
+/** Tracks the entries that stay unpublished until the user runs `mt sync --confirm`. */
 export class Confirmations {
   readonly #space: FolderContext;
   readonly #exclusions: Exclusions;

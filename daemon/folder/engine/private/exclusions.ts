@@ -17,6 +17,7 @@ import { GitignoreFiles } from './gitignore-files.ts';
 import { type CoverRevision, coverAt, liftedBy, negatedBy, originOf, reviseMark } from './mark.ts';
 import { PrivateFiles } from './private-files.ts';
 
+/** Decides what a folder ignores, from its rules, its .gitignore files and its private marks. */
 export class Exclusions {
   readonly gitignores: GitignoreFiles;
   readonly departures: Departures;

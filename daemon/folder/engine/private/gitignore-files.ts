@@ -30,6 +30,7 @@ const NO_FILE: GitignoreFile = { stat: null, patterns: [] };
 /** The stat of a file that may exist. No file has this stamp. */
 const UNKNOWN_STAT: Stat = { ...NO_LOCAL, kind: 'file', mtime: '0', ctime: '0', mode: 0, linkCount: 1 };
 
+/** The .gitignore files that a folder has read, with the former patterns of those that have just changed. */
 export class GitignoreFiles {
   readonly debounce: Debounce;
   /** The files, by directory. */

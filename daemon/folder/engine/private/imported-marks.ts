@@ -23,6 +23,7 @@ interface Retained {
   readonly cause: keyof typeof SOURCES;
 }
 
+/** Converts the records of ignored files from another folder or an earlier release into private marks. */
 export function importMarks(db: FolderDb, table: MarkTable): void {
   const take = <T>(kind: string): [string, T][] => {
     const records = new PathRecords<T>(db, kind);

@@ -22,6 +22,7 @@ interface Move {
   readonly wasIgnored?: boolean;
 }
 
+/** Matches paths by their former names and former ignore rules, until a scan has marked them private. */
 export class LookBack {
   /** By destination, the renames below which a scan has not finished. */
   readonly moves: PathRecords<readonly Move[]>;

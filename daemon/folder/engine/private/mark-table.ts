@@ -15,6 +15,7 @@ const CHUNK_MARKS = 500;
  */
 export const DIRECTORIES_PER_PATH_MAX = 8;
 
+/** Identifies a directory across renames, by its inode and birth time. */
 export interface DirectoryId {
   readonly inode: string;
   readonly birth: string;
@@ -38,6 +39,7 @@ interface Keys {
   readonly unknown: string;
 }
 
+/** Stores each private mark by path and by directory identity, so that it survives both copies and moves. */
 export class MarkTable {
   readonly #db: FolderDb;
   readonly #places = new Map<string, Place>();

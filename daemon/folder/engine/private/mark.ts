@@ -5,6 +5,7 @@ import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import type { IgnoreRules, RuleMatch } from '../../rules/ignore.ts';
 import { Matcher } from '../../rules/matcher.ts';
 
+/** One ignore rule that has matched an entry, and keeps it private until it is lifted. */
 export interface Cover extends RuleMatch {
   /**
    * The origin, which is the last path that the rule matched, is in this directory. So all `*.o` there have equal
@@ -22,6 +23,7 @@ export interface Cover extends RuleMatch {
   readonly groupId?: string;
 }
 
+/** The record that this computer has ignored an entry, so that losing the rule does not publish it. */
 export interface PrivateMark {
   /** Invariant: not empty. */
   readonly covers: readonly Cover[];
@@ -42,6 +44,7 @@ export const SEEN = '\u0001';
 /** A function that returns the covers that replace one cover. */
 export type CoverRevision = (cover: Cover, path: string, mark: PrivateMark) => Cover | readonly Cover[];
 
+/** Builds the record that an ignore rule has matched the path `origin`. */
 export function coverAt(origin: string, isDirectory: boolean, { source, rule }: RuleMatch): Cover {
   return { source, rule, parent: parentOf(origin), isDirectory };
 }
@@ -63,6 +66,7 @@ function isSameCover(a: Cover, b: Cover): boolean {
   return true;
 }
 
+/** Returns the last path that a cover's rule matched, for the entry that is now at `path`. */
 export function originOf({ parent, name }: Cover, path: string): string {
   return join(parent, name ?? leafName(path));
 }
@@ -107,6 +111,7 @@ function lineOf(gitignoreRule: string): string {
   return gitignoreRule.split(' (', 1)[0]!;
 }
 
+/** Maps each of a private mark's covers through `revision`. Returns null if none remains. */
 export function reviseMark(mark: PrivateMark, path: string, revision: CoverRevision): PrivateMark | null {
   const covers = mergeCovers(mark.covers.flatMap((cover) => revision(cover, path, mark)));
   return covers.length > 0 ? { ...mark, covers } : null;

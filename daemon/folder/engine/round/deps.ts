@@ -20,6 +20,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { DirectoryMoves } from './directory-moves.ts';
 import { Guard } from './guard.ts';
 
+/** All components of one folder's engine. */
 export interface Deps {
   readonly space: Workspace;
   readonly scanner: Scanner;
@@ -42,6 +43,7 @@ export interface Deps {
   readonly directoryMoves: DirectoryMoves;
 }
 
+/** Constructs and wires the components of one folder's engine. */
 export function buildParts(space: Workspace): Deps {
   const hasher = new Hasher(space);
   const bundles = new Bundles(space);

@@ -11,6 +11,7 @@ import { WAITING } from '../../core/states.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Guard } from './guard.ts';
 
+/** The operations of the current round that `DirectoryMoves` uses. */
 export interface Stepper {
   /** Reconciles a dirty row, and applies its steps or queues them for the next commit. */
   reconcile(path: string): void;
@@ -22,6 +23,7 @@ export interface Stepper {
 /** `queued`: for the next commit, or for the next round. `later`: it may still turn out to be a move. */
 type Outcome = 'moved' | 'queued' | 'later' | 'none';
 
+/** Applies moves of whole directories before any other step, so that no directory ends up as two. */
 export class DirectoryMoves {
   readonly #space: Workspace;
   readonly #guard: Guard;

@@ -29,6 +29,7 @@ import { RecentChanges } from '../database/recent-changes.ts';
 import { UnscannableEntries } from '../scan/strays.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+/** Stops publishing when too many changes delete or overwrite files, until the user confirms or undoes them. */
 export class Guard {
   readonly #space: Workspace;
   readonly #recent: RecentChanges;

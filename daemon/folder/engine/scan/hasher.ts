@@ -14,6 +14,7 @@ interface Job {
   outcome: { manifest: Uint8Array } | { error: unknown } | null;
 }
 
+/** Hashes a folder's files: small ones synchronously, and large ones in the background. */
 export class Hasher {
   readonly #space: Workspace;
   readonly #jobs = new Map<string, Job>();

@@ -12,6 +12,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** The names of documents. Programs give their temporary files other endings, or a leading dot or tilde. */
 const DOCUMENT = /^[^.~].*\.(pdf|docx?|xlsx?|pptx?|od[tsp]|txt|md|csv|jpe?g|png|heic)$/i;
 
+/** Reports whether a change looks like a completed save of a small file, which may skip its debounce. */
 export function isFinishedSave(space: Workspace, path: string, { size }: Stat): boolean {
   const { base, remote } = space.trees.get(path);
   // Only exact events show that nothing else is changing. A change of the rules has a debounce of its own.

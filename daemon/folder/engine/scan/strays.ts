@@ -8,6 +8,7 @@ import { type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+/** Detects entries renamed to places that cannot be scanned, so that they are not published as deletions. */
 export class UnscannableEntries {
   readonly #space: Workspace;
   /** The stats of those entries, by inode and, where inodes may change, by birth time. Read when it is first needed. */

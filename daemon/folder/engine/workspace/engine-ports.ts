@@ -31,6 +31,7 @@ export interface MovePorts {
   onMoved(from: MoveSource): Promise<void>;
 }
 
+/** The external dependencies of a folder's engine, which the simulator replaces. */
 export interface EnginePorts {
   /** The path of the folder's SQLite file, or an open database. */
   readonly database: string | Sqlite;

@@ -45,6 +45,7 @@ export function markOfFormer(trees: Trees, row: Row): readonly number[] {
   return nearestMark([...ancestors, row]) ?? ancestors.flatMap(({ remote }) => remote?.id || []);
 }
 
+/** Sets `wasIn` on a directory that the group has replaced, to keep its files out of the new one's links. */
 export function markAsFormer({ trees }: Workspace, path: string): void {
   const row = trees.get(path);
   trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row) } });

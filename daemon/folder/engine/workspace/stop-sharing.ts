@@ -4,6 +4,7 @@
 import { hasContent, stopStamp } from '../../core/entries.ts';
 import type { Workspace } from './workspace.ts';
 
+/** Marks a folder's file as withdrawn by `mt stop_share`. */
 export function stopSharing({ db, trees, contents }: Workspace, path: string): void {
   const { intent } = db.progress;
   if (intent?.effects.some((effect) => effect.path === path))

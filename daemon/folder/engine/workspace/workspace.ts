@@ -26,6 +26,7 @@ import { InUse } from './in-use.ts';
 import { Marker } from './marker.ts';
 import { PurgeBacklog } from './purge-backlog.ts';
 
+/** The state that all components of one folder's engine share: its tables, disk, clock and policy. */
 export class Workspace {
   readonly ports: EnginePorts;
   readonly groupId: string;

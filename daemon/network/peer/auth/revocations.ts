@@ -16,11 +16,13 @@ const REMEMBERED_MS = TICKET_TTL_MS + 2 * CLOCK_SKEW_MS;
 /** Above this many, the oldest is dropped. The group's epoch still rejects its tickets within RENEWAL_MS_MAX. */
 const REVOCATIONS_MAX = 100_000;
 
+/** The user, daemon key and group that a ticket was issued for. */
 export interface Bearer {
   readonly userId: string;
   readonly fingerprint: string;
   readonly groupId: string;
 }
+/** Selects the tickets that a logout or a removal invalidates. */
 export interface Revocation {
   readonly userId: string;
   /** null: all daemons of the user. */
@@ -36,6 +38,7 @@ interface Remembered {
   readonly epoch: number | null;
 }
 
+/** A seeder's list of revoked tickets and group epochs, so that a removal acts before tickets expire. */
 export class Revocations {
   readonly #revoked = new Map<string, Remembered>();
   readonly #epochs = new Map<string, { epoch: number; sinceMs: number }>();

@@ -31,6 +31,7 @@ export function notificationFrame(message: NotificationMessage): Buffer {
   return getOrInsert(notificationFrames, message, () => encodePeerFrame(message.type, [...message.pieces]));
 }
 
+/** Decodes a peer frame into a message for the piece exchange policy. */
 export function toMessage(
   type: Exclude<PeerFrameType, 'ping' | 'pong' | 'refused' | 'ticket' | ExtensionMessage['type']>,
   payload: Buffer,

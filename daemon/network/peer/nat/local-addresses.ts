@@ -32,6 +32,7 @@ export interface LocalAddressesOptions {
   readonly onMoved: () => void;
 }
 
+/** Tracks the addresses at which peers can reach this daemon: local, observed, mapped and configured. */
 export class LocalAddresses {
   readonly #options: LocalAddressesOptions;
   readonly #timer: Ticker;

@@ -46,6 +46,7 @@ export interface PortMappingOptions {
   readonly gateway: () => Promise<string | null>;
 }
 
+/** Keeps the peer port forwarded at the router, by NAT-PMP. */
 export class PortMapping {
   readonly #options: PortMappingOptions;
   readonly #closing = new AbortController();

@@ -29,6 +29,7 @@ interface Waiting {
   readonly onReversalRequest: OnReversedSocket;
 }
 
+/** Requests through the trackers that an unreachable peer dial this daemon, and matches the connection. */
 export class ReversalRequester {
   readonly #trackers: TrackerPort;
   readonly #key: KeyObject;

@@ -41,6 +41,7 @@ export interface ReversalResponderOptions {
   readonly log: Logger;
 }
 
+/** Dials back the ticket bearers that cannot reach this daemon, at a limited rate. */
 export class ReversalResponder {
   readonly #options: ReversalResponderOptions;
   readonly #underWay = new Map<string, number>();

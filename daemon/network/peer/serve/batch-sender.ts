@@ -12,6 +12,7 @@ import type { BatchReader } from './batch-reader.ts';
 
 type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
 
+/** Sends the batches of small files that one connection has requested, interleaved block by block. */
 export class BatchSender {
   readonly #connection: PeerConnection;
   readonly #resources: SendResources;

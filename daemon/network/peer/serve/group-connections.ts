@@ -24,6 +24,7 @@ export interface GroupConnectionsDeps {
   readonly confirmer: ProofResponder;
 }
 
+/** Serves the peer connections that fetch a group's small files in batches, or request fresh proof. */
 export class GroupConnections implements ConnectionOwner {
   readonly #deps: GroupConnectionsDeps;
   readonly #connections = new Map<PeerConnection, { readonly groupId: string; readonly batches: BatchSender }>();

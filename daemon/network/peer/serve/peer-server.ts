@@ -45,6 +45,7 @@ interface Served extends FileRef {
   checkAtMs: number;
 }
 
+/** Authorises peers' connections, attaches them to swarms, and closes them when their access ends. */
 export class PeerServer implements AdmissionGate {
   readonly #ports: PeerPorts;
   readonly #resources: SwarmResources;

@@ -11,6 +11,7 @@ import type { ExtensionMessage } from '../connection/peer-messages.ts';
 /** Copies that are checked in one turn of the event loop. */
 const SLICE_COPIES = 100;
 
+/** Responds to a peer that wants to evict its copies, by checking this daemon's copies on disk. */
 export class ProofResponder {
   readonly #copies: LocalCopies;
   /** The connections with a request in progress. Each may have only one. */

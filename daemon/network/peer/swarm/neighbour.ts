@@ -12,4 +12,5 @@ export interface SwarmNeighbour {
   /** When it last sent content. */
   contentAtMs: number;
 }
+/** The initial fields of a swarm neighbour that has no connection. */
 export const DISCONNECTED = { download: null, upload: null, aliveReportedAtMs: 0, contentAtMs: -Infinity };

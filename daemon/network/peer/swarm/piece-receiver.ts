@@ -48,6 +48,7 @@ export interface PieceReceiverOptions {
   readonly onDiskError: (error: { code: string; message: string }) => void;
 }
 
+/** Takes a download's blocks from the sockets, and has complete pieces verified and written. */
 export class PieceReceiver {
   /** Piece → the user who sent its last block. */
   readonly suppliers = new Map<number, string>();

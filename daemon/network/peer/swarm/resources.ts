@@ -8,6 +8,7 @@ import { BufferPool, PIECE_BUFFERS } from '../../flow/buffer-pool.ts';
 import { Limiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 
+/** The buffers, disk threads, rate limiters and meters that all of a daemon's transfers share. */
 export interface SwarmResources {
   readonly disk: PieceDisk;
   readonly pool: SlotPool;

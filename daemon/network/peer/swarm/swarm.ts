@@ -52,6 +52,7 @@ export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'back
   readonly events: SwarmEvents;
 }
 
+/** Exchanges one file's pieces with peers, by running the pure transfer policy against sockets and disk. */
 export class Swarm implements ConnectionOwner {
   readonly file: PieceFile;
   readonly meter = new RateMeter();

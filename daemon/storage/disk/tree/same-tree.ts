@@ -7,6 +7,7 @@ import { encodeTreeIndex, type IndexedFile, type TreeIndex } from './tree-index.
 
 const CHECKS_AT_ONCE = 64;
 
+/** A directory whose names and sizes match a shared bundle's, with the files that must be rehashed. */
 export interface TreeMatch {
   /** The directory's current index (tree-index.ts), encoded. */
   readonly tree: Uint8Array;

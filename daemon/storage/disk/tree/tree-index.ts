@@ -27,6 +27,7 @@ export interface IndexedFile extends FileIdentity {
   readonly position: number;
 }
 
+/** A bundle's listing, with each file's name on disk and its metadata when it was hashed. */
 export interface TreeIndex {
   readonly document: Uint8Array;
   /** In the order of the document, which is the order of their bytes. */

@@ -13,6 +13,7 @@ const HEAP = { maxYoungGenerationSizeMb: 4, maxOldGenerationSizeMb: 128 };
 export const SMALL_SIZE_MAX = 256 * 1024;
 /** Limits a job to a few milliseconds, so that the jobs of readers and of a finishing download interleave. */
 export const BATCH_FILES_MAX = 256;
+/** The most file content in one job of the small-file worker thread. */
 export const BATCH_BYTES_MAX = 1024 * 1024;
 
 /**
@@ -62,6 +63,7 @@ export type TreeJob =
 /** The numbers in one row: mode, inode, mtime ns, size, ctime ns. */
 export const STATS_LENGTH = 5;
 
+/** The small-file worker thread's response to one batch of file system operations. */
 export interface TreeJobResult {
   readonly names?: string[];
   readonly stats?: BigInt64Array;

@@ -13,6 +13,7 @@ import { dial } from '../../../network/peer/dial.ts';
 import type { FetchContext } from '../context.ts';
 import type { RecordParser } from './record-parser.ts';
 
+/** The interval at which batch connections are checked for stalls and idleness. */
 export const CHECK_MS = 250;
 /** How long a source may stall, its connection attempt included. A connection through a relay takes about 2 s. */
 const STALL_MS_MAX = 10_000;
@@ -45,6 +46,7 @@ export interface ConnectionFailure {
 
 type Opener = VersionRef & { readonly manifestHash: Uint8Array };
 
+/** A connection over which one peer sends batches of a group's small files. It stays open between them. */
 export class BatchConnection implements ConnectionOwner {
   /** Why the connection closed; null while it is usable. */
   failure: ConnectionFailure | null = null;

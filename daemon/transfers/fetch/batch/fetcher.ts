@@ -17,6 +17,7 @@ const SINGLES_AT_ONCE = 16;
 /** The most bytes of items in one tracker read, so that long paths fit its frame. */
 const LOCATE_BYTES_MAX = 384 * 1024;
 
+/** Fetches many small files, from local copies or in batched streams from peers. */
 export class BatchFetcher {
   readonly #context: FetchContext;
   readonly #staged: StagedDownloads;

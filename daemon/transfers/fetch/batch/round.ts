@@ -23,6 +23,7 @@ const SPLIT_BYTES = 4 * 1024 * 1024;
 const HEDGE_MS = 1_000;
 const HEDGE_BYTES_MIN = 64 * 1024;
 
+/** One small file to fetch in a batch. */
 export interface BatchItem extends WantedContent {
   /** Its index in the caller's list. */
   readonly index: number;
@@ -71,6 +72,7 @@ interface Running {
   recentBytes: number;
 }
 
+/** Fetches the small files of one batch ticket, moving each to another source if the first fails or lags. */
 export class BatchRound {
   readonly #options: BatchRoundOptions;
   readonly #wanted: Wanted[] = [];

@@ -20,6 +20,7 @@ const COMPARED_BYTES = 256 * 1024;
 /** Pieces recorded in the map together. A kill -9 costs at most this many hashes. */
 const NOTED_TOGETHER = 64;
 
+/** Reads a bundle download's unchanged pieces from the old directory, instead of copying them. */
 export class BasisReferences implements ReferencedContent {
   readonly #root: DirectoryHandle;
   /** The basis is removed when the new directory gets its name. */

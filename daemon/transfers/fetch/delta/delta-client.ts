@@ -28,6 +28,7 @@ interface PendingRequest {
   readonly parts: { readonly into: Buffer; left: number; readonly onDone: (isThere: boolean) => void } | null;
 }
 
+/** The version that a delta transfer fetches, and optionally the only user to fetch it from. */
 export interface DeltaTarget {
   readonly file: VersionRef;
   readonly manifest: Manifest;
@@ -35,6 +36,7 @@ export interface DeltaTarget {
   readonly peer: string | null;
 }
 
+/** Requests pieces' chunk signatures and byte ranges from peers, for a delta transfer. */
 export class DeltaClient implements ConnectionOwner {
   bytesFetched = 0;
   readonly #context: FetchContext;

@@ -30,6 +30,7 @@ interface ReuseCall {
 }
 
 type Opened = { readonly file: PieceFile; readonly verified: readonly number[] };
+/** The outcome of a delta transfer: the bytes fetched from peers, and the pieces that stay in the basis. */
 export type ReuseResult = { readonly bytesFetched: number; readonly references: BasisReferences | null };
 
 /**

@@ -49,6 +49,7 @@ interface Window {
   readonly bytes: Buffer;
 }
 
+/** Rebuilds changed pieces from the matching chunks of the basis, and fetches only the remaining ranges. */
 export class Patcher {
   readonly #deps: PatcherDeps;
   #farSearches = 0;

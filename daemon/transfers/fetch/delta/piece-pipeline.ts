@@ -15,6 +15,7 @@ const BEHIND_MAX = SLOTS_HELD_MAX - PIECES_AT_ONCE;
 /** Called for each newly verified piece. Its slot, if any, stays valid until `done` is called. */
 export type OnPieceVerified = (piece: number, slot: Slot | null, done: () => void) => void;
 
+/** The steps that read, verify and report a download's candidate pieces from its basis. */
 export interface PiecePipeline {
   readonly pool: SlotPool;
   readonly file: PieceFile;
@@ -31,6 +32,7 @@ export function piecesFitSlot({ content }: PieceFile): boolean {
   return content.manifest.pieceSize <= SLOT_SIZE_MAX;
 }
 
+/** Reads and verifies candidate pieces concurrently, and reports those that match in their order. */
 export async function runPiecePipeline(guesses: readonly Guess[], pipeline: PiecePipeline): Promise<void> {
   const { pool, file, read, check, onGained, signal } = pipeline;
   const held = new Set<Promise<void>>();
@@ -67,6 +69,7 @@ export async function runPiecePipeline(guesses: readonly Guess[], pipeline: Piec
   });
 }
 
+/** Allocates a receive buffer, waiting until one is free. */
 export async function takeSlot(pool: SlotPool, size: number): Promise<Slot> {
   for (;;) {
     const slot = pool.take(size);

@@ -62,6 +62,7 @@ export interface ReuseDeps {
   readonly signal: AbortSignal;
 }
 
+/** Finds a download's pieces in an older local copy, also where an insertion or deletion has shifted them. */
 export async function reuseBasis(deps: ReuseDeps): Promise<void> {
   await new Reuse(deps).run();
 }

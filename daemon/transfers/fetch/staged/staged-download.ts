@@ -42,6 +42,7 @@ const RETRACT_MS_MAX = 1_000;
 /** The maximum number of passes. Verified pieces that change on the disk are fetched again, but not forever. */
 const PASSES_MAX = 3;
 
+/** One attempt to fetch a content from the swarm into a folder's staging area. It does not retry. */
 export class StagedDownload {
   readonly userId: string;
   readonly request: StagingRequest;

@@ -14,11 +14,14 @@ import { isMtError } from '../../../../codec/errors.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { removeStaging } from '../../../storage/disk/unpack.ts';
 
+/** The suffix of a staged download's incomplete data file. */
 export const PART_SUFFIX = '.mt-part';
+/** The suffix of the directory into which a staged bundle is being unpacked. */
 export const UNPACK_SUFFIX = '.mt-unpack';
 /** An older resume map most likely belongs to a staging area that no longer exists. */
 const MAP_AGE_MS_MAX = 30 * 24 * 60 * 60_000;
 
+/** Names and cleans up the part files and resume maps of folders' downloads. */
 export class StagingFiles {
   readonly #maps: string;
 

@@ -50,6 +50,7 @@ export interface OpenDownloadEvents {
   onRefused(error: MtError): void;
 }
 
+/** A running download's part file, swarm and peer connections. Closing them loses no progress. */
 export class OpenDownload {
   readonly file: PieceFile;
   /** The running whole-file SHA-1; null for a folder's download, which relies on the pieces' SHA-256 alone. */

@@ -10,6 +10,7 @@ import type { BasisReferences } from '../delta/basis-references.ts';
 import { withDownloadDirectory } from '../directory.ts';
 import { requireSupportedNames } from './names.ts';
 
+/** Reports whether a download's content is a bundle. */
 export function isDirectory(target: FetchTarget): boolean {
   return target.manifest.length > 0 && decodeManifest(target.manifest).treeSize !== undefined;
 }
@@ -43,6 +44,7 @@ export async function blamingPublisher<T>({ fileName, publisher }: FetchTarget, 
   }
 }
 
+/** Reads a bundle's listing from the start of its download's part file. */
 export async function treeDocumentOf(target: FetchTarget): ReturnType<typeof readTreeDocument> {
   return await withDownloadDirectory(target, async (place) => {
     const part = await place.openFile(basename(target.partPath), constants.O_RDONLY);
@@ -50,6 +52,7 @@ export async function treeDocumentOf(target: FetchTarget): ReturnType<typeof rea
   });
 }
 
+/** Describes the bundle in an open part file, before it is unpacked. */
 export function packedTreeOf(target: FetchTarget, fd: number): PackedTree {
   return { fd, size: target.sizeBytes, treeSize: decodeManifest(target.manifest).treeSize! };
 }

@@ -4,6 +4,7 @@ import { Bitfield } from '../../../pieces/bitfield.ts';
 /** The maximum number of cells: as many as fit on a screen. */
 const PIECE_CELLS_MAX = 1_000;
 
+/** Which parts of a download are present, and which user sent each, for display. */
 export interface PieceMap {
   readonly users: string[];
   /** -1: missing; 0: present from the start; n: sent by `users[n - 1]`. */

@@ -12,6 +12,7 @@ const PART_SIZE = 256 * 1024;
 /** Called before this many bytes are read. It may wait, and throws to abort the check. */
 export type Throttle = (bytes: number) => Promise<void> | void;
 
+/** Verifies pieces on disk against their manifest, in a hashing thread and at the caller's pace. */
 export class PieceChecker {
   readonly #pool: HashPool;
 

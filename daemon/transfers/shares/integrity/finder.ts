@@ -29,6 +29,7 @@ const TREES_MAX = 4;
 /** The size of the cache of candidates that did not match. */
 const OTHERS = lruLimit(10_000);
 
+/** The dependencies of `MovedShareFinder`. */
 export interface FinderDeps {
   readonly shares: Shares;
   readonly checker: PieceChecker;
@@ -36,6 +37,7 @@ export interface FinderDeps {
   readonly log: Logger;
 }
 
+/** Searches for a single share's file after it was moved or rewritten: by inode, then by size and hash. */
 export class MovedShareFinder {
   readonly #deps: FinderDeps;
   readonly #searches = new Map<string, SearchState>();

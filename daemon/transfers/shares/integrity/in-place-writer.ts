@@ -31,6 +31,7 @@ interface OpenPlace {
   isWritten: boolean;
 }
 
+/** Overwrites a share's corrupt bytes with verified ones after saving a copy. It never writes an edited file. */
 export class InPlaceWriter {
   /** Paths of the copies that hold what was overwritten. */
   readonly copies = new Set<string>();
@@ -155,6 +156,7 @@ async function readOrEmpty(handle: FileHandle, size: number, position: number): 
   return (await readFully(handle, found, position).catch(falseIfUnreadable)) ? found : Buffer.alloc(0);
 }
 
+/** Builds the error for a repair that stopped because the file was edited. */
 export function editedMeanwhile(path: string): MtError {
   return new MtError('INVALID_ARGUMENT', `"${path}" was edited in the meantime, so it was not repaired`);
 }

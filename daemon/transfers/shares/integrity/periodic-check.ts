@@ -26,6 +26,7 @@ export interface PeriodicCheckDeps {
   readonly log: Logger;
 }
 
+/** Stats the single shares a few at a time, to notice missing and changed files. */
 export class PeriodicCheck {
   readonly #deps: PeriodicCheckDeps;
   readonly #timer: Ticker;

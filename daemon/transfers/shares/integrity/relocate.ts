@@ -11,6 +11,7 @@ import { notSharedHere } from '../errors.ts';
 import type { Shares } from '../registry.ts';
 import { openUpload, type UploadSource } from '../upload-source.ts';
 
+/** A request to point a share at a new path that has the same content. */
 export interface RelocateRequest {
   readonly file: FileRef;
   /** Absolute, with symlinks unresolved. */

@@ -44,6 +44,7 @@ interface Attempts {
   nextAtMs: number;
 }
 
+/** Fetches the corrupt pieces of single shares from peers, and writes them back into the files. */
 export class Repairer {
   readonly #deps: RepairerDeps;
   readonly #closing = new AbortController();

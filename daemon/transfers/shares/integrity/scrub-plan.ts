@@ -17,6 +17,7 @@ export interface ScrubSettings {
   readonly intervalMs: number;
 }
 
+/** A share's progress in the periodic verification. */
 export interface Scrubbable {
   /** When the last complete scrub ended, in Unix ms; 0 if never. */
   readonly scrubbedAtMs: number;

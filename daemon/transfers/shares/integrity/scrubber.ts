@@ -19,6 +19,7 @@ export const CURSOR_MS = 30_000;
 export type ScrubStatus = Result<ControlApi, 'scrub_status'>;
 export type DamageCounters = Pick<ScrubStatus, 'pieces_damaged' | 'pieces_repaired' | 'repairing'>;
 
+/** The throttle, cancellation and progress callback for verifying one file. */
 export interface ScrubCall {
   readonly pace: Throttle;
   readonly signal: AbortSignal;
@@ -30,11 +31,13 @@ export interface ScrubResult {
   readonly damaged: number;
 }
 
+/** A file whose periodic verification is due. */
 export interface DueFile extends FileRef {
   readonly sizeBytes: number;
   scrub(call: ScrubCall): Promise<unknown>;
 }
 
+/** A set of files that the scrubber verifies: the single shares, or the folders. */
 export interface ScrubSource {
   next(settings: ScrubSettings): DueFile | null | Promise<DueFile | null>;
   /**
@@ -58,6 +61,7 @@ interface ScrubberDeps {
   readonly log: Logger;
 }
 
+/** Rehashes the user's files periodically and at a limited rate, to detect corruption on the disk. */
 export class Scrubber {
   /** A change applies from the next read on. */
   settings: ScrubSettings;

@@ -8,6 +8,7 @@ const SEARCH_MS_MAX = 15 * 60_000;
 /** The most files of the right size that one search reads. */
 export const CANDIDATES_MAX = 8;
 
+/** A file or directory that may be a share that has moved. */
 export interface Candidate {
   readonly path: string;
   readonly name: string;
@@ -15,6 +16,7 @@ export interface Candidate {
   readonly identity: FileIdentity;
 }
 
+/** The backoff state of the search for one missing or changed share. */
 export interface SearchState {
   readonly attempts: number;
   readonly lastAtMs: number;
@@ -22,6 +24,7 @@ export interface SearchState {
   readonly problem?: 'missing' | 'changed';
 }
 
+/** Reports whether the backoff since the last search for a missing share has passed. */
 export function isSearchDue(state: SearchState | undefined, nowMs: number): boolean {
   if (!state) return true;
   const pauseMs = backoffMs({ minMs: SEARCH_MS_MIN, maxMs: SEARCH_MS_MAX }, state.attempts - 1);

@@ -49,6 +49,7 @@ interface RoundOptions extends ScrubCall {
   readonly onCorrupt: () => void;
 }
 
+/** Verifies single shares against their manifests, and queues corrupt pieces for repair. */
 export class ShareScrub implements ScrubSource {
   readonly #deps: ShareScrubDeps;
   readonly #requested = new Set<string>();
