@@ -76,6 +76,7 @@ async function measureFiles(owner: Daemon): Promise<void> {
       'peak memory, MiB': Math.round(memoryOf(pid).most),
       'log entries': (await logIndex()) - before.index,
     };
+    console.error(`files: ${name} is done`);
     await retire(folder);
   }
   console.log(`${values.files} files of 1,000 bytes:`);
@@ -97,6 +98,7 @@ async function measureCrowd(owner: Daemon): Promise<void> {
       'time, s': secondsOf(performance.now() - before.atMs),
       'sent by the origin, MiB': Math.round(((await sentBytes()) - before.bytes) / MIB),
     };
+    console.error(`crowd: ${name} is done`);
     await Promise.all(crowd.map(retire));
   }
   console.log(`${CROWD_SIZE} daemons fetch ${files} files of ${values['file-kib']} KiB at once:`);
