@@ -71,6 +71,8 @@ export const RULES_SINCE = {
   auditedRestores: 8,
   /** A folder whose record is gone, as after its user's removal, must read the feed before it changes the tree. */
   forgottenFolders: 8,
+  /** `record_shares`. */
+  bulkShares: 8,
 } as const;
 
 /**

@@ -99,7 +99,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     }
     const bar = new ProgressBar(path, json || quiet || detach);
     const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
-    const request = { group_id, path, destination, force, detach, peer };
+    const request = { group_id, path, destination, force, detach, peer, ...(update && { update }) };
     const outcome =
       typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, onEvent) : 'none';
     if (outcome === 'fetched') return;

@@ -226,7 +226,7 @@ const daemonCommands = {
         v.maxLength(RECORDED_SHARES_MAX),
       ),
     },
-    { since: 8, result: v.strictObject({ refused: v.array(countSchema) }) },
+    { since: RULES_SINCE.bulkShares, result: v.strictObject({ refused: v.array(countSchema) }) },
   ),
   /** Removes this daemon's share of a file, or its cancelled download. */
   stop_share: command(fileFields),

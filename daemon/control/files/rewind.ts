@@ -2,14 +2,14 @@
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { rewindApi } from '../../../codec/control/rewind-api.ts';
-import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
+import { MtError, nullOn } from '../../../codec/errors.ts';
 import type { SnapshotEntry, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { type Deleted, restoreDirectory } from '../../folder/rewind/restore.ts';
 import { rewind } from '../../folder/rewind/rewind.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../folder/subtree/download-snapshot.ts';
+import { treeError } from '../../folder/subtree/fetch-contents.ts';
 import { totalSize } from '../../folder/subtree/write-subtree.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
@@ -87,7 +87,7 @@ export function rewindHandlers({
         ? checkSnapshot(entries, directory, ports).then(() => ({ bytesFetched: 0, keptIn: null }))
         : writeSnapshot(entries, { name, directory, update, force }, ports);
       const { bytesFetched, keptIn } = await work.catch((error: unknown) => {
-        throw isErrno(error) && !isMtError(error) ? fileError(error, directory) : error;
+        throw treeError(error, directory);
       });
       const files = entries.filter(({ hash }) => hash !== null).length;
       return { files, size: totalSize(entries), bytes_fetched: bytesFetched, ...(keptIn && { kept_in: keptIn }) };

@@ -5,8 +5,8 @@ import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { downloadSubdirectory, type SubdirectoryPorts } from '../../folder/subtree/download-subdirectory.ts';
+import { treeError } from '../../folder/subtree/fetch-contents.ts';
 import { listTree } from '../../folder/subtree/list-tree.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
@@ -51,7 +51,7 @@ export function treeHandlers(
         onProgress: emit,
       };
       const fetched = await downloadSubdirectory(below, request, ports).catch((error: unknown) => {
-        throw isErrno(error) ? fileError(error, (error as NodeJS.ErrnoException).path ?? request.destination) : error;
+        throw treeError(error, request.destination);
       });
       return { fetched };
     },

@@ -13,6 +13,7 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { Params, Result } from '../../../codec/wire/rpc.ts';
+import { allSettled } from '../../base/system/concurrently.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
@@ -125,17 +126,22 @@ async function fetchFiles(files: readonly NamedFile[], run: Run): Promise<void> 
       outcome.warning ??= warning;
     },
   });
-  await downloadEach([...(await small.fetch(batched)), ...single], run);
+  // Concurrently, so that a small file without a source does not hold up the large ones.
+  await allSettled([small.fetch(batched).then((declined) => downloadEach(declined, run)), downloadEach(single, run)]);
 }
 
 /** Reports whether the destination has the listed version, as far as the daemon's records and a stat show. */
 function isCurrent({ path, fileName, hash }: NamedFile, { request, root, shares, copyOf }: Run): boolean {
   const destination = join(root.path, path);
   const copy = copyOf(fileName);
-  const stats = !request.force && copy.path === destination && !copy.isOutdated && statOrNull(destination);
+  const fetchesAgain = request.force && !request.update;
+  const stats = !fetchesAgain && copy.path === destination && !copy.isOutdated && statOrNull(destination);
   if (!stats) return false;
   const record = shares.record({ groupId: request.group_id, fileName });
   if (record?.path !== destination) return true; // a folder has it
+  if (record.corrupt) return false;
+  // A stat shows no change inside a bundle, so its download decides.
+  if (record.tree && request.force) return false;
   // The event about a newer version, or the periodic check for edits, may still be to come.
   return (
     (!hash || sameBytes(record.manifestHash, hash)) && (Boolean(record.tree) || sameFile(identityOf(stats), record))
@@ -168,7 +174,7 @@ async function downloadEach(files: readonly NamedFile[], run: Run): Promise<void
 
 async function downloadOne(file: NamedFile, run: Run): Promise<void> {
   const { request, progress, outcome, signal } = run;
-  const { group_id, detach, peer } = request;
+  const { group_id, detach, peer, update } = request;
   signal.throwIfAborted();
   // A download of an earlier run may have finished meanwhile.
   if (isCurrent(file, run)) return complete(file, run);
@@ -184,7 +190,7 @@ async function downloadOne(file: NamedFile, run: Run): Promise<void> {
     progress.advance(file.path, Math.min(row.bytes_done, file.size));
     progress.downloads.set(file.path, row);
   };
-  const params = { group_id, file_name: file.fileName, destination, force, detach, peer };
+  const params = { group_id, file_name: file.fileName, destination, force, detach, peer, update };
   const result = await run.transfers.download(params, { signal, onProgress });
   progress.bytesFetched += result.bytes_fetched ?? 0;
   outcome.warning ??= result.warning;

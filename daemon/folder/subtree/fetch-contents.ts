@@ -7,6 +7,7 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { FSYNC_OPEN_FLAGS, syncDirectory, syncWholeDisk } from '../../../codec/system/files/durable.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
 import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
@@ -129,6 +130,16 @@ export async function runJobs(jobs: readonly Job[], { progress, signal }: Transf
     });
     if (pending.size > 0) await sleep(RETRY_MS, null, { signal }).catch(() => {});
   }
+}
+
+/** Converts a disk error of a tree's download. Unlike a file's download, it does not continue by itself. */
+export function treeError(cause: unknown, destination: string): unknown {
+  if (!isErrno(cause) && !isMtError(cause)) return cause;
+  const { path = destination } = cause as NodeJS.ErrnoException;
+  // A path through a directory handle means nothing to the user.
+  const error = fileError(cause, path.startsWith(destination) ? path : destination);
+  if (error.code !== 'DISK_FULL') return error;
+  return new MtError(error.code, error.reason, 'Free some space, then repeat the command. What was fetched is kept.');
 }
 
 /** Makes files and directories on the disk of `root` durable, so that a power cut leaves no empty files. */

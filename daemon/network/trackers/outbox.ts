@@ -97,6 +97,12 @@ export class Outbox {
     return this.#deps.table.count();
   }
 
+  /** Returns the names of the group's files that have a pending command. */
+  pendingNames(groupId: string): Set<string> {
+    const rows = this.#deps.table.oldest(this.size);
+    return new Set(rows.flatMap(({ file }) => (file?.groupId === groupId ? file.fileName : [])));
+  }
+
   start(owner: OutboxOwner): void {
     this.#owner = owner;
     this.kick();

@@ -16,7 +16,8 @@ export async function answerIfUpToDate(
   const file = { groupId: group_id, fileName: file_name };
   const { wanted } = await chooseVersion(ports, file, request);
   const copy = wanted && ports.shares.find(file, wanted.located.file.manifest_hash);
-  if (!copy || !(await resolvesToDestination(request.destination, { ...file, destination: copy.path }))) return null;
+  if (!copy || copy.corrupt) return null;
+  if (!(await resolvesToDestination(request.destination, { ...file, destination: copy.path }))) return null;
   if (!(await isAnyUntouched(ports, [copy]))) return null;
   const { size, sha1 } = decodeManifest(copy.manifest);
   return {

@@ -22,9 +22,11 @@ export async function shareDownloaded(
   downloaded: readonly ServableShare[],
 ): Promise<string | null> {
   const { shares } = deps;
+  // A pending `stop_share` or `drop_copy` would end a share that overtakes it.
+  const pending = shares.pendingNames(groupId);
   // A share at another path moves, or becomes an earlier copy.
   const { plain = [], singles = [] } = Object.groupBy(downloaded, (share) =>
-    (shares.record(share)?.path ?? share.path) === share.path ? 'plain' : 'singles',
+    (shares.record(share)?.path ?? share.path) === share.path && !pending.has(share.fileName) ? 'plain' : 'singles',
   );
   while (plain.length > 0) singles.push(...(await recordTogether(deps, groupId, plain.splice(0, RECORDED_SHARES_MAX))));
   let warning: string | null = null;

@@ -240,6 +240,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
   }
 
+  /** Returns the names of the group's files that have a command in the outbox. */
+  pendingNames(groupId: string): Set<string> {
+    return this.#deps.outbox.pendingNames(groupId);
+  }
+
   /** Stores downloaded files as shares, in one transaction. The caller announces them, or else the next start does. */
   addUnannounced(downloaded: readonly ServableShare[]): StoredSession {
     const session = this.#requireSession();

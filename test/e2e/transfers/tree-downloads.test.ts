@@ -4,6 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { contentOf, Folder } from '../../harness/folders.ts';
@@ -262,11 +263,16 @@ scenario('an interrupted subdirectory ends as after one run, and --update accept
   const interruptAt = async (condition: (progress: Progress) => boolean): Promise<void> => {
     const running = start(b, 'download_file', 'set/');
     await running.reaches(condition);
+    await until('the large file has a download', async () =>
+      (await b.member.mt('show_downloads')).stdout.includes('program'),
+    );
     running.child.kill('SIGINT');
     assert.is((await running.result).code, 130);
   };
   await a.ok('sync', '--pause');
   await interruptAt(({ bytes_done }) => bytes_done === 0);
+  // Now only the staging directory marks the destination.
+  await b.ok('cancel_download', 'set/program');
   await a.ok('sync', '--resume');
   await limit('1M');
   await interruptAt(({ bytes_done }) => bytes_done > 1_000);
@@ -282,6 +288,47 @@ scenario('an interrupted subdirectory ends as after one run, and --update accept
   await b.member.fails('ALREADY_DOWNLOADED', ...words, b.path('other'), '--update');
   b.write({ program: 'own' });
   await b.member.fails('DESTINATION_EXISTS', ...words, b.root, '--update');
+});
+
+scenario("a subdirectory's large file arrives while a small one has no source", async (a, b) => {
+  const c = new Folder(people.cy, a.group);
+  await a.upload(a.file('set∕large', 2 * MIB).path);
+  await c.upload(c.file('set∕small', 10).path);
+  await c.member.program.stop();
+  const running = start(b, 'download_file', 'set/');
+  await until(
+    'it arrives, or the command ends',
+    () => fs.existsSync(b.path('large')) || running.child.exitCode !== null,
+  );
+  await c.member.start();
+  assert.is((await running.result).code, 0);
+  safety.equal(b.content(), { large: a.read('set∕large'), small: c.read('set∕small') });
+});
+
+scenario('--update --force leaves a current subdirectory alone, and a corrupt file is not current', async (a, b) => {
+  a.file('set/large', 2 * MIB);
+  await publish(a, 'one');
+  await b.ok('download_file', 'set/', b.root);
+  const inode = b.inodeOf('large');
+  await b.ok('download_file', 'set/', b.root, '--update', '--force');
+  assert.is(b.inodeOf('large'), inode);
+
+  // Without a source, the file is not repaired.
+  await a.member.program.stop();
+  await b.member.program.stop();
+  const stamp = join(b.member.dir, 'stamp');
+  execFileSync('touch', ['-r', b.path('large'), stamp]);
+  fs.writeFileSync(b.path('large'), 'rot', { flag: 'r+' });
+  execFileSync('touch', ['-r', stamp, b.path('large')]);
+  // A ctime after the last scrub would mean an edit.
+  const db = new Database(b.member.path('data/peerd.sqlite'));
+  db.prepare('UPDATE shares SET scrubbed_at = ?').run(Date.now() + 1);
+  db.close();
+  await b.member.start();
+  assert.is((await b.ok('scrub', 'set/large')).damaged_pieces, 1);
+  for (const name of ['set/large', 'set/'])
+    await b.member.fails('ALREADY_DOWNLOADED', 'download_file', b.group, name, b.root, '--update');
+  await a.member.start();
 });
 
 scenario('two members fetch the same tree at once, in both ways', async (a, b) => {

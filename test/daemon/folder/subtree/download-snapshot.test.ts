@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { MtError } from '../../../../codec/errors.ts';
 import { type SnapshotPorts, writeSnapshot } from '../../../../daemon/folder/subtree/download-snapshot.ts';
+import { treeError } from '../../../../daemon/folder/subtree/fetch-contents.ts';
 
 test("a snapshot with .git or the daemon's own names is refused, and nothing is written", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mt-snapshot-'));
@@ -28,6 +30,14 @@ test("a snapshot with .git or the daemon's own names is refused, and nothing is 
   } finally {
     rmSync(directory, { recursive: true });
   }
+});
+
+test('a full disk names the destination, and says to repeat the command', () => {
+  const cause = Object.assign(new Error('full'), { code: 'ENOSPC', syscall: 'open', path: '/proc/self/fd/9/name' });
+  const error = treeError(cause, '/data/set') as MtError;
+  assert.is(error.code, 'DISK_FULL');
+  assert.match(error.message, '/data/set');
+  assert.match(error.suggestion!, 'repeat the command');
 });
 
 test.run();

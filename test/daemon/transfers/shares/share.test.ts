@@ -17,6 +17,7 @@ import { FileHasher } from '../../../../daemon/storage/disk/hash.ts';
 import { HashPool } from '../../../../daemon/storage/disk/hash-pool.ts';
 import { chooseVersion } from '../../../../daemon/transfers/download/choose-version.ts';
 import { announceShares, forgetRemovedShares } from '../../../../daemon/transfers/shares/announcer.ts';
+import { shareDownloaded } from '../../../../daemon/transfers/shares/bulk-shares.ts';
 import { listShares } from '../../../../daemon/transfers/shares/listing.ts';
 import { Uploads } from '../../../../daemon/transfers/shares/upload.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
@@ -111,6 +112,44 @@ test('a finished download without trackers is a share with a warning, recorded l
   client.setMembers([{ number: 1, address: one.address }]);
   await until('recorded', () => outbox.size === 0);
   assert.is((await listShares(shares))[0]!.state, 'shared');
+});
+
+test('a batch of downloads does not overtake a pending stop of the same file', async () => {
+  const directory = temporary();
+  const applied: string[] = [];
+  const gate = Promise.withResolvers<void>();
+  const apply = <T>(method: string, result: T): T => {
+    applied.push(method);
+    return result;
+  };
+  const one = await tracker({
+    share_file: () => ({ new_file: true }),
+    stop_share: () => gate.promise.then(() => apply('stop', {})),
+    record_share: () => apply('record', {}),
+    record_shares: () => apply('record', { refused: [] }),
+  });
+  const parts = daemon(directory, [one.address]);
+  const shared = share(directory);
+  await parts.shares.publish(shared);
+  const stopping = parts.shares.stop(FILE);
+  const sharing = shareDownloaded(parts, FILE.groupId, [shared]);
+  await until('the share is queued or recorded', () => parts.outbox.size === 2 || applied.length > 0);
+  gate.resolve();
+  await Promise.all([stopping, sharing]);
+  assert.equal(applied, ['stop', 'record']);
+});
+
+test('a batch of downloads is recorded file by file with trackers that refuse record_shares', async () => {
+  for (const code of ['PROTOCOL', 'PROTOCOL_VERSION'] as const) {
+    const directory = temporary();
+    const one = await tracker({
+      record_share: () => ({}),
+      record_shares: () => Promise.reject(new MtError(code, 'too old')),
+    });
+    const parts = daemon(directory, [one.address]);
+    assert.is(await shareDownloaded(parts, FILE.groupId, [share(directory)]), null);
+    assert.is((await listShares(parts.shares))[0]!.state, 'shared');
+  }
 });
 
 test('a file that changed or went is no longer served, and shown so', async () => {
