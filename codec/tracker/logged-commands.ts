@@ -274,6 +274,7 @@ const operatorCommands = {
   operator_reset_second_factor: command({ ...ofUser, login_code: hashedCodeSchema }, ofOperator),
 };
 
+/** The declarations of the commands that enter the trackers' log exactly as the client sent them. */
 export const loggedCommands = { ...userCommands, ...daemonCommands, ...operatorCommands };
 
 type Commands = Readonly<Record<string, LoggedCommand>>;
@@ -293,6 +294,7 @@ export function methodsOf<C extends Commands, H extends v.ObjectEntries>(command
   };
 }
 
+/** Maps a table of command declarations to their payload schemas. */
 export function payloadsOf<C extends Commands>(commands: C) {
   const payloads = Object.entries(commands).map(([name, { payload }]) => [name, payload]);
   return Object.fromEntries(payloads) as { readonly [N in keyof C]: C[N]['payload'] };

@@ -15,6 +15,7 @@ import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { publishForSnapshot } from '../base/local-changes.ts';
 
+/** Returns the control handlers for rewinds, restores from the trash and named snapshots. */
 export function rewindHandlers({
   client,
   copies,

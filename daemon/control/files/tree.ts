@@ -12,6 +12,7 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
 import { browseHandlers } from './browse.ts';
 
+/** Returns the control handlers that list, browse and download a group's directories. */
 export function treeHandlers(
   context: ControlContext,
 ): Pick<Handlers<ControlApi>, 'list_tree' | 'download_subdirectory' | 'list_folder_roots' | keyof typeof browseApi> {

@@ -44,6 +44,7 @@ type Outcome = { -readonly [K in 'state' | 'warning']: Fetched[K] };
 /** Each download waits for the trackers, which commit concurrent commands together. */
 const DOWNLOADS_AT_ONCE = 8;
 
+/** The dependencies for a one-time download of a group's directory. */
 export interface SubdirectoryPorts {
   readonly transfers: DataPlane;
   readonly client: TrackerClient;

@@ -31,6 +31,7 @@ const TOGETHER: ReadonlySet<OutboxRow['method']> = new Set(['share_file', 'recor
 /** The trackers' response to a command. */
 export type Delivery = { readonly result: unknown } | { readonly error: MtError };
 
+/** The content details that a queued command needs when it is sent. */
 export interface OutboxPayload {
   readonly manifest: Uint8Array<ArrayBuffer>;
   readonly manifestHash: Uint8Array<ArrayBuffer>;
@@ -58,6 +59,7 @@ interface Waiter {
   settle(delivery: Delivery): void;
 }
 
+/** How long a caller waits for a queued command, and whether the command may be dropped if it is still unsent. */
 export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
   readonly withdrawable: boolean;
@@ -71,6 +73,7 @@ export interface OutboxDeps {
   readonly log: Logger;
 }
 
+/** A durable queue of tracker commands, which are delivered exactly once even after a crash. */
 export class Outbox {
   readonly #deps: OutboxDeps;
   /**

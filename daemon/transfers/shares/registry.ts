@@ -37,6 +37,7 @@ export interface SharesDeps {
   readonly onStopped: (file: FileRef, but?: Uint8Array) => void;
 }
 
+/** The registry of files and directories that are shared singly, outside synced folders. */
 export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   readonly #deps: SharesDeps;
   readonly #records: ShareRecords;
