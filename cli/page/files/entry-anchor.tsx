@@ -34,6 +34,7 @@ export function EntryAnchor({ groupId, path, isDirectory, onOpen, children }: En
   );
 }
 
+/** Shows the viewer for the file that the URL names, in a view that has no file listing. */
 export function OpenedFile({ groupId }: { groupId: Id }): JSX.Element {
   return <OpenFile groupId={groupId} entries={[]} hasFolder={localGroups.value.includes(groupId)} onLast={null} />;
 }
