@@ -45,7 +45,7 @@ export async function offerRelay({ trackers, key, at, tracker, clock, log, signa
         const shared = tracker !== undefined && connection.version >= PROTOCOL_SINCE.onePort && { tracker };
         while (!signal.aborted) {
           const { now } = await connection.call('offer_relay', { ...at(), ...shared }, { timeoutMs: OFFER_MS });
-          clock.lastSample(now);
+          clock.recordSample(now);
           if (problem !== 'none') log.info({ tracker: number }, 'the tracker knows of this relay');
           problem = 'none';
           await sleep(OFFER_MS, null, { signal });

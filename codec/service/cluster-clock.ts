@@ -11,7 +11,7 @@ export class ClusterClock {
   #lastSample: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
 
   /** Records a tracker's time. @param trackerMs Unix ms at the tracker when it responded. Older trackers omit it. */
-  lastSample(trackerMs: number | undefined): void {
+  recordSample(trackerMs: number | undefined): void {
     if (trackerMs !== undefined)
       this.#lastSample = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };
   }

@@ -79,7 +79,7 @@ export class Heartbeats {
     const { online, now, seen, tunnel, superseded, pace = 1 } = await client.read('heartbeat', content, options);
     this.#pace = boundedPace(pace);
     client.setPace(this.#pace);
-    client.clock.lastSample(now);
+    client.clock.recordSample(now);
     if (tunnel !== undefined) client.tunnels.onAdvertised(tunnel);
     if (seen) localAddresses.setObservedAddress(seen);
     return online ? 'online' : superseded ? 'superseded' : 'offline';

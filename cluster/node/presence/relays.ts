@@ -13,16 +13,16 @@ type Offer = Omit<RelayMeeting, 'pass'>;
 
 /** The relays registered with this tracker. It chooses one for two daemons, and signs their pass. */
 export class Relays {
-  readonly #register = new Map<string | number, { offer: Offer; atMs: number }>();
+  readonly #offers = new Map<string | number, { offer: Offer; atMs: number }>();
 
   register(offer: Offer, nowMs: number): void {
-    this.#register.set(offer.tracker ?? formatAddress(offer.address), { offer, atMs: nowMs });
+    this.#offers.set(offer.tracker ?? formatAddress(offer.address), { offer, atMs: nowMs });
   }
 
   /** Returns the relays whose registration has not expired. */
   registered(nowMs: number): Offer[] {
-    for (const [name, { atMs }] of this.#register) if (nowMs - atMs > LEASE_MS) this.#register.delete(name);
-    return [...this.#register.values()].map(({ offer }) => offer);
+    for (const [name, { atMs }] of this.#offers) if (nowMs - atMs > LEASE_MS) this.#offers.delete(name);
+    return [...this.#offers.values()].map(({ offer }) => offer);
   }
 
   /**
@@ -38,7 +38,7 @@ export class Relays {
   ): RelayMeeting | null {
     const registered = this.registered(performance.now());
     const offer =
-      this.#register.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
+      this.#offers.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
     if (!offer) return null;
     return { ...offer, pass: signPass({ ...between, expires_at: nowMs + PASS_TTL_MS }, clusterKey) };
   }

@@ -26,7 +26,7 @@ import { MoveRunner } from './commands/relocate-runner.ts';
 import type { Progress } from './database/progress.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
-import { buildParts, type Deps } from './round/deps.ts';
+import { buildDeps, type Deps } from './round/deps.ts';
 import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
 import { NotificationPacer } from './round/notifications.ts';
@@ -74,7 +74,7 @@ export class Engine {
   /** Creates the engine, and starts its first round. */
   constructor(settings: FolderSettings, ports: EnginePorts) {
     this.#space = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
-    this.#deps = buildParts(this.#space);
+    this.#deps = buildDeps(this.#space);
     this.#loop = new Loop(this.#deps);
     this.#tasks = new TaskQueue(this.#loop, () => this.#round());
     this.#maintenance = new Maintenance(this.#loop);

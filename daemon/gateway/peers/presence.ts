@@ -63,7 +63,7 @@ export class Presence {
     const wait = { timeoutMs: HEARTBEAT_MS, signal: this.#closing.signal };
     const reach = { addresses: [...addresses.others] };
     const answer = await client.read('gateway_heartbeat', { address: addresses.main, reach }, wait);
-    client.clock.lastSample(answer.now);
+    client.clock.recordSample(answer.now);
     trackerList.update(answer.trackers);
     addresses.setObservedAddress(answer.seen);
     if (answer.spools.some(({ online }) => !online)) {

@@ -149,7 +149,7 @@ export interface PieceLocation {
 export class PieceDisk {
   readonly #pool: SlotPool;
   readonly #own: Lane;
-  readonly #startPieceHash: ThreadLane;
+  readonly #verifier: ThreadLane;
   readonly #follower: Lane;
   #nextFollower = 1;
   /** The verifying thread's jobs that came from `match`. */
@@ -163,7 +163,7 @@ export class PieceDisk {
   constructor(pool: SlotPool, onCrash: (error: Error) => void) {
     this.#pool = pool;
     this.#own = new MainThreadLane(pool.memory);
-    this.#startPieceHash = new ThreadLane(pool.memory, onCrash);
+    this.#verifier = new ThreadLane(pool.memory, onCrash);
     this.#follower = new ThreadLane(pool.memory, onCrash);
   }
 
@@ -182,7 +182,7 @@ export class PieceDisk {
     const { fileBytes, fd, map, io } = target;
     const job = { op: 'verify', at: slot.offset, fd, map, ...place, sha256 } as const;
     const queued = (lane: Lane): number => this.#unverifiedBytes.get(lane) ?? 0;
-    const isTakenOver = queued(this.#startPieceHash) >= BEHIND_BYTES && queued(this.#own) < TAKEN_OVER_BYTES_MAX;
+    const isTakenOver = queued(this.#verifier) >= BEHIND_BYTES && queued(this.#own) < TAKEN_OVER_BYTES_MAX;
     const lane = isTakenOver ? this.#own : this.#verifierOf(fileBytes);
     this.#unverifiedBytes.set(lane, queued(lane) + place.size);
     const onVerified: OnResult = (answer) => {
@@ -198,7 +198,7 @@ export class PieceDisk {
    * @returns null if no slot is free, or the thread is behind or works for a download, whose disk may hang.
    */
   match(bytes: Uint8Array, sha256: Uint8Array): Promise<boolean> | null {
-    if (this.#matchCount >= MATCHES_MAX || this.#startPieceHash.jobCount > this.#matchCount) return null;
+    if (this.#matchCount >= MATCHES_MAX || this.#verifier.jobCount > this.#matchCount) return null;
     const size = bytes.length;
     const slot = this.#pool.take(size);
     if (!slot) return null;
@@ -207,7 +207,7 @@ export class PieceDisk {
     this.#matchCount++;
     return new Promise((resolve) => {
       // A view would be posted with all of the manifest behind it.
-      this.#startPieceHash.post({ op: 'match', at: slot.offset, size, sha256: Uint8Array.from(sha256) }, ({ ok }) => {
+      this.#verifier.post({ op: 'match', at: slot.offset, size, sha256: Uint8Array.from(sha256) }, ({ ok }) => {
         this.#matchCount--;
         this.#pool.release(slot);
         resolve(ok);
@@ -269,7 +269,7 @@ export class PieceDisk {
   }
 
   #verifierOf(fileBytes: number): Lane {
-    return fileBytes <= WITHOUT_THREAD_BYTES_MAX ? this.#own : this.#startPieceHash;
+    return fileBytes <= WITHOUT_THREAD_BYTES_MAX ? this.#own : this.#verifier;
   }
 
   #followerOf(fileBytes: number): Lane {
@@ -285,6 +285,6 @@ export class PieceDisk {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#own.close(), this.#startPieceHash.close(), this.#follower.close()]);
+    await Promise.all([this.#own.close(), this.#verifier.close(), this.#follower.close()]);
   }
 }

@@ -13,7 +13,7 @@ import { CACHE_BYTES_DEFAULT, SliceCache } from './slice-cache.ts';
 import { Thumbnails } from './thumbnails.ts';
 
 /** The dependencies of `DaemonReader`. */
-export interface OwnReadsDeps {
+export interface DaemonReaderDeps {
   readonly access: ReadAccess;
   readonly client: TrackerClient;
   readonly directory: string;
@@ -26,9 +26,9 @@ export class DaemonReader {
   readonly reader: Reader;
   readonly #bundles: Bundles;
   readonly #thumbnails: Thumbnails;
-  readonly #deps: OwnReadsDeps;
+  readonly #deps: DaemonReaderDeps;
 
-  constructor(deps: OwnReadsDeps) {
+  constructor(deps: DaemonReaderDeps) {
     const { directory, settings, log } = deps;
     const sizeBytesMax = settings.get('cache_bytes') ?? CACHE_BYTES_DEFAULT;
     this.#deps = deps;

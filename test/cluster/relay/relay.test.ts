@@ -43,7 +43,7 @@ async function meet(at: Address, own: KeyObject, pass: Uint8Array): Promise<Sock
 test('who has a pass meets the other one, and nobody else comes in; bytes pass at the rate that was set', async () => {
   const rates = new RelayRateLimiter({ all: RATE, perUser: 0 });
   const clock = new ClusterClock();
-  clock.lastSample(Date.now() + HOUR_MS);
+  clock.recordSample(Date.now() + HOUR_MS);
   const relay = new Relay({ clusterKeys: [createPublicKey(cluster)], rates, clock });
   const at = await relay.listen({ host: '127.0.0.1', port: 0 });
   const between: [string, string] = [fingerprintOf(bob), fingerprintOf(ann)];

@@ -44,7 +44,7 @@ export interface Deps {
 }
 
 /** Constructs and wires the components of one folder's engine. */
-export function buildParts(space: Workspace): Deps {
+export function buildDeps(space: Workspace): Deps {
   const hasher = new Hasher(space);
   const bundles = new Bundles(space);
   const scanner = new Scanner(space, hasher, bundles);
