@@ -296,8 +296,10 @@ class Dial {
       ...(isForGroup && { small_files: true }),
       ...(isForRanges && { ranges: true }),
     };
-    attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...features }));
-    streams?.announce();
+    // The peer refuses a stream that overtakes the hello, and Node defers a write that directly follows the handshake.
+    attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...features }), (error) => {
+      if (!error) streams?.announce();
+    });
   }
 
   /** Handles the peer's first frame: a welcome, or a refusal. */

@@ -18,7 +18,7 @@ import { OWN_VERSIONS } from '../../../../codec/wire/hello.ts';
 import { until } from '../../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
 
-const test = suite<{ world: World; alice: TestDaemon; sockets: TLSSocket[] }>('strands');
+const test = suite<{ world: World; alice: TestDaemon; sockets: TLSSocket[] }>('parallel streams');
 test.before.each(async (context) => {
   context.world = new World();
   context.alice = await context.world.daemon('alice');
@@ -68,8 +68,8 @@ async function enter(
       link: NUMBER,
       ...(have && { have }),
     }),
+    meanwhile,
   );
-  meanwhile?.();
   await until('the hello is answered', () => connection.came.length > 0);
   return { ...connection, number: decodePeerHello(connection.came[0]!.payload, welcomeSchema).link };
 }
