@@ -56,6 +56,7 @@ test('a commit and the reads work on a state without a server', () => {
     revision,
     horizon: 0,
     joined: state.groups.get('g')!.members.get('alice')!.joined,
+    member_since: state.groups.get('g')!.members.get('alice')!.joined,
     settings: { created_at: START_MS, owner: 'alice', team: true, everyone_edits: true, rules: [] },
     changes: [
       { path: 'docs', kind: 'directory', id: 1, ...common, ...directory },
@@ -185,9 +186,10 @@ test('a step that names its parent does not bring back a directory that has move
 
 test('the token is checked first, and a refusal leaves it alone', () => {
   const { world, alice } = team();
-  alice.token = 41;
-  const { revision, is_new } = alice.commit([alice.put('a')]);
-  assert.ok(is_new);
+  alice.token = 40;
+  refused(world.run('alice', 'commit', payloadOfCommit(alice.params([alice.put('a')]))), 'VERSION_CONFLICT');
+  assert.ok(alice.commit([]).is_new, 'a folder that the trackers do not know first reports without steps');
+  const { revision } = alice.commit([alice.put('a')]);
   const stale = { ...alice.put('a'), expect: 1 };
   assert.equal(alice.refusals([alice.put('b'), stale]), ['1 stale']);
   const clone = Object.assign(new TestFolder(world, 'alice'), { token: 41 });

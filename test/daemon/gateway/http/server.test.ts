@@ -43,6 +43,8 @@ test('a client that takes no bytes is cut off after the send timeout, and one th
     const cut = () => [stalled, waiting].map(({ request }) => request.socket.destroyed);
     // More than the kernel buffers.
     stalled.response.write(Buffer.alloc(64 << 20));
+    // Node passes a chunk to the socket in the next tick.
+    await new Promise(setImmediate);
     checkAfter(0);
     checkAfter(TIMEOUTS.sendMs);
     assert.equal(cut(), [false, false]);
