@@ -32,7 +32,6 @@ export const sortKeySchema = v.strictObject({
 });
 export type SortKey = v.InferOutput<typeof sortKeySchema>;
 
-/** The schema fields of `EntryQuery`. */
 export const entryQueryEntries = {
   /** `text` is a directory ('' for the top), words to search the whole group for, or the path of one entry. */
   scope: v.picklist(['directory', 'search', 'entry']),

@@ -32,7 +32,6 @@ export const LINKS_PER_GROUP_MAX = 10_000;
 export const LINKS_PER_USER_MAX = 1_000;
 /** Trackers keep app passwords in memory, and check those of a group whenever a directory is moved or removed. */
 export const APP_PASSWORDS_PER_USER_MAX = 100;
-/** The length limit of an app password's name. */
 export const APP_NAME_LENGTH_MAX = 64;
 export const APP_PASSWORD_TTL_MS_MAX = 10 * LINK_TTL_MS_MAX;
 /** An upload link's default limits, and the highest file limit that its creator may choose. */

@@ -58,7 +58,6 @@ export function describeIgnoredUploads(groupId: string, uploads: readonly Ignore
   return `only the gateway has these uploads, which are ignored here: ${list}. Rename them on the gateway's page, or get one with: mt cat ${groupId} <path>`;
 }
 
-/** Formats a file count with its total size. */
 export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>): string {
   return `${filesText(files)} (${formatSize(size)})`;
 }

@@ -21,7 +21,6 @@ export function waitsForNetwork(options: ServerOptions): boolean {
   return lacksNetwork(options, last.url, ownAddresses());
 }
 
-/** Returns the IP addresses of all of this computer's network interfaces. */
 export function ownAddresses(): string[] {
   return Object.values(orNull(networkInterfaces) ?? {}).flatMap((all = []) => all.map(({ address }) => address));
 }

@@ -12,7 +12,6 @@ export type ProgramName = (typeof PROGRAM_NAMES)[number];
 
 export const RESTART_COMMANDS = 'mt server stop, then mt server start';
 
-/** The state of one supervised child process. */
 export interface ProgramStatus<Name extends string = ProgramName> {
   readonly name: Name;
   /** `failed`: the program needs manual repair, and is not restarted. */

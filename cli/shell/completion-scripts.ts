@@ -123,5 +123,4 @@ function singleQuoted(text: string): string {
   return `'${text.replaceAll("'", '’')}'`;
 }
 
-/** The generator of each shell's completion script. */
 export const COMPLETION_SCRIPTS = { bash, zsh, fish } as const;

@@ -59,7 +59,6 @@ export interface Invitation {
 
 /** 6 bytes in lower-case hex. */
 export const invitationIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
-/** The secret of an invitation code. */
 export const secretSchema = v.pipe(
   v.instance(Uint8Array),
   v.check((bytes) => bytes.length === SECRET_SIZE, `${SECRET_SIZE} bytes`),

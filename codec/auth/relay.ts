@@ -22,7 +22,6 @@ import { CLOCK_SKEW_MS } from './ticket.ts';
 export const RELAY_SELECTOR = 0x52;
 const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
 const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
-/** The size limit of a signed relay pass. */
 export const PASS_BYTES_MAX = 1_024;
 /** The lifetime of a pass. Both daemons receive it at the same time, and have given up after this long. */
 export const PASS_TTL_MS = 60_000;

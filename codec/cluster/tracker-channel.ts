@@ -57,7 +57,6 @@ export type Founder = v.InferOutput<typeof founderSchema>;
 const founders = v.pipe(v.array(founderSchema), v.minLength(1), v.maxLength(64));
 
 const numberedTrackerSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
-/** A tracker's number and address. */
 export type NumberedTracker = v.InferOutput<typeof numberedTrackerSchema>;
 
 export const raftSnapshotHeaderSchema = v.strictObject({

@@ -22,7 +22,6 @@ const activitySchema = v.strictObject({
 /** One change in a group's history, with the current path of the entry that it concerns. */
 export type Activity = v.InferOutput<typeof activitySchema>;
 
-/** The schema fields of `ActivityQuery`. */
 export const activityQueryEntries = {
   group_id: idSchema,
   /** Only events between `before` and `after` are listed. */

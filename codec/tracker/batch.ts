@@ -22,7 +22,6 @@ import { peerSchema } from './reach.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 export const HASH_SIZE = 32;
-/** The encoded size of a `RecordHeader`, in bytes. */
 export const RECORD_HEADER_SIZE = 11;
 /**
  * The most outstanding batches on one connection. Each may hold an open file at the sender and a partial file at the

@@ -34,7 +34,6 @@ export const factorStatusSchema = v.strictObject({
   blocked: v.boolean(),
   recovery_codes_left: countSchema,
 });
-/** The state of an account's second factor. */
 export type FactorStatus = v.InferOutput<typeof factorStatusSchema>;
 
 /** Declares the methods of the second factor. @param request the schema of a request id. */

@@ -96,7 +96,6 @@ export const historyEventEntries = {
   /** Present if the action was authorised from outside the group. */
   authority: v.optional(v.picklist(['operator', 'cluster_key'])),
 };
-/** The kind of an event in a group's history. */
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 
 /** One content of a group, as listed for keepers. */

@@ -96,7 +96,6 @@ export const linkedFileSchema = v.strictObject({
 });
 export type LinkedFile = v.InferOutput<typeof linkedFileSchema>;
 
-/** The schema fields of the response that lists a group's public links. */
 export const linkListEntries = {
   links: v.array(linkRowSchema),
   allow: linkMakersSchema,

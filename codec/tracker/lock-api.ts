@@ -4,7 +4,6 @@ import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { HOUR_MS } from '../time.ts';
 
-/** The default duration of a file lock. */
 export const LOCK_HOURS_DEFAULT = 8;
 /** A forgotten lock blocks a team for at most 30 days. */
 export const LOCK_HOURS_MAX = 720;

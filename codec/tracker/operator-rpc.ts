@@ -53,7 +53,6 @@ export const groupRowSchema = v.strictObject({
   /** How many of its current files the server has. Null without `mt server` and without a store. */
   on_server: v.nullable(v.picklist(['all', 'part', 'none'])),
 });
-/** A group in the operator's listing. */
 export type OperatorGroup = v.InferOutput<typeof groupRowSchema>;
 
 export const linkRowSchema = v.strictObject({
@@ -66,7 +65,6 @@ export const linkRowSchema = v.strictObject({
   expires_at: countSchema,
   suspended: v.boolean(),
 });
-/** A public link in the operator's listing. */
 export type OperatorLink = v.InferOutput<typeof linkRowSchema>;
 
 /** A listing's case-insensitive substring filter on the id or the display name. */

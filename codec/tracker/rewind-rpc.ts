@@ -37,7 +37,6 @@ export const revertSchema = v.strictObject({
 /** One path's step in a rewind. */
 export type Revert = v.InferOutput<typeof revertSchema>;
 
-/** The schema fields of the `revert` command. */
 export const revertEntries = {
   group_id: idSchema,
   reverts: v.pipe(v.array(revertSchema), v.maxLength(REVERTS_MAX)),
@@ -62,7 +61,7 @@ const differenceSchema = v.strictObject({
    */
   verdict: v.picklist(['revert', 'thinned', 'unavailable', 'overridden', 'others']),
 });
-/** One row of a rewind's plan. */
+/** A path that has changed since a rewind's target, and whether it can be reverted. */
 export type Difference = v.InferOutput<typeof differenceSchema>;
 
 export const snapshotRowSchema = v.strictObject({

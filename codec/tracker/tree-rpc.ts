@@ -328,7 +328,6 @@ const patternsSchema = v.pipe(
   ignoreRulesSchema,
   v.check((patterns) => patterns.every((pattern) => pattern.isWellFormed() && !/\p{Cc}/u.test(pattern)), 'patterns'),
 );
-/** The schema fields of a request to add and remove a group's ignore patterns. */
 export const ignoreChangeEntries = { group_id: idSchema, add: patternsSchema, remove: patternsSchema };
 
 export const groupSettingsSchema = v.strictObject({

@@ -21,7 +21,6 @@ export function openAction(dialog: ComponentChildren): void {
   opened.value = dialog;
 }
 
-/** Closes the dialog that `openAction` showed. */
 export function closeAction(): void {
   opened.value = null;
 }

@@ -12,7 +12,6 @@ import { countCopies, countSentence, Effects, OnlyCopies, ServerLogout } from '.
 import { InvitationPreview } from './invitation-effects.tsx';
 import { LoginCode } from './resets.tsx';
 
-/** The operator's dialog for suspending an account. */
 export function SuspendDialog({ id }: { id: Id }) {
   const name = personName(id);
   return (

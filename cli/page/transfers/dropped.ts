@@ -47,7 +47,6 @@ export async function readDropped({ items }: DataTransfer): Promise<DroppedItem[
   return (await Promise.all(read)).flat();
 }
 
-/** Reports whether a drag event carries files. */
 export function hasFiles({ dataTransfer }: DragEvent): boolean {
   return dataTransfer?.types.includes('Files') ?? false;
 }

@@ -20,7 +20,6 @@ import { type ResticVariables, readEnvFile, readRecoveryFile, recoveryText } fro
 export const KEEP_DAYS = 30;
 const PASSWORD_BYTES = 24;
 
-/** The optional settings of `mt offsite start`. */
 export type StartOptions = Partial<Pick<OffsiteSettings, 'keep' | 'limit' | 'ping'>>;
 
 interface StartRequest {

@@ -2,7 +2,6 @@
 // leadership.
 import type { Index, Input, NodeId, Output, Ref, RefusalReason } from '../../raft/types.ts';
 
-/** How a leadership transfer ended. */
 export type TransferOutcome = 'done' | 'timeout' | 'aborted' | RefusalReason;
 
 /** Tracks Raft membership changes and leadership transfers until their outcome is known. */

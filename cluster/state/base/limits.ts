@@ -90,7 +90,7 @@ export const FOLDERS_PER_MEMBER_MAX = 256;
  * older ones reloads the tree.
  */
 export const TOMBSTONES_KEPT = 200_000;
-/** How many of a group's directory moves outlast expiry, so that lagging folders can still follow the feed. */
+/** How many of a group's directory moves outlast an unforced expiry, so that lagging folders can follow the feed. */
 export const MOVES_KEPT = 10_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;

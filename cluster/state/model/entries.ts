@@ -37,7 +37,6 @@ const FEW = 4;
 /** About 10 ms. */
 const TWINS_READ_MAX = 500;
 
-/** The fields to overwrite in an update of an entry. */
 export type EntryChange = Partial<Omit<Entry, 'row' | 'isDeleted' | 'content'>>;
 
 /** The table of all groups' entries and versions. It buffers a command's writes, and maintains derived counts. */

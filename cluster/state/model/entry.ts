@@ -277,7 +277,7 @@ export function packTime(mtime: number | null): number {
   return mtime === null ? 0 : mtime < 0 ? mtime : mtime + 1;
 }
 
-/** Decodes a stored modification time, in which 0 means unknown and times from 0 up are offset by 1. */
+/** Decodes a stored modification time. 0 means unknown, so a non-negative time is stored plus 1. */
 export function unpackTime(packed: number): number | null {
   return packed === 0 ? null : packed < 0 ? packed : packed - 1;
 }

@@ -8,7 +8,6 @@
 /** A value that can be bound to an SQL statement. */
 export type Parameter = string | number | Uint8Array | null;
 
-/** A prepared SQL statement. */
 export interface Statement {
   run(parameters: readonly Parameter[]): { readonly lastInsertRowid: number | bigint };
   /** Returns all rows, each as an array of its columns. */

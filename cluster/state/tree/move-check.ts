@@ -28,7 +28,6 @@ export interface Moved {
   readonly path: string;
 }
 
-/** Builds the refusal for an entry that cannot be moved. */
 export const unmovable = (message: string): Problem => ({ reason: 'unmovable', message });
 const TOO_MANY = unmovable('It has too many files to move in one commit');
 const UNSERVED = unmovable('No computer that has the file could serve it under the new name');

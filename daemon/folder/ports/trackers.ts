@@ -47,7 +47,6 @@ export interface FolderTrackers {
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }
 
-/** Decodes a hash from hex. */
 export function hashBytesOf(hex: string): Uint8Array<ArrayBuffer> {
   return Buffer.from(hex, 'hex');
 }

@@ -6,7 +6,7 @@ import { Matcher } from './matcher.ts';
 const CACHED_PATTERNS_MAX = 2_000;
 const matchers = new Map<string, Matcher>();
 
-/** Reports whether an ignore pattern names a parent directory, so that renaming that can uncover files. */
+/** Reports whether an ignore pattern names a parent directory, whose renaming would stop it from matching. */
 export function isPathRule(pattern: string): boolean {
   return !pattern.startsWith('!') && /.\/./.test(pattern.replace(/^\*\*\//, ''));
 }

@@ -78,7 +78,7 @@ export async function requireUsableName(
   if (similar !== null && join(parentOf(path), similar) !== from) throw caseCollisionError(similar);
 }
 
-/** Reports whether a path is one that the gateway keeps in its spool instead of publishing it. */
+/** Reports whether the gateway keeps a path in its spool instead of publishing it. */
 export function isStaged({ app, files }: WriteRequest, path: string, kind: 'file' | 'directory'): boolean {
   return (kind === 'file' ? files.kindOf(path) : stagedRootOf(app, path)) !== null;
 }

@@ -36,7 +36,6 @@ export async function lock(request: WriteRequest): Promise<void> {
   sendBody(exchange.response, exists(place) ? 200 : 201, XML_TYPE, body);
 }
 
-/** Handles WebDAV's UNLOCK. */
 export async function unlock(request: WriteRequest): Promise<void> {
   const token = request.header('lock-token')?.replace(/^<(.*)>$/, '$1');
   if (token === undefined) throw new DavRefusal(400, 'UNLOCK needs a Lock-Token header');

@@ -82,7 +82,7 @@ export function explainOldTrackers(what: string): (error: unknown) => never {
   };
 }
 
-/** Converts an error to one that a link's visitor may see, which names no member, group or path. */
+/** Converts an error to one that a link's visitor may see. A `PublicError` passes unchanged. */
 export function errorForVisitor(thrown: unknown): MtError {
   if (thrown instanceof PublicError) return thrown;
   const error = errorForMember(thrown);

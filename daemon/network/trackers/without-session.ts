@@ -1,6 +1,6 @@
 // The tracker methods that need no login.
 
-/** The tracker methods that need no login. */
+/** The tracker methods that take no session token. Some present another credential, such as a link pass. */
 export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'login',
   'create_user',

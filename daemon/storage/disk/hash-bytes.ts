@@ -25,7 +25,6 @@ export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.leng
   return withManifestHash(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
 }
 
-/** Pairs an encoded manifest with its SHA-256. */
 export function withManifestHash(manifest: Uint8Array): HashedManifest {
   return { hash: digest('sha256', manifest, 'hex'), manifest };
 }

@@ -7,7 +7,6 @@ import type { FileRef } from '../../../codec/ids.ts';
 /** The errors that mean that the file, or this user, is no longer in the group. */
 export const FILE_IS_GONE = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'FILE_EXISTS'] as const;
 
-/** Builds the error for a file that this daemon does not share. */
 export function notSharedHere({ groupId, fileName }: FileRef): MtError {
   return new MtError(
     'NO_SUCH_SHARE',

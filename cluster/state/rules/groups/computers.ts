@@ -149,7 +149,6 @@ function recordCopies(state: State, group: Group, daemon: Daemon): void {
   }
 }
 
-/** Stores the record that a computer was retired from a group. */
 export function addRetirement(state: State, retirement: Retirement): void {
   const { group, key } = retirement;
   group.retirements ??= new Map();

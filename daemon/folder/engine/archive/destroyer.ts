@@ -8,7 +8,7 @@ import type { ArchivedFile } from '../database/archive-table.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 
-/** Deletes archived files if the retention rules allow it. Nothing else destroys a folder's bytes. */
+/** Deletes archived files if the retention rules allow it. */
 export class Destroyer {
   readonly #space: Workspace;
   readonly #archive: Archive;

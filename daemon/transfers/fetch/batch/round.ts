@@ -23,7 +23,6 @@ const SPLIT_BYTES = 4 * 1024 * 1024;
 const HEDGE_MS = 1_000;
 const HEDGE_BYTES_MIN = 64 * 1024;
 
-/** One small file to fetch in a batch. */
 export interface BatchItem extends WantedContent {
   /** Its index in the caller's list. */
   readonly index: number;

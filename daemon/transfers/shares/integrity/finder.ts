@@ -29,7 +29,6 @@ const TREES_MAX = 4;
 /** The size of the cache of candidates that did not match. */
 const OTHERS = lruLimit(10_000);
 
-/** The dependencies of `MovedShareFinder`. */
 export interface FinderDeps {
   readonly shares: Shares;
   readonly checker: PieceChecker;
