@@ -18,7 +18,7 @@ const TEXTS: Readonly<Record<StoreProblem, StoreProblemText>> = {
   },
   attention: {
     title: 'The server’s copy needs attention',
-    text: `The store has a problem, such as a full disk, and may lack files. ${ADVICE}`,
+    text: `The store cannot fetch or save some files. ${ADVICE}`,
   },
   behind: {
     title: 'The server lacks some files',

@@ -1,4 +1,4 @@
-// The only code that deletes a file from the archive, and so the only place where the daemon destroys a folder's bytes.
+// Deletes files from the archive. Apart from duplicates and OS metadata, a folder's bytes are destroyed only here.
 // It adds what the disk shows at this moment to the caller's facts, and deletes only if core/retention.ts then names a
 // reason.
 import { isErrno } from '../../../base/system/disk-error.ts';
