@@ -37,7 +37,7 @@ const addon: Plugin = {
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /\.node$/ }, ({ path }) => ({ path, namespace: 'addon' }));
     onLoad({ filter: /./, namespace: 'addon' }, () => ({
-      contents: `module.exports = require(${JSON.stringify(join(ROOT, 'codec/system/process/addons.ts'))}).loadEmbedded('sqlite');`,
+      contents: `module.exports = require(${JSON.stringify(join(ROOT, 'codec/system/process/addons.ts'))}).loadEmbeddedAddon('sqlite');`,
       resolveDir: ROOT,
     }));
   },
@@ -67,7 +67,7 @@ const OPTIONS: BuildOptions = {
 };
 
 interface Bundles {
-  /** Builds the platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
+  /** The platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
   readonly programs: Map<string, Buffer>;
   /** The maps of those and of dist/, by the path at which trace.ts looks for them. */
   readonly sourceMaps: Map<string, Buffer>;
