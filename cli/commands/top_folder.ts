@@ -74,7 +74,19 @@ To move the top folder, use --move. Moving it to another disk by hand can delete
       if (!first?.files) return [`${path} has no files to publish.`];
       const comparison = await this.rpc('compare_directory', { group_id, path }, { unbounded: true });
       const counts = comparison.findings.map((finding) => describeFinding(finding, comparison).title);
-      return [`Your files there: ${counts.join(', ')}.`, ...firstSyncWarnings(group_id, path, first, comparison)];
+      const published = comparison.findings
+        .filter(({ outcome }) => outcome === 'publish')
+        .flatMap((finding) => describeFinding(finding, comparison).examples);
+      const lines = [
+        `Your files there: ${counts.join(', ')}.`,
+        ...firstSyncWarnings(group_id, path, first, comparison),
+      ];
+      if (published.length === 0) return lines;
+      return [
+        ...lines,
+        `To be published: ${published.join(', ')}.`,
+        "Another computer's local ignore rules do not apply here, so move private files out first.",
+      ];
     } catch (error) {
       if (!isMtError(error) || error.code === 'INTERRUPTED') throw error;
       return [`${path} could not be compared with the group. ${error.message}.`];

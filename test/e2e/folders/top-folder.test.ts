@@ -175,6 +175,7 @@ runSideBySide('top folder', [
       new Folder(gus, 'projects', top).write({ 'Projects/plan': 'projects', 'Projects/secret': 'mine' });
       const { stdout } = await gus.mt('top_folder', top);
       assert.match(stdout, /1 equal, 1 new\.\n.*publishes 1 file/);
+      assert.match(stdout, /To be published: \S+\.\n.*local ignore rules do not apply/);
       cpSync(copied.root, join(top, 'Old laptop'), { recursive: true });
       await admit(copied, gus);
       await gus.program.stop();
