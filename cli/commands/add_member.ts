@@ -4,6 +4,7 @@ import { addedRoleSchema } from '../../codec/tracker/people-api.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
+import { olderComputersWarning } from '../render/older-computers.ts';
 
 export default class AddMember extends BaseCommand {
   static override description = `Adds somebody who has an account to a group. The owner and admins can do this.
@@ -37,10 +38,11 @@ If anybody can create an account on the server, only its operator adds people wh
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     const { role } = flags;
-    await this.rpc('add_member', { group_id, user_id, role });
+    const added = await this.rpc('add_member', { group_id, user_id, role });
+    const warning = olderComputersWarning(group_id, user_id, added.older_computers);
     this.done(
-      { group_id, user_id, role },
-      `${user_id} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`,
+      { group_id, user_id, role, ...added },
+      `${user_id} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.${warning}`,
     );
   }
 }

@@ -19,6 +19,7 @@ import {
   substringFilterFields,
   suspensionPlanSchema,
 } from '../tracker/operator-rpc.ts';
+import { addedSchema } from '../tracker/people-api.ts';
 import { groupStoreStatusSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import { auditEventSchema } from './audit-api.ts';
@@ -71,7 +72,7 @@ export const operatorApi = {
   /** Adds a user to a group. With `role`, it also changes an existing member's role. */
   operator_add_member: change(
     { group_id: idSchema, ...userFields, role: v.optional(grantedRoleSchema), ...withOtp },
-    v.strictObject({ group_id: idSchema, ...userFields, role: grantedRoleSchema }),
+    v.strictObject({ group_id: idSchema, ...userFields, role: grantedRoleSchema, ...addedSchema.entries }),
   ),
   operator_invite: change({ ...invitationEntries, ...withOtp }, createdInvitationSchema),
   operator_store: change(

@@ -29,6 +29,7 @@ import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
 import { lockRowSchema, lockTtlSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
 import {
+  addedSchema,
   addingEntries,
   displayNameSchema,
   furtherGroupsSchema,
@@ -135,7 +136,7 @@ export const userCommands = {
   ),
   join_group: command(groupFields),
   /** Makes an existing account a member at once. */
-  add_member: command(addingEntries, { since: RULES_SINCE.displayNames }),
+  add_member: command(addingEntries, { since: RULES_SINCE.displayNames, result: addedSchema }),
   /** Sets the display name of the user, or of a group that the user manages. */
   set_display_name: command(namingEntries, { since: RULES_SINCE.displayNames }),
   accept_request: command(memberFields),
@@ -262,7 +263,10 @@ const operatorCommands = {
   operator_revoke_link: command({ link_id: linkIdSchema }, ofOperator),
   operator_remove_member: command({ ...memberFields, yes: v.boolean() }, ofOperator),
   /** With `role` null it adds a member, and refuses one who is in the group already. */
-  operator_add_member: command({ ...memberFields, role: v.nullable(grantedRoleSchema) }, ofOperator),
+  operator_add_member: command(
+    { ...memberFields, role: v.nullable(grantedRoleSchema) },
+    { ...ofOperator, result: addedSchema },
+  ),
   operator_invite: command(invitationEntries, { ...ofOperator, result: invitedSchema }),
   operator_store: command(groupFields, { ...ofOperator, result: v.strictObject({ stored: groupStoreStatusSchema }) }),
   /** `has_code`: the account needs the login code, which was therefore recorded. */

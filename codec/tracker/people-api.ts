@@ -37,6 +37,11 @@ export const addedRoleSchema = v.picklist(['reader', 'member', 'admin']);
 /** The schema fields of a request to add an account to a group. */
 export const addingEntries = { group_id: idSchema, user_id: idSchema, role: addedRoleSchema };
 
+/** The most computers that the result of an addition names. */
+export const OLDER_COMPUTERS_MAX = 10;
+/** The result of an addition. Since rules 8 it names the user's computers with a release before 0.8.0, if any. */
+export const addedSchema = v.strictObject({ older_computers: v.optional(v.array(v.string())) });
+
 /** Who added the user to a group directly, and when in Unix ms. `user_id` is null for the cluster admin. */
 export const additionSchema = v.strictObject({ user_id: v.nullable(idSchema), ...displayNameFields, at: countSchema });
 export type Addition = v.InferOutput<typeof additionSchema>;

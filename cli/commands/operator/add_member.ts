@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
+import { olderComputersWarning } from '../../render/older-computers.ts';
 
 export default class OperatorAddMember extends OperatorCommand {
   static override description = `Adds an account to any group, or gives a member another role.
@@ -32,6 +33,7 @@ The group's history shows it, also when you add yourself.`;
     const added = await this.change(flags, (fields) =>
       this.rpc('operator_add_member', { group_id, user_id, ...(flags.role && { role: flags.role }), ...fields }),
     );
-    this.done(added, `${user_id} is in ${group_id} now, as ${added.role}.`);
+    const warning = olderComputersWarning(group_id, user_id, added.older_computers);
+    this.done(added, `${user_id} is in ${group_id} now, as ${added.role}.${warning}`);
   }
 }

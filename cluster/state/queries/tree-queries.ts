@@ -18,6 +18,7 @@ import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
+import { isOlderDaemonReturning } from '../tree/older-daemons.ts';
 import { type FeedRequest, feedPage } from './feed.ts';
 import { allPiecesServable, type GroupParams, remainingPiecesOf, requireGroupAsMember } from './queries.ts';
 
@@ -34,7 +35,9 @@ export function changes(
   const group = groupOfFeed(state, actor, group_id);
   const { tree } = group;
   const { daemon } = requireSession(state, actor);
-  const { role, joined: memberSince } = requireMember(group, daemon);
+  const member = requireMember(group, daemon);
+  const { role, joined: memberSince } = member;
+  const isReturning = isOlderDaemonReturning(daemon, member, request.since);
   const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
   const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
   // The store may republish any member's lost file.
@@ -49,7 +52,7 @@ export function changes(
     ...feedPage(state, group, request, rowsMax),
     ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
     ...(tree?.purged && { purged: tree.purged }),
-    ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
+    ...(cursor && (isReturning || isForked(state, group, cursor)) && { forked: true as const }),
   };
 }
 

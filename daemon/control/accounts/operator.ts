@@ -111,8 +111,12 @@ export function operatorHandlers(
 
     operator_add_member: async ({ group_id, user_id, role, ...request }) => {
       await confirm(request);
-      await client.command('operator_add_member', { group_id, user_id, role: role ?? null }, callOptions(request));
-      return { group_id, user_id, role: role ?? 'member' };
+      const added = await client.command(
+        'operator_add_member',
+        { group_id, user_id, role: role ?? null },
+        callOptions(request),
+      );
+      return { group_id, user_id, role: role ?? 'member', ...added };
     },
     operator_invite: async ({ otp, ...params }) => {
       await confirm({ otp, timeout_ms: params.timeout_ms });

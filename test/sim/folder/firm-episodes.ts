@@ -184,7 +184,7 @@ async function movePrivateFile(stage: Stage): Promise<void> {
 
 async function moveToClosedFolder({ firm, home, other, top }: Stage): Promise<void> {
   const { trackers } = other.sim;
-  const to = firm.newName();
+  let to = firm.newName();
   const reopen = firm.choose<() => unknown>({
     'bob only reads there': () => {
       trackers.setRole('bob', 'reader');
@@ -197,6 +197,13 @@ async function moveToClosedFolder({ firm, home, other, top }: Stage): Promise<vo
     'it is ignored there': () => {
       trackers.setRules([to], []);
       return () => trackers.setRules([], [to]);
+    },
+    'its directory is ignored there': () => {
+      const directory = to;
+      to = `${directory}/deep/moved`;
+      trackers.setRules([directory], []);
+      firm.save(other.bob, `${directory}/deep/output`);
+      return () => trackers.setRules([], [directory]);
     },
     'it only receives': () => {
       other.bob.computer.configure({ mode: 'receive' });

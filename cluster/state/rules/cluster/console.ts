@@ -18,6 +18,7 @@ import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Session, User } from '../../model/records.ts';
 import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
 import { storeStatusOf } from '../../queries/store-queries.ts';
+import { olderComputersOf } from '../../tree/older-daemons.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { requireCode } from '../accounts/factor-checks.ts';
@@ -118,7 +119,7 @@ export const operatorRules = {
         keepsInvitations: hasOperatorAuthenticator(tx.state, group.owner),
       });
     }
-    return {};
+    return member === undefined ? olderComputersOf(tx.state, user) : {};
   },
 
   operator_invite(tx, payload) {

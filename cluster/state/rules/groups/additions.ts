@@ -7,6 +7,7 @@ import { hasAcceptedGroup, requirePerson } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Role } from '../../log/types.ts';
 import { type Group, Member, type User } from '../../model/records.ts';
+import { olderComputersOf } from '../../tree/older-daemons.ts';
 import { excludeFromInvitations } from '../accounts/invitations.ts';
 
 /** The handlers of the commands that add an existing account to a group without an invitation. */
@@ -29,7 +30,7 @@ export const additionRules = {
       );
     }
     addMember(tx, { group, user, role }, { author, isTrusted: group.requests.has(user.id) || editsWith(author, user) });
-    return {};
+    return olderComputersOf(tx.state, user);
   },
 
   /** Adds a member for the cluster admin. Idempotent for the same role. */

@@ -34,6 +34,8 @@ export interface Sibling {
   receptionOf(entry: Local): Reception | null;
   /** Whether the folder has the entry under a name that it ignores or cannot read. */
   excludes(entry: Local): boolean;
+  /** Reads identity keys from the disk: in its ignored directories, or everywhere if it has ended or failed. */
+  searchUnscanned(): ReadonlySet<string>;
   /** @returns null if the folder has never had this directory, or has forgotten it. */
   originOf(directory: Local): (Origin & { readonly entries: readonly PrivateEntry[] }) | null;
   /** The rule that would have kept an entry of that directory private. */

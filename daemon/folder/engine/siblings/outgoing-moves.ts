@@ -1,10 +1,12 @@
 // Holds back the deletion of an entry that the user has moved into another folder of this daemon, until that folder has
 // published it. If it may not, the deletion waits for confirmation, because neither group would have the entry.
 import { because } from '../../../../codec/causes/causes.ts';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import type { Row } from '../../core/entries.ts';
+import type { Local, Row } from '../../core/entries.ts';
 import { isRenamed } from '../../core/moves.ts';
 import type { Sibling } from '../base/sibling.ts';
+import { identityKey } from '../private/identity.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 type Verdict =
@@ -19,6 +21,9 @@ export class OutgoingMoves {
   /** The groups that those wait for. */
   readonly #groupIds = new Set<string>();
   #checkedVersion = '';
+  /** The results of `searchUnscanned` by folder id. They serve until a scan finds another entry gone. */
+  readonly #unscanned = new Map<string, ReadonlySet<string>>();
+  #searchedForMs = 0;
 
   constructor(space: Workspace) {
     this.#space = space;
@@ -80,7 +85,27 @@ export class OutgoingMoves {
     // Removing the entry from the other folder is no confirmation.
     if (movedTo) return { outcome: 'refused', groupId: movedTo };
     const behind = siblings.find((sibling) => this.#isBehind(sibling));
-    return behind ? { outcome: 'pending', groupId: behind.groupId } : { outcome: 'publish' };
+    return behind
+      ? { outcome: 'pending', groupId: behind.groupId }
+      : this.#judgeUnscanned([row.base!.local, ...departed]);
+  }
+
+  /** Looks for a missing entry, or for its missing directories, where the other folders do not scan. */
+  #judgeUnscanned(entries: readonly Local[]): Verdict {
+    const { siblings, exclusions } = this.#space;
+    const { lastDepartureMs } = exclusions.crossings;
+    if (lastDepartureMs !== this.#searchedForMs) this.#unscanned.clear();
+    this.#searchedForMs = lastDepartureMs;
+    // A key without a time may belong to a new entry that reuses the inode.
+    const keys = entries.map(identityKey).filter((key) => !key.endsWith('/'));
+    const holder = siblings.find((sibling) => {
+      const found = getOrInsert(this.#unscanned, sibling.folderId, () => sibling.searchUnscanned());
+      return keys.some((key) => found.has(key));
+    });
+    // An ended folder's directory may be an active folder's now.
+    if (!holder || siblings.some((sibling) => sibling.receptionOf(entries[0]!) === 'published'))
+      return { outcome: 'publish' };
+    return { outcome: 'refused', groupId: holder.groupId };
   }
 
   #isBehind(sibling: Sibling): boolean {

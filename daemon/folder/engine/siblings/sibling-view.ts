@@ -15,6 +15,7 @@ import { identityKey } from '../private/identity.ts';
 import { type PrivateMark, SEEN } from '../private/mark.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import { identitiesBelow } from './unscanned-entries.ts';
 
 export class SiblingView implements Sibling {
   readonly folderId: string;
@@ -62,6 +63,13 @@ export class SiblingView implements Sibling {
     if (path === undefined || !this.#isScanning) return false;
     const stat = orNull(() => space.disk.stat(space.diskPath(path)));
     return stat !== null && identityKey(stat) === identityKey(entry);
+  }
+
+  searchUnscanned(): ReadonlySet<string> {
+    const space = this.#space;
+    if (this.#isScanning) return identitiesBelow(space, this.#scanner.excluded.directories());
+    // A former watch, such as one of Downloads, does not look like a group's directory.
+    return identitiesBelow(space, space.isActive || space.hasMarker ? [''] : []);
   }
 
   originOf(directory: Local): ReturnType<Sibling['originOf']> {
