@@ -159,6 +159,8 @@ async function movePrivateFile(stage: Stage): Promise<void> {
     'a group rule': () => sim.trackers.setRules([pattern], []),
     'a .gitignore': () => {
       sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+      // Otherwise the .gitignore moves along, and the entry is just ignored there instead of waiting.
+      other.sim.trackers.setRules([], [GITIGNORE_DIRECTIVE]);
       bob.write({ [`${top}/${firm.prng.pick(['', 'site/'])}.gitignore`]: name });
     },
   });
