@@ -134,7 +134,16 @@ runSideBySide('purge', [
       rmSync(b.member.path('data', 'folders'), { recursive: true });
       await removeAndPurge(a, 'keys');
       await b.member.start();
-      await expectEverywhere([await restored.sync(), b, a], { plan: 'stays' });
+      // A folder without a base cannot tell a copy from its owner's original, so the file waits for the user.
+      for (const folder of [await restored.sync(), b]) {
+        const waited = await folder.member.mt('wait', folder.group, '--timeout', '60');
+        assert.is(waited.code, 9);
+        assert.match(waited.stderr, 'purged');
+        await expectEverywhere([a], { plan: 'stays' });
+        safety.ok(folder.read('keys'));
+        folder.remove('keys');
+      }
+      await expectEverywhere([restored, b, a], { plan: 'stays' });
       safety.equal([a, b, restored].flatMap(tracesOf), []);
       b.write({ keys: secretOf(scene) });
       await expectEverywhere([b, a], { keys: secretOf(scene), plan: 'stays' });

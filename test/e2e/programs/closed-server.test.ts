@@ -58,7 +58,7 @@ test(
     await atTerminal(world, server, ['join', '--quiet'], newAccount('ann'));
     await server.ok('create_group', 'lab', '--team');
     await server.ok('sync', 'lab', 'Team', '--skip', 'big');
-    const { code } = await server.ok<{ code: string }>(...invite!);
+    let { code } = await server.ok<{ code: string }>(...invite!);
     await bob.ok('join', code, 'bob', '1');
     const joinInBrowser = (user_id: string, password: string) =>
       send(`${url}/api/login`, {
@@ -88,6 +88,8 @@ test(
     assert.match(await put(await server.ok<CreatedLink>('link', 'lab', '/', '--upload'), 6), /^20/);
 
     assert.match(await server.text('remove_member', 'lab', 'cat'), /last group of cat.*mt trackerd users remove cat/);
+    // The removal has revoked the code that cat used.
+    ({ code } = await server.ok<{ code: string }>(...invite!));
 
     // The flag of the first start is not repeated when the tracker is restarted.
     assert.is(await warningOf(server, 'OPEN_REGISTRATION'), undefined);
