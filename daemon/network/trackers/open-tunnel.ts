@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
-import type { Duplex } from 'node:stream';
+import { type Duplex, duplexPair } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../../codec/errors.ts';
@@ -56,7 +56,7 @@ export async function openTunnel(
 }
 
 /** Sends CONNECT to the proxy (RFC 9110 §9.3.6). An https proxy gets a password, so its certificate is checked. */
-async function connectThroughProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSignal): Promise<Socket> {
+async function connectThroughProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSignal): Promise<Duplex> {
   const { request } = await import('node:http');
   const path = formatAddress(to);
   const credentials = Buffer.from(percentDecode(`${proxy.username}:${proxy.password}`)).toString('base64');
@@ -65,9 +65,9 @@ async function connectThroughProxy(tcp: Socket, proxy: URL, to: Address, signal:
     ...USER_AGENT,
     ...(proxy.username && { 'Proxy-Authorization': `Basic ${credentials}` }),
   };
-  const createConnection = (): Socket => secured(tcp, proxy, { rejectUnauthorized: true });
+  const createConnection = (): Duplex => secured(tcp, proxy, { rejectUnauthorized: true });
   const sent = request({ method: 'CONNECT', path, headers, createConnection }).on('error', () => {});
-  const [{ statusCode }, socket] = (await once(sent.end(), 'connect', { signal })) as [IncomingMessage, Socket];
+  const [{ statusCode }, socket] = (await once(sent.end(), 'connect', { signal })) as [IncomingMessage, Duplex];
   if (statusCode === 200) return socket;
   const what = statusCode === 407 ? 'needs a valid user name and password' : `does not connect to ${path}`;
   const cause = statusCode === 407 ? 'proxy_login' : 'proxy_refuses';
@@ -77,10 +77,10 @@ async function connectThroughProxy(tcp: Socket, proxy: URL, to: Address, signal:
   );
 }
 
-async function upgrade(socket: Socket, gateway: URL, signal: AbortSignal): Promise<Duplex> {
+async function upgrade(socket: Duplex, gateway: URL, signal: AbortSignal): Promise<Duplex> {
   const { WebSocket } = await import('ws');
   signal.throwIfAborted();
-  const createConnection = (): Socket => secured(socket, gateway, { rejectUnauthorized: false });
+  const createConnection = (): Socket => secured(socket, gateway, { rejectUnauthorized: false }) as Socket;
   const webSocket = new WebSocket(new URL(TUNNEL_PATH, gateway), {
     ...WEBSOCKET_OPTIONS,
     headers: USER_AGENT,
@@ -116,8 +116,23 @@ function refusal({ origin }: URL, status: number): TunnelRefused {
 }
 
 /** Adds TLS for an https URL. */
-function secured(socket: Socket, url: URL, options: { rejectUnauthorized: boolean }): Socket {
+function secured(socket: Duplex, url: URL, options: { rejectUnauthorized: boolean }): Duplex {
   if (url.protocol !== 'https:') return socket;
   const { host } = addressOf(url);
-  return connectTls({ ...options, socket, host, ...(isIP(host) === 0 && { servername: host }) }).on('error', () => {});
+  return asPlainStream(connectTls({ ...options, socket, host, ...(isIP(host) === 0 && { servername: host }) }));
+}
+
+/**
+ * Wraps a TLS socket in a stream without a native handle. Node 24.24's HTTP client refuses a socket with unread bytes
+ * in the kernel, even if they are a nearby server's part of the TLS handshake.
+ */
+function asPlainStream(socket: Socket): Duplex {
+  const [outer, inner] = duplexPair();
+  for (const end of [outer, inner]) end.on('error', () => {});
+  socket.pipe(inner).pipe(socket);
+  socket.on('error', (error) => outer.destroy(error));
+  // After a regular end, the received bytes stay readable, and further writes are discarded.
+  socket.once('close', () => (socket.readableEnded ? inner.resume() : outer.destroy()));
+  outer.once('close', () => socket.destroy());
+  return outer;
 }
