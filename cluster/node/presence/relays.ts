@@ -37,8 +37,7 @@ export class Relays {
     preferred?: number,
   ): RelayMeeting | null {
     const registered = this.registered(performance.now());
-    const offer =
-      this.#offers.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
+    const offer = this.#offers.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
     if (!offer) return null;
     return { ...offer, pass: signPass({ ...between, expires_at: nowMs + PASS_TTL_MS }, clusterKey) };
   }
