@@ -51,7 +51,11 @@ export class OpenContent {
   renew(located: LocatedFile): void {
     const known = new Set(this.#located.peers.map(({ fingerprint }) => fingerprint));
     // A seeder that has just come online is worth another attempt.
-    if (located.peers.some(({ fingerprint }) => !known.has(fingerprint))) this.#failure = null;
+    if (located.peers.some(({ fingerprint }) => !known.has(fingerprint))) {
+      this.#failure = null;
+      // A cancelled read-ahead can leave seeders that know only the old list, and would fail the next read at once.
+      if (this.#seeders?.isIdle) this.#disconnect();
+    }
     this.#located = located;
     this.#locatedAtMs = performance.now();
   }
