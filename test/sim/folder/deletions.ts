@@ -129,6 +129,9 @@ export class Deletions {
 
   /** Rules or rights have changed. */
   onPolicyChanged(): void {
+    // A deletion that is unpublished when its user's membership ends is never published.
+    for (const [hash, { computer }] of this.#pending)
+      if (!this.#sim.trackers.isMember(computer.name)) this.#pending.delete(hash);
     for (const computer of this.#sim.computers) this.#unaware.add(computer);
     this.cancel((deletion) => !this.#isAllowed(deletion));
   }
