@@ -117,4 +117,25 @@ for (const seed of [1, 2, 3, 4]) {
   );
 }
 
+test(
+  'a directory brings the mark of a file that no rule matches and whose inode is new',
+  scripted({ 'd/f': 'f' }, async (script) => {
+    const firm = new Firm(script, 1);
+    using _ = { [Symbol.dispose]: () => firm.close() };
+    const [home, other] = firm.groups;
+    home.sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+    home.bob.write({ '.gitignore': 'key' });
+    await firm.rest();
+    firm.barred.add(firm.save(home.bob, 'd/key'));
+    await firm.rest();
+    sh(home.ann, 'rm .gitignore');
+    await firm.rest();
+    firm.barred.add(firm.save(home.bob, 'd/key.tmp'));
+    sh(home.bob, 'mv d/key.tmp d/key');
+    firm.move(home, 'd', other, 'd');
+    await firm.rest();
+    assert.is(listing(other.ann), 'd/f');
+  }),
+);
+
 test.run();

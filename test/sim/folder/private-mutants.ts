@@ -34,7 +34,6 @@ const FIRM_BUGS: readonly Bug[] = [
   ['a restore ends an absence unnoticed', 7, `${ENGINE}/round/loop`, 'noteRefusal(this.space, error);', ''],
   ['a retirement counts as an absence', 1, 'cluster/state/queries/tree-queries', 'member_since: memberSince,', ''],
   ['a folder commits before it learns of an absence', 14, 'cluster/state/rules/files/commit', 'throw forgottenFolder()', ''],
-  ['a directory brings no marks from another folder', 2, `${ENGINE}/private/crossings`, 'of entries)', 'of [])'],
   ["an unseen file escapes its former folder's rules", 30, `${ENGINE}/private/crossings`, 'if (!arrivals) return', 'return'],
   ['a folder that scans first forgets a moved directory', 30, `${ENGINE}/private/crossings`, 'this.#departed.set', 'void '],
   ['a waiting file is published by another folder', 2, `${ENGINE}/private/crossings`, '= sibling.ruleOf(stat)', '= null'],
