@@ -7,6 +7,8 @@
 #   docker compose exec peer-1 mt create_group lab
 #   docker compose cp report.pdf peer-1:/data/ && docker compose exec peer-1 mt upload_file /data/report.pdf lab
 #
+# Its gateway is at https://localhost:8443. `docker compose down -v` removes it with all data, the server's too.
+#
 # The key of the cluster is made once, in a volume that only trackers see; everyone gets the tracker file that pins it.
 x-program: &program
   image: ${MT_IMAGE:-mini-torrent}

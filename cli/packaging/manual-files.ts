@@ -7,7 +7,7 @@ import { join } from 'node:path';
  * because a download has a size budget.
  */
 export function manualFiles(root: string): string[] {
-  const pages = globSync(['SECURITY.md', 'docs/**/*.md'], { cwd: root });
+  const pages = globSync(['CHANGELOG.md', 'SECURITY.md', 'docs/**/*.md'], { cwd: root });
   const pictures = pages.flatMap((page) => readFileSync(join(root, page), 'utf8').match(/pictures\/[\w.-]+/g) ?? []);
   return [...pages, ...new Set(pictures.map((path) => `docs/${path}`))].sort();
 }

@@ -82,11 +82,11 @@ test('every page and heading that the source names exists', () => {
 
 test("a package's manual has every page and picture that its pages link to", () => {
   const files = manualFiles(PROJECT);
-  const linked = pages
-    .filter((page) => page.startsWith('docs/'))
+page.startsWith('docs/')) =>   const linked = files
+    .filter((file) => file.endsWith('.md')) => page.startsWith('docs/'))
     .flatMap((page) => found(page, /(?:\]\(|src=")(?!https?:)([^)"#\s]+)/g).map((path) => join(dirname(page), path)));
   assert.equal(
-    linked.filter((path) => path.startsWith('docs/') && !(files.includes(path) && existsSync(join(PROJECT, path)))),
+    linked.filter((path) => !(files.includes(path) && existsSync(join(PROJECT, path)))),
     [],
   );
 });
