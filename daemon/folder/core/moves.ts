@@ -1,5 +1,6 @@
 // Recognises renames: on the disk by inode, in the group by entry id. A move is an optimisation that keeps history.
 // When none is recognised, the same change is reconciled as a creation and a removal, with the same resulting tree.
+// That also applies to a file that takes the name of a deleted file that can still be restored.
 
 import { isBelow } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants } from './ancestors.ts';

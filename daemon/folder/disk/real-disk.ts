@@ -605,6 +605,7 @@ export class RealDisk implements Disk {
   /**
    * Gives a staged file the default ACL of its destination. A file gets an ACL only when it is created, so it is copied
    * if its directory gives another mode than the staging area does.
+   * A bundle is not copied, so its files do not get the ACL.
    */
   #inheritAcl(staged: string, path: string, isUpdate: boolean): void {
     const [here, there] = [staged, path].map((one) => this.#modeOfNewFileIn(parentOf(one))) as [

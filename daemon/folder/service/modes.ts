@@ -1,5 +1,9 @@
 // The commands that start, change and stop folders. `keep` adds the receiving half to a directory and `watch` the
 // sending half, so both together are `sync`.
+//
+// An ended folder still serves its unchanged files. When it starts again, a receiving folder fetches the missing files,
+// and a watch republishes those that the group has removed. An edit in a directory that others have renamed meanwhile
+// is published at its old path.
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,6 +1,8 @@
 // Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded
 // durably before its write bits are cleared, and forgotten only after they are back, so a crash leaves no file
 // read-only.
+//
+// A user's copy of a locked file inherits its mode and has no record, so it stays read-only until `chmod u+w`.
 import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { isIdentical, NO_BIRTH } from '../../core/entries.ts';

@@ -1,4 +1,5 @@
 // What a folder may read of the daemon's other folders, to handle entries that the user moves between them.
+// A folder never writes to another, and no transaction spans two folders.
 import type { Local } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 

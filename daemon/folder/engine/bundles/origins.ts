@@ -1,6 +1,9 @@
 // Tracks which bundle a file's content came from. The trackers know only the bundle's hash, so a purge of it would
 // otherwise miss the files of a bundle that was edited here: they would stay in the archive, or be published one by
 // one.
+//
+// A file that was deleted before the bundle was hashed file by file has no known hash. A purge of that file misses its
+// copies, so the bundle's whole directory must be purged.
 
 import { pathProblem } from '../../../../codec/group-path.ts';
 import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';

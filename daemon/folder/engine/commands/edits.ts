@@ -70,6 +70,7 @@ export class Edits {
    * Saves an edit of a small file, which keeps its permissions.
    * @param source as for `add`.
    * @param sha1 of the bytes that were edited.
+   * It identifies the version, because an unpublished file has no revision.
    * @throws MtError VERSION_CONFLICT if the disk or the group has another version, LOCKED, FORBIDDEN
    */
   async replace(path: string, source: string, sha1: string): Promise<void> {

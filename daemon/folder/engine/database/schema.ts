@@ -1,4 +1,5 @@
 // The tables of a folder's database, and the migrations between its versions. A new database runs all of them too.
+// The file is `folders/<id>.sqlite` in the daemon's data directory, and `PRAGMA user_version` is its version.
 
 import { newerDataError } from '../../../../codec/causes/newer-data.ts';
 import { leafName, parentOf } from '../../../../codec/group-path.ts';

@@ -5,6 +5,7 @@
 //      └── a daemon that was off sees only another `member_since` ──┘
 //
 // The reopening of an archived group counts as `added`.
+// A suspended account stays a member, so its changes sync as usual, including deletions.
 import { hasCause } from '../../../../codec/causes/causes.ts';
 import { isMtError, type MtError } from '../../../../codec/errors.ts';
 import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';

@@ -1,4 +1,5 @@
 // Decides whether a changed file is still being written, so that a pause of its writer does not publish a part of it.
+// An emptied file and rsync's temporary file wait for as long as a writer is seen. Other files wait until overdue.
 
 import { leafName } from '../../../../codec/group-path.ts';
 import type { Row } from '../../core/entries.ts';

@@ -1,5 +1,9 @@
 // Holds back the deletion of an entry that the user has moved into another folder of this daemon, until that folder has
 // published it. If it may not, the deletion waits for confirmation, because neither group would have the entry.
+//
+// The entry is found by its inode. So a move to another disk is an ordinary deletion, as is a move into `.git`, an
+// ended watch or a missing folder, or beyond the search of unscanned-entries.ts. On a disk without events, the deletion
+// can be published before the other folder has found the entry.
 import { because } from '../../../../codec/causes/causes.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
