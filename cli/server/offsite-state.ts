@@ -49,6 +49,12 @@ const coverageSchema = v.object({
   missing_files: v.optional(v.array(missingFileSchema)),
   /** Current files that neither the copy nor any computer has. */
   lost: count,
+  /**
+   * Why the copy lacks files of the group.
+   * - `no_folder`: the server neither stores, syncs nor keeps the group.
+   * - `not_here`: the folder has not received or ignores them, its disk is missing, or another computer is the store.
+   * - `changing`: they changed during every pass, or could not be read.
+   */
   reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
   /** Whether the server stores the group. Set only for a team group. */
   stored: v.optional(v.picklist(['on', 'off', 'waiting'])),

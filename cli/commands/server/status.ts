@@ -20,7 +20,7 @@ import { withStoreWarnings } from '../../server/store-warnings.ts';
 export default class ShowServerStatus extends BaseCommand {
   static override description = `Shows the server's address, programs, store, backups and warnings.
 
-The exit number is 9 if a program has failed and is not restarted.`;
+The exit number is 3 if no server runs, and 9 if a program has failed and is not restarted.`;
   static override examples = ['mt server status'];
   static override flags = {
     ...NO_AT_LOGIN,

@@ -29,7 +29,7 @@ export const permanentPageSchema = v.object({
 });
 /** The stored port and key that keep the page's URL the same across restarts. */
 export type PermanentPage = v.InferOutput<typeof permanentPageSchema>;
-/** `off`: no page runs in the background. */
+/** `unavailable`: there is no panel or session bus. `off`: no page runs in the background. */
 export type IconState = 'shown' | 'unavailable' | 'off';
 type Place = Pick<PermanentPage, 'port' | 'key'>;
 

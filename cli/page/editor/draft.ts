@@ -1,5 +1,5 @@
 // The text that a user is editing, and the version that it is based on. No save changes the text, so no refusal can
-// lose it.
+// lose it. A save names the version that it replaces by its SHA-1, because an unpublished file has no revision.
 import { computed, type Signal, signal } from '@preact/signals';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';

@@ -41,14 +41,19 @@ const folderSchema = v.object({
 const documentSchema = v.object({
   /** The format: 2 if the copy has folders of the store, which release 0.6.0 would omit. */
   format: v.picklist([1, 2]),
+  /** The time of the server's backup, in Unix ms. */
   at: countSchema,
   complete: v.boolean(),
+  /** The retention in days; null keeps every copy. */
   keep: v.nullable(countSchema),
+  /** The bandwidth limit in bytes a second; 0 is no limit. */
   limit: countSchema,
   groups: v.array(
     v.object({
       group_id: idSchema,
+      /** Distinguishes the group from a later one of the same name. */
       number: countSchema,
+      /** The counts and `reason` are those of `GroupCoverage` (offsite-state.ts). */
       files: countSchema,
       size: countSchema,
       missing: countSchema,

@@ -1,6 +1,8 @@
 // Builds a folder from a fetched snapshot. A new installation publishes whatever its folder has, and knows no local
 // rules. So a file gets there only if the backup lists its path and its hash. Each step is a rename, so the work can be
 // repeated after an interruption.
+//
+// A bundle whose directory has ignored files other than OS metadata fails that check, and counts as missing.
 
 import {
   chmodSync,

@@ -1,4 +1,13 @@
 // The names of the files in a daemon's data directory. Touches no disk.
+//
+// Other modules own its subdirectories:
+//
+//   folders/              a database for each folder (folder/engine/database/schema.ts)
+//   downloads/, staging/  the resume maps of unfinished downloads (storage/disk/resume.ts)
+//   repairs/              the repairs of single shares (transfers/shares/integrity/)
+//   snapshots/            what `mt download_snapshot` has written (folder/subtree/snapshot-record.ts)
+//   cache/                the read cache, which may be deleted at any time (transfers/reader/slice-cache.ts)
+//   sha1-states/          saved SHA-1 states, whose loss only slows downloads (storage/disk/sha1-state-cache.ts)
 import { join } from 'node:path';
 
 /** Returns the paths of the files in a daemon's data directory. */

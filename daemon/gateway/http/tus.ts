@@ -1,6 +1,21 @@
 // A tus 1.0 server (https://tus.io/protocols/resumable-upload) on staged files. Every offset in a response is durable.
 // The final offset is tus's only signal of success, so it is reported only once the file is published: any request that
 // finds all bytes tries to publish.
+//
+// The keys of Upload-Metadata:
+//
+//   filename     the file's name; for a member, its path in the group
+//   mtime        optional: the modification time, in Unix seconds
+//   key          optional and random: a repeated creation finds the same upload
+//
+// A member's upload also has these:
+//
+//   group_id     the group
+//   expect       the revision of the file that is replaced; 0 or absent for a new file
+//   expect_sha1  optional: that file's SHA-1 in hex, because restored trackers reuse revisions
+//   as_of        optional: the revision at which the path is meant
+//
+// A refusal has its error code and its percent-encoded message in the header Upload-Error.
 import { isUtf8 } from 'node:buffer';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';

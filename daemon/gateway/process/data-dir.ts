@@ -1,5 +1,14 @@
 // The gateway's data directory and its database. Sessions are not stored: they are derived from a browser's cookie and
 // the gateway's key.
+//
+//   gateway.sqlite   the tables below; `user_version` is the schema version
+//   identity.pem     the gateway's key and certificate among peers
+//   self-signed.pem  the default key and certificate for browsers
+//   acme*            the account, certificate and state for --domain (codec/control/acme.ts)
+//   spool/<id>       the unchanged bytes of that row of `uploads` or `staged`
+//   spool/incoming/  unacknowledged uploads, which a start deletes
+//   stranded.json    the uploads that the trackers no longer list (spool/stranded.ts)
+//   cache/           the slices that visitors have read, and thumbnails
 import { join } from 'node:path';
 import { newerDataError } from '../../../codec/causes/newer-data.ts';
 import { CERTIFICATE_FILES } from '../../../codec/control/acme.ts';

@@ -1,6 +1,10 @@
 // Stranded uploads: acknowledged ones that the trackers no longer list for this gateway. The drain records them in a
 // file, so that `mt gateway --stranded` needs neither the trackers nor the database, and works whether or not the
 // gateway runs.
+//
+// An upload is stranded when the trackers are restored from an older backup, its group ends, or the history forgets its
+// version. So is a WebDAV client's temporary file after a day. Retiring a user's spool strands its uploads until that
+// user's next upload. A purge may not reach a stranded upload.
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { copyFile, lstat, mkdir, rename, rm } from 'node:fs/promises';

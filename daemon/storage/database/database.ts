@@ -1,5 +1,5 @@
 // Opens the daemon's SQLite database, and handles durability and migrations. The other files in this directory each own
-// a table.
+// a table. The format is schema.sql followed by MIGRATIONS, and `user_version` is the schema version.
 
 import assert from 'node:assert';
 import { open } from 'node:fs/promises';

@@ -5,6 +5,8 @@
 //
 // If every piece leads from its state to the next, that is the same computation as one pass over the file. So the
 // states need no trust: neither end of the chain comes from them, and wrong or missing ones only cost that pass.
+//
+// A state is five big-endian 32-bit words. On the wire and on disk, the states are concatenated in piece order.
 import { type Manifest, SHA1_SIZE } from '../../../codec/content/manifest.ts';
 import { MULTI_BUFFER_FILE_SIZE_MIN, type Segment } from './multi-buffer.ts';
 import { SLOT_SIZE_MAX } from './slots.ts';

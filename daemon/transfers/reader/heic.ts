@@ -1,6 +1,6 @@
 // Converts HEIC to JPEG with the system's decoder. We ship none, because HEVC is patented. The result still has the
 // photo's metadata, so it goes only to thumbnail-worker.ts. The decoder is native code, so it runs confined where the
-// system allows that (confinement.ts).
+// system allows that (confinement.ts). libheif before 1.18 refuses some photos from iOS 18.
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 // A NAT-PMP client (RFC 6886) that maps the peer port on the router (--map-port). Its socket is connected to the
 // default gateway, so other senders are ignored. The mapping is renewed at half its lifetime and when the router
-// announces a restart, and is released on shutdown.
+// announces a restart, and is released on shutdown. UPnP is not supported.
 //
 //   address  request:  0 ‖ 0
 //            response: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
