@@ -1,5 +1,17 @@
 // The versions of the log rules and of the protocol, and the version that introduced each feature.
-// A released number never changes. docs/reference/compatibility.md lists the versions of each release.
+// A released number never changes.
+//
+//   release   protocol   log rules   peerd.sqlite
+//   0.1.0     1          1           3
+//   0.2.0     1 to 3     2           13
+//   0.3.0     1 to 4     3           15
+//   0.4.0     1 to 5     4           15
+//   0.5.0     1 to 6     5           15
+//   0.6.0     1 to 7     6           15
+//   0.7.0     1 to 8     7           15
+//   0.8.0     1 to 9     8           15
+//
+// Each folder's database has a version of its own: 5 in release 0.7.0, and 6 in 0.8.0.
 
 /**
  * The newest log rules that this program knows. A cluster follows rules N once every member knows them

@@ -1,4 +1,8 @@
 // What `restore` needs besides a tracker's data: one more table in a backup, which never stays in a data directory.
+//
+// A backup is a `tracker.sqlite` without the tracker's identity and vote, with the state as a Raft snapshot
+// (persistence/backup.ts). Its table `backup_info` has one row: the JSON below and its CRC-32. If it contains the
+// cluster key, the file's `application_id` is `MTKY`, so that no folder publishes it.
 import { crc32 } from 'node:zlib';
 import Database from 'better-sqlite3';
 import * as v from 'valibot';

@@ -2,6 +2,9 @@
 -- or a hash, since SQLite alone does not detect a flipped byte.
 -- Written by cluster/persistence only. Times are inside the commands (Unix ms, stamped by the leader), never in
 -- columns of their own.
+-- Only entries up to the commit index are final; `commit` in the record `hard_state` is a lower bound of it.
+-- checksum.ts has the bytes that an entry's checksum and chain cover. A noop's data is empty, a command's is defined in
+-- cluster/state/log/commands.ts, and a config's is the JSON {voters, learners, info}.
 
 -- The log of commands. Rows at or below log_start.purged_index are kept for audits, and hidden from the consensus core.
 CREATE TABLE IF NOT EXISTS entries (

@@ -4,7 +4,7 @@
 //   mt1 ‖ base58 of: count of trackers ‖ trackers ‖ cluster fingerprint 32 ‖ invitation id 6 ‖ secret 16 ‖ checksum 4
 //
 //   a tracker: 0 ‖ IPv4 address 4 ‖ port 2, or 255 ‖ IPv6 address 16 ‖ port 2, or length 1…253 ‖ host name ‖ port 2
-//   the checksum: the first bytes of SHA-256 over everything before it
+//   the checksum: the first bytes of SHA-256 over `mt1` and the bytes before the checksum
 //
 // Base58 has only letters and digits, without 0, O, I and l. A double click selects the whole code, Markdown and URLs
 // leave it alone, and no two characters look alike. With three IPv4 trackers it has 113 characters.

@@ -8,6 +8,7 @@
 //
 // The encoding is canonical: paths ascend strictly by their bytes, each directory precedes its contents, and nothing
 // trails. Every path component is a valid file name (codec/ids.ts), so no path can leave the directory.
+// Paths are UTF-8. `kind` is 0 for a directory, 1 for a file, and 2 for an executable file.
 import { MtError } from '../errors.ts';
 import { isValidFileName, printable } from '../ids.ts';
 import { TREE_BYTES_MAX, TREE_BYTES_MIN, TREE_DEPTH_MAX, TREE_ENTRIES_MAX, TREE_PATH_BYTES_MAX } from '../limits.ts';

@@ -31,6 +31,7 @@ export type Disclosure = v.InferOutput<typeof disclosureSchema>;
 
 const createdLinkSchema = v.strictObject({
   link_id: linkIdSchema,
+  /** The link's page. `download_url` serves its bytes. */
   url: v.string(),
   download_url: v.string(),
   expires_at: countSchema,

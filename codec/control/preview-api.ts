@@ -44,7 +44,7 @@ const comparisonSchema = v.strictObject({
    * published.
    */
   is_exact: v.boolean(),
-  /** The sync deletes copies of purged files, which the comparison cannot recognise. */
+  /** The sync does not publish copies of purged files, which the comparison cannot recognise. */
   has_purges: v.boolean(),
   /** The directory is or was a folder of the group, so its bases decide the outcomes instead. */
   has_synced: v.boolean(),

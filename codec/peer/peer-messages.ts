@@ -135,18 +135,30 @@ const payloads = {
   ticket: v.tuple([ticketBytes]),
   ping: v.tuple([countSchema]),
   pong: v.tuple([countSchema]),
+  /** Each side's first notification: its verified pieces. The highest bit of byte 0 is piece 0. */
   bitfield: v.tuple([bitfieldBytes]),
+  /** The sender has verified these pieces. */
   have: pieces,
+  /** The sender has accepted these pieces from some peer. */
   getting: pieces,
+  /** The sender needs these pieces after all. */
   want: pieces,
+  /** `[piece, endgame, count]`. `endgame`: the dialler is known to be getting the piece elsewhere. */
   offer: v.tuple([piece, v.boolean(), runCount]),
+  /**
+   * `[offered, piece, ranges, reverse, count]`. `piece` is usually the offered one. Each range is
+   * `[first block, block count]`, and no range means the whole piece. `reverse` requests the last block first.
+   */
   accept: v.tuple([piece, piece, v.array(blockRange), v.boolean(), runCount]),
   decline: v.tuple([piece]),
+  /** The piece's last block has arrived. `have` follows once the piece is verified. */
   got: v.tuple([piece, runCount]),
   cancel: v.tuple([piece]),
   withdraw: v.tuple([piece]),
+  /** A keepalive. */
   alive: v.tuple([]),
   load: v.tuple([v.boolean()]),
+  /** The whole-file SHA-1's state after each piece but the last, each as five big-endian 32-bit words. */
   states: v.tuple([byteString]),
   describe: v.tuple([piece]),
   outline: v.tuple([piece, signaturesSchema]),

@@ -1,4 +1,23 @@
 // The audit trail at the trackers: an operator's listing, and a gateway's report of downloads. Part of tracker-rpc.ts.
+//
+// `DETAILS` in cluster/state/rules/cluster/audit.ts lists the types of row for changes of access, each with the fields
+// of its `detail`. These types and fields come in addition:
+//
+//   logged_in           `kind`: computer, browser or store.
+//                       `proof`: password, app, recovery_code, login_code, invitation or store_code.
+//   login_failed,       `count`. There is one row for each account and hour, with the first address. An unknown name
+//   code_refused        gets no row, nor does a login that is refused because the account is suspended.
+//   invitation_made     `uses`, `role` and `for_guests`.
+//   user_created,       `invitation_id` and `invited_by`, if an invitation was used. Its maker is then `by` of
+//   member_joined       `member_joined`.
+//   restored            `restored_to`: the time of the backup's last change. Later rows were lost with the restore.
+//   downloaded          `kind` (browser, app or link), `link_id`, `path` and `count`. There is one row for each
+//                       credential, file and hour, with the first address.
+//   downloads_counted   The same without `path`, for a credential's downloads beyond DOWNLOADS_NAMED_PER_DAY_MAX rows.
+//
+// A row about a link or a file has `path`, which is null outside the operator's own groups. The flags in `detail` are
+// `cluster_key` and `operator` (the authority that was used), `stolen` (a computer), `resumed` (a link), `store` (the
+// member is the store), `guest` (for `user_id`) and `by_guest` (for `by`).
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
@@ -31,7 +50,7 @@ export const auditEventEntries = {
   by: v.nullable(idSchema),
   /** The IP address of a login or a download. */
   address: v.nullable(v.string()),
-  /** docs/reference/formats.md#audit-rows lists the types and their details. */
+  /** The top of this file describes the types and their details. */
   type: v.string(),
   /** The affected user. */
   user_id: v.nullable(idSchema),

@@ -158,7 +158,10 @@ export const manifestSchema = v.pipe(
 const nothing = v.strictObject({});
 const linkPathFields = { pass: passSchema, path: pathTextSchema, revision: v.nullable(countSchema), ...detailedEntry };
 const linkContentFields = { pass: passSchema, file_name: fileNameSchema, manifest_hash: sha256Schema };
-/** As `call_peer`. `addresses`: where the gateway listens for peers. */
+/**
+ * As `call_peer`. `addresses`: where the gateway listens for peers. It listens under all its keys on one port, so a
+ * peer that dials back sends the call's id as the TLS server name.
+ */
 const callEntries = {
   fingerprint: fingerprintSchema,
   call: tokenSchema,

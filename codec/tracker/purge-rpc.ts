@@ -1,5 +1,5 @@
 // Purging, between a daemon and the trackers (log rules 4). Part of tracker-rpc.ts; logged-commands.ts has the command
-// `purge`.
+// `purge`. When `changes` has a new `purged`, a client calls `check_purged` for every content that it stores.
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';

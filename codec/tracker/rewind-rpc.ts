@@ -1,5 +1,5 @@
 // The tracker API for earlier states of a group's tree (log rules 3): rewinds and named snapshots. Part of
-// tracker-rpc.ts.
+// tracker-rpc.ts. To rewind, a client calls `resolve_moment`, `list_differences`, and then `revert`.
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';

@@ -207,7 +207,7 @@ export const commitEntries = {
   hold: batchOf(sha256Schema),
   /**
    * Contents that this daemon no longer has. That removes no entry, but an earlier version may replace one without a
-   * copy.
+   * copy. So a client must not release an edited file's old content before the `put` of its new one.
    */
   release: batchOf(sha256Schema),
   /**
@@ -397,6 +397,7 @@ export const treeReads = {
       cursor: v.optional(cursorSchema),
     }),
     result: v.strictObject({
+      /** If it differs from the epoch of `since`, the reader starts again from 0. */
       epoch: tokenSchema,
       /** The group's latest change of its tree or settings. */
       revision: countSchema,
@@ -406,7 +407,10 @@ export const treeReads = {
       forked: v.optional(v.literal(true)),
       /** The revision of the group's latest purge, if there was one. */
       purged: v.optional(countSchema),
-      /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
+      /**
+       * Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. A reader that
+       * began at 0 starts again if this rises above its first page's `revision`.
+       */
       horizon: countSchema,
       /**
        * The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers
