@@ -117,7 +117,6 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     file(`${DOCS}/copyright`, copyright()),
     file(`${DOCS}/licences.txt.gz`, gzipSync(licences, { level: 9 })),
     file(`${DOCS}/changelog.gz`, gzipSync(changelog(version, seconds), { level: 9 })),
-    file(`${DOCS}/NEWS.gz`, gzipSync(readFileSync(join(ROOT, 'CHANGELOG.md')), { level: 9 })),
     ...manualFiles(ROOT).map((path) => file(`${DOCS}/${path}`, readFileSync(join(ROOT, path)))),
   ];
 }
@@ -132,7 +131,7 @@ Their copyright notices and licence texts are in licences.txt.gz in this directo
 /** Returns the changelog in the format of deb-changelog(5). */
 function changelog(version: string, seconds: number): string {
   const date = new Date(seconds * 1_000).toUTCString().replace('GMT', '+0000');
-  return `mini-torrent (${version}) unstable; urgency=medium\n\n  * Release ${version}. NEWS.gz lists the changes.\n\n -- ${MAINTAINER}  ${date}\n`;
+  return `mini-torrent (${version}) unstable; urgency=medium\n\n  * Release ${version}. CHANGELOG.md lists the changes.\n\n -- ${MAINTAINER}  ${date}\n`;
 }
 
 /** All ancestor directories of the files, parents first. */
