@@ -18,7 +18,7 @@ A stored group's files and earlier versions are available while members' compute
     choice: Args.string({ ignoreStdin: true, options: ['on', 'off'], description: 'Whether the server stores it' }),
   };
   static override flags = {
-    yes: Flags.boolean({ description: 'Turn it off also if only the server has some of the files' }),
+    yes: Flags.boolean({ description: 'Turn it off also if only the server has some files or old versions' }),
   };
   static override errors = [
     ...CHANGE_ERRORS,

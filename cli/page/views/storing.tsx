@@ -65,8 +65,8 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
           {stored === 'on' && <p>If you turn it off, the server keeps its copy until an operator deletes it.</p>}
           {onlyCopies !== null && (
             <p class="problem" role="alert">
-              {onlyCopies}. If you turn storing off now, members cannot get these files. Sync the group to a computer
-              first.
+              {onlyCopies}. If you turn storing off now, members cannot get these. To keep the current files, sync the
+              group to a computer first.
             </p>
           )}
           <footer>

@@ -2,14 +2,20 @@
 // hash.
 
 import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
+import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
+import { findSession } from '../../state/access/guards.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { mayUseGroup } from '../../state/lookups.ts';
+import type { Group } from '../../state/model/records.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
+import { storedSince } from '../../state/queries/trash.ts';
 import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
 import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
-import type { Handler } from './context.ts';
+import type { Handler, ServerContext } from './context.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, invitation_id, secret, address } = params;
@@ -31,9 +37,32 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   const state = context.state();
   const requester = { request, session, fingerprint };
   const isEnding = !payload.on && mayUseGroup(state, payload.group_id, requester);
-  const copies = isEnding ? storeCopiesIn(state, [state.groups.get(payload.group_id)!]) : {};
+  const group = isEnding ? state.groups.get(payload.group_id)! : null;
+  const copies = group ? storeCopiesIn(state, [group]) : {};
+  const isOwner = group !== null && group.owner === findSession(state, requester)?.daemon.user;
+  if (isOwner && !payload.force && !hasStoredReply(context, request))
+    await requireNoLongTermVersions(context, group, copies.only_copies !== undefined);
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
 };
+
+/**
+ * Refuses to stop storing a group whose undo reaches beyond the default period, because the trackers forget such
+ * versions once nobody holds them. The period is the server's option, which the log does not know. If the server does
+ * not report it, it counts as longer.
+ * @throws MtError NEEDS_ATTENTION
+ */
+async function requireNoLongTermVersions(context: ServerContext, group: Group, hasOnlyCopies: boolean): Promise<void> {
+  const { stored_since } = storedSince(context.state(), group);
+  if (stored_since === undefined || context.medianClock.nowMs() - stored_since <= VERSION_RETENTION_MS) return;
+  const health = await context.server?.health?.get();
+  if (health === undefined || health.undo_days === UNDO_DAYS_MIN) return;
+  const current = hasOnlyCopies ? ', and the only copy of some current files' : '';
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `The server's store has versions of files in ${group.id} that are over ${UNDO_DAYS_MIN} days old${current}`,
+    withCommand('To give them up, add ', '--yes', '. Storing the group again may not bring the old versions back.'),
+  );
+}
 
 /** The RPC handlers that log in the server's store, and turn storing a group on or off. */
 export const storeHandlers = { store_login: storeLogin, store_group: storeGroup };

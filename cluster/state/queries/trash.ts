@@ -157,7 +157,7 @@ export function listDeleted(
 }
 
 /** Returns when the oldest version that the store has was retired. Snapshots do not count, since they never expire. */
-function storedSince(state: State, group: Group): { stored_since?: number } {
+export function storedSince(state: State, group: Group): { stored_since?: number } {
   if (group.storeMember === null) return {};
   const isStored = ({ sharers, content }: Entry): boolean =>
     sharers

@@ -55,6 +55,7 @@ testOrSkip(
       await server.fails('NEEDS_ATTENTION', 'server', 'start', '--unset', 'undo-days');
       await server.ok('server', 'start');
       await expectReach(server);
+      safety.match(await server.fails('NEEDS_ATTENTION', 'store', 'lab', 'off'), 'over 30 days old');
       await site.start(site.path('bucket'));
       await server.die();
 
@@ -77,6 +78,8 @@ testOrSkip(
       safety.is((await next.ok(...keep, '--room', '1G')).undo_days, 100);
       await next.fails('NEEDS_ATTENTION', ...keep, '--undo-days', '30');
       assert.is((await next.ok(...keep, '--undo-days', '30', '--yes')).undo_days, 30);
+      await next.ok('wait', 'lab');
+      assert.is((await next.ok('store', 'lab', 'off')).stored, 'off', 'the default period needs no --yes');
     }),
 );
 
