@@ -50,7 +50,8 @@ export function AccountView() {
  */
 function PublicAddress() {
   const own = groups.value?.find(({ standing }) => standing === 'owner' || standing === 'member');
-  const url = useQuery('list_links', own ? { group_id: own.group_id } : null, ADDRESS_MS).data?.gateway_url;
+  const params = own && !isGuest.value ? { group_id: own.group_id } : null;
+  const url = useQuery('list_links', params, ADDRESS_MS).data?.gateway_url;
   if (!url) return null;
   return (
     <p class="quiet">
