@@ -21,6 +21,8 @@ const TRACKER_PORT = 5353;
 const PEER_PORT = 18_000;
 const START_MS_MAX = 120_000;
 const COMMAND_MS = 10_000;
+/** For the set-up, which elects a leader and hashes every password while the containers still start. */
+const SET_UP_MS = 60_000;
 const NUMBERS = [1, 2, 3];
 
 /** One container. */
@@ -202,8 +204,8 @@ export class ContainerWorld {
     await Promise.all(this.hosts.map((host) => host.create()));
     await Promise.all(
       this.peers.map(async (peer) => {
-        await peer.call('create_user', { user_id: peer.user, password: 'a password' });
-        await peer.call('login', { user_id: peer.user, password: 'a password' });
+        await peer.call('create_user', { user_id: peer.user, password: 'a password' }, SET_UP_MS);
+        await peer.call('login', { user_id: peer.user, password: 'a password' }, SET_UP_MS);
       }),
     );
     return this;
