@@ -61,7 +61,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       "shared files on one user's computers; a file on two of them counts twice",
       count(state.FILES_PER_USER_NEW),
-      `\`--files-per-user\`; ${count(state.FILES_PER_USER_DEFAULT)} in a cluster from before 0.3.0`,
+      '`--files-per-user`',
     ],
     [
       'the same, for a user who syncs or keeps a group',
@@ -71,13 +71,9 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       'metadata of one user',
       size(state.METADATA_PER_USER_NEW),
-      `\`--metadata-per-user\`; ${size(state.METADATA_PER_USER_DEFAULT)} in a cluster from before 0.3.0. A file counts ${bytes(state.FILE_METADATA_BYTES)}, and each of its [pieces](formats.md#manifest) ${state.PIECE_METADATA_BYTES} more`,
+      `\`--metadata-per-user\`. A file counts ${bytes(state.FILE_METADATA_BYTES)}, and each of its [pieces](formats.md#manifest) ${state.PIECE_METADATA_BYTES} more`,
     ],
-    [
-      'files, directories and symlinks of all users',
-      count(state.ENTRIES_TOTAL_NEW),
-      '`--entries-total`; no limit in a cluster from before 0.3.0',
-    ],
+    ['files, directories and symlinks of all users', count(state.ENTRIES_TOTAL_NEW), '`--entries-total`'],
   ],
   'Links and the gateway': [
     ['life of a link', time(codec.LINK_TTL_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
@@ -98,7 +94,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       count(codec.BROWSERS_PER_USER_MAX),
       'a new one ends the oldest idle one',
     ],
-    ["life of a browser's session", time(codec.BROWSER_TTL_MS), `${time(codec.WEBDAV_TTL_MS)} for WebDAV`],
+    [
+      "life of a browser's session",
+      time(codec.SHORT_BROWSER_TTL_MS),
+      `${time(codec.BROWSER_TTL_MS)} with **Stay logged in**; ${time(codec.WEBDAV_TTL_MS)} for WebDAV`,
+    ],
     [
       'connections of a gateway',
       count(gateway.CONNECTIONS.total),
