@@ -82,8 +82,8 @@ test('every page and heading that the source names exists', () => {
 
 test("a package's manual has every page and picture that its pages link to", () => {
   const files = manualFiles(PROJECT);
-page.startsWith('docs/')) =>   const linked = files
-    .filter((file) => file.endsWith('.md')) => page.startsWith('docs/'))
+  const linked = files
+    .filter((file) => file.endsWith('.md'))
     .flatMap((page) => found(page, /(?:\]\(|src=")(?!https?:)([^)"#\s]+)/g).map((path) => join(dirname(page), path)));
   assert.equal(
     linked.filter((path) => !(files.includes(path) && existsSync(join(PROJECT, path)))),
