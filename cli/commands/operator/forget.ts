@@ -19,7 +19,8 @@ The app passwords that it made end, and its links are suspended, except plain on
   };
   static override flags = {
     stolen: Flags.boolean({
-      description: "Also suspend its plain links, and end the user's invitations and browsers, with what those made",
+      description:
+        "Also suspend its plain links, and end the user's browsers, what those made, and the invitations that the user has made or used",
     }),
     ...YES_FLAG,
   };

@@ -99,8 +99,8 @@ function RetireDialog({ computer }: { computer: ComputerRow }) {
                 `that ${name} uses are logged out`,
               ]),
               countSentence(plan.ended_invitations, 'invitation', [
-                `from ${name} stops working`,
-                `from ${name} stop working`,
+                `that ${name} has made or used stops working`,
+                `that ${name} has made or used stop working`,
               ]),
               stolen && `${name}’s password still works. If the thief may know it, reset it too.`,
             ]}

@@ -129,6 +129,7 @@ export function planComputerRetirement(
   const name = makeNamer(viewer);
   const all = daemon ? groupsOf(user).map((group) => name(group, soleCopiesOn(state, group, { own: [daemon] }))) : [];
   const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
+  const { revoked_invitations = [] } = invitationEffects(state, user, [...state.invitations.values()], viewer);
   const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
   const browsers = computersOf(user).filter((one) => one !== daemon && one.session?.gateway);
   const unnamed = sum(all.map((copies) => copies.unnamed ?? 0));
@@ -138,7 +139,7 @@ export function planComputerRetirement(
     suspended_links: links.filter(({ terms, doubt }) => doubt === null && (stolen || terms.mode !== 'fixed')).length,
     ended_app_passwords: (theft?.apps ?? apps).length,
     ended_browsers: stolen ? browsers.length : 0,
-    ended_invitations: stolen ? openInvitationCount(state, user) : 0,
+    ended_invitations: stolen ? openInvitationCount(state, user) + revoked_invitations.length : 0,
     logs_out_server: hasServer(state, daemon ? [daemon] : [], viewer),
   };
 }

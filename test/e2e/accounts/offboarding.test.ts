@@ -54,6 +54,13 @@ async function checkInvitations(ann: Daemon, laptop: Daemon): Promise<void> {
     for (const again of [name, 'alias'])
       await forSafety(laptop.fails('INVALID_INVITATION', 'join', used.code, again, `pw-${name}`));
   }
+  const inHistory = await invite(ann, '--role', 'reader');
+  await laptop.ok('join', inHistory.code, 'hal', 'pw-hal');
+  const [stolen] = (await ann.ok('operator', 'computers', 'hal')).computers;
+  assert.is((await ann.ok('operator', 'forget', 'hal', stolen.computer_id, '--stolen')).ended_invitations, 1);
+  await laptop.mt('logout');
+  await forSafety(laptop.fails('INVALID_INVITATION', 'join', inHistory.code, 'finder', 'pw-finder'));
+  await ann.ok('operator', 'remove', 'hal');
   assert.match(await textOf(ann, 'operator', 'audit', '--user', 'cat'), 'ann admitted cat to board as reader');
   assert.match(await textOf(ann, 'history', 'board'), /cat\s+joined/);
 }

@@ -41,7 +41,7 @@ test('no history gives a protected account a session without a proof, or refuses
   );
 });
 
-test('nobody who was suspended or removed comes back by an invitation that they have used', async () => {
+test('no suspended or removed user, and no thief, comes back by an invitation that was used', async () => {
   const reached = new Set<string>();
   for (let seed = SEED; seed < SEED + 20; seed++) {
     const explain = (error: Error) =>

@@ -2,7 +2,13 @@
 // operator and the cluster key. Whoever is shut out tries each invitation that they have used, also under a new name.
 import { isDeepStrictEqual } from 'node:util';
 import type { Applied } from '../../../cluster/state/log/types.ts';
-import { NO_VIEWER, planLeaving, planRemoval, planSuspension } from '../../../cluster/state/queries/offboarding.ts';
+import {
+  NO_VIEWER,
+  planComputerRetirement,
+  planLeaving,
+  planRemoval,
+  planSuspension,
+} from '../../../cluster/state/queries/offboarding.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
@@ -61,6 +67,7 @@ class StaffHistory {
       [1, (user, group_id) => world.run(user, 'leave_group', { group_id })],
       [3, (user_id) => world.runCluster('resume_user', { user_id })],
       [4, (user) => this.#closeAccess(user)],
+      [2, (user) => this.#reportTheft(user)],
       [3, (user, group) => this.#removeMember(user, group)],
       [1, () => world.passHours(1)],
       [1, () => this.#restart()],
@@ -128,6 +135,22 @@ class StaffHistory {
       : planSuspension(world.state, user, NO_VIEWER);
     this.#shutOut(way, user_id, this.#codes, () => ok(send()) && plan);
     for (const group of groups) this.#requireRefused(user_id, this.#into(group), way);
+  }
+
+  /** Reports a computer as stolen. Its shell history has every code that its user has made or used. */
+  #reportTheft(user_id: string): void {
+    const { world } = this;
+    const user = world.state.users.get(user_id);
+    const computer = user?.daemons.items()[0];
+    if (user === undefined || computer === undefined) return;
+    const theft = { fingerprint: computer.fingerprint, stolen: true };
+    const before = this.#codes.filter((code) => this.#isOpen(code));
+    const plan = planComputerRetirement(world.state, user, theft, NO_VIEWER);
+    ok(asOperator(world, 'operator_forget', { user_id, ...theft }));
+    const open = before.filter((code) => this.#isOpen(code));
+    const known = open.filter(({ maker, usedBy }) => maker === user_id || usedBy.has(user_id)).map(({ id }) => id);
+    requireSame(`the codes that work for the thief of ${user_id}'s computer`, known, []);
+    requireSame('the invitations that a theft ends', [`${plan.ended_invitations}`], [`${before.length - open.length}`]);
   }
 
   #removeMember(user_id: string, group_id: string): void {

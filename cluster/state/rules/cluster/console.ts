@@ -24,7 +24,7 @@ import { olderComputersOf } from '../../tree/older-daemons.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { requireCode } from '../accounts/factor-checks.ts';
-import { addInvitation, groupsOfInvitation, revokeInvitationsOf } from '../accounts/invitations.ts';
+import { addInvitation, groupsOfInvitation, revokeInvitationsOf, revokeRedeemed } from '../accounts/invitations.ts';
 import { addLoginCode } from '../accounts/login-codes.ts';
 import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { endLink, suspendLink } from '../gateway/links.ts';
@@ -55,7 +55,7 @@ export const operatorRules = {
 
   /**
    * Retires a computer. With `stolen`, also disables the browser sessions, invitations, app passwords and links that a
-   * thief may have created.
+   * thief may have created, and the invitations that the user has used, whose codes may be on that computer.
    */
   operator_forget(tx, { user_id, fingerprint, stolen }) {
     const { state } = tx;
@@ -69,6 +69,7 @@ export const operatorRules = {
     revokeAppPasswords(tx, apps);
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     revokeInvitationsOf(tx, user);
+    revokeRedeemed(tx, user, state.invitations.values());
     return {};
   },
 
