@@ -69,7 +69,7 @@ export function ignoreHandlers({
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const own = await foldersOf(group_id);
-      if (local && own.length === 0) modes.requireReceiver(group_id);
+      if (local && own.length === 0) throw noFolderForRules(group_id);
       if (add.length + remove.length > 0) {
         const { rules } = await rulesFor(group_id, own[0], wait);
         const ofAll = folders
@@ -109,6 +109,19 @@ export function ignoreHandlers({
       return { path, ignored: rule !== null, rule };
     },
   };
+}
+
+/** Advises a paused start, because an ordinary one would publish the files that the rule is meant to keep private. */
+function noFolderForRules(groupId: string): MtError {
+  return new MtError(
+    'NO_SUCH_SHARE',
+    `${groupId} is not synced here`,
+    withCommand(
+      'Start it paused, so that nothing is published yet: ',
+      `mt sync ${groupId} <directory> --pause`,
+      `. Then add the rule, and run mt sync ${groupId} --resume`,
+    ),
+  );
 }
 
 /** Converts ignore rules to the result of the `ignore` method. */
