@@ -37,7 +37,7 @@ function inUnits(value: number, units: Readonly<Record<string, number>>): string
 }
 const bytes = (value: number): string => `${count(value)} bytes`;
 const size = (value: number): string => inUnits(value, { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 });
-const time = (ms: number): string => inUnits(ms, { s: 1_000, min: 60_000, days: 86_400_000 });
+const time = (ms: number): string => inUnits(ms, { s: 1_000, min: 60_000, hours: 3_600_000, days: 86_400_000 });
 
 export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
   'Names and files': [

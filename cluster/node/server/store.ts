@@ -47,8 +47,8 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
 
 /**
  * Refuses to stop storing a group whose undo reaches beyond the default period, because the trackers forget such
- * versions once nobody holds them. The period is the server's option, which the log does not know. If the server does
- * not report it, it counts as longer.
+ * versions once nobody holds them. The period is an option of `mt server`, which the log does not know. While that
+ * server's health is unknown, the period counts as longer. Separate trackers have no such option.
  * @throws MtError NEEDS_ATTENTION
  */
 async function requireNoLongTermVersions(context: ServerContext, group: Group, hasOnlyCopies: boolean): Promise<void> {
