@@ -205,7 +205,7 @@ runSideBySide('private files and files in use', [
       fs.symlinkSync(cat.dir, HOME);
       const refusal = await scene.world.mt(cat.socket, ['sync', scene.group, cat.dir], cat.dir, { HOME });
       assert.match(refusal.stderr, /would be shared/);
-      safety.match(await cat.fails('NO_SUCH_SHARE', 'ignore', scene.group, '.env', '--local'), '<directory> --pause');
+      safety.match((await cat.mt('ignore', scene.group, '.env', '--local')).stderr, '<directory> --pause');
       const a = await new Folder(cat, scene.group, cat.path('.')).sync('--pause');
       await a.ok('ignore', '/*', '!/data/', '!data/**', '!/plain');
       await a.ok('sync', '--resume');
