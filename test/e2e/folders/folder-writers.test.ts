@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, readdirSync, writeSync } from 'node:fs';
 import { makeFile, sha1Of } from '../../harness/files.ts';
 import { Folder, runSideBySide } from '../../harness/folders.ts';
-import { safety } from '../../harness/safety.ts';
+import { forSafety, safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 
 const NO_HANDLES = process.platform === 'linux' && !process.env.MT_AS_MACOS ? null : 'only Linux shows open files';
@@ -23,7 +23,14 @@ async function expectPending(a: Folder, b: Folder, name: RegExp): Promise<void> 
   const text = String(Math.random());
   a.write({ [`later/${text}`]: text });
   await b.untilHas(`later/${text}`, text);
-  const { status, troubles, notes } = await a.status();
+  // A slow program may have written again since, which restarts the debounce. The note appears only after that.
+  let seen = await a.status();
+  const isDecided = async () => {
+    seen = await a.status();
+    return seen.status !== 'syncing' || name.test(seen.notes.join());
+  };
+  if (!name.test(seen.notes.join())) await forSafety(until(`the status has the note ${name}`, isDecided));
+  const { status, troubles, notes } = seen;
   safety.equal([status, troubles, name.test(notes.join())], ['syncing', [], true], notes.join());
 }
 
