@@ -2,10 +2,10 @@
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProgramReport, STORE_VARIABLE, type SupervisorRequests } from '../../codec/control/supervision.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { defaultTrackerInfoPath, requireSocketPath, stateDir } from '../../codec/system/base/default-paths.ts';
-import { UNDO_DAYS_MIN } from '../../codec/undo-period.ts';
+import { requireNotShorter, UNDO_DAYS_MIN } from '../../codec/undo-period.ts';
 import { socketPath } from '../client/socket-path.ts';
 import type { ServerOptions } from './documents.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
@@ -35,6 +35,21 @@ export function storeDirectoryOf({ store }: ServerOptions): string | null {
 /** Returns the undo period in days that these options give the store. */
 export function undoDaysIn(options: ServerOptions | null): number {
   return Number(options?.['undo-days'] ?? UNDO_DAYS_MIN);
+}
+
+/**
+ * Refuses an unconfirmed change of options that gives up long-term versions: a shorter period, or no store.
+ * @throws MtError NEEDS_ATTENTION
+ */
+export function requireUndoKept(before: ServerOptions, after: ServerOptions): void {
+  const fromDays = undoDaysIn(before);
+  requireNotShorter({ fromDays, toDays: undoDaysIn(after) });
+  if (fromDays === UNDO_DAYS_MIN || after.store !== STORE_OFF || storeDirectoryOf(before) === null) return;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `The store keeps earlier versions and deleted files for ${fromDays} days. Turning it off gives up those that are over ${UNDO_DAYS_MIN} days old, and any current file that only the store has`,
+    withCommand('Nothing was changed. To give them up, add ', '--yes'),
+  );
 }
 
 /** Returns the directory with the store's key and databases. */

@@ -7,7 +7,6 @@ import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireTopFolderLocation } from '../../../codec/system/files/top-folder.ts';
 import { PackageDirectory, requireIntactPackages } from '../../../codec/system/packages/package-directory.ts';
-import { requireNotShorter } from '../../../codec/undo-period.ts';
 import { ownCluster, shouldSwitchCluster } from '../../client/joining.ts';
 import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { askYesOrNo } from '../../common/at-login.ts';
@@ -32,7 +31,7 @@ import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
 import { serverRunningError } from '../../server/socket.ts';
 import { errorSentenceOf, type ProgramStatus, type ServerStatus, type ServerWarning } from '../../server/status.ts';
-import { STORE_OFF, undoDaysIn } from '../../server/store.ts';
+import { requireUndoKept, STORE_OFF } from '../../server/store.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 /** The flags of SERVER_OPTIONS. `typedOptions` reads them by that table, so they need no types. */
@@ -69,7 +68,7 @@ It returns when they are ready. The store keeps every team group. The first star
     })(),
     ...OPTION_FLAGS,
     yes: Flags.boolean({
-      description: 'Shorten --undo-days, or use --store off although only the store has some files',
+      description: 'Shorten --undo-days, or use --store off although only the store has some files or versions',
     }),
     unset: Flags.string({
       description: 'Forget this stored option',
@@ -107,7 +106,7 @@ It returns when they are ready. The store keeps every team group. The first star
       if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
       return this.done(await this.#withStoreWarnings((await currentStatus()) ?? running), lines.join('\n'));
     }
-    if (!flags.yes) requireNotShorter({ fromDays: undoDaysIn(stored), toDays: undoDaysIn(merged) });
+    if (!flags.yes) requireUndoKept(stored ?? {}, merged);
     // A container or a service repeats its options at every boot.
     if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
       await requireIntactPackages(new PackageDirectory(typed.packages));

@@ -53,6 +53,7 @@ testOrSkip(
       server.env.TEST_DAYS_AGO = '0';
       safety.match(await server.fails('NEEDS_ATTENTION', 'server', 'start', '--undo-days', '90'), '365 to 90 days');
       await server.fails('NEEDS_ATTENTION', 'server', 'start', '--unset', 'undo-days');
+      safety.match(await server.fails('NEEDS_ATTENTION', 'server', 'start', '--store', 'off'), 'over 30 days old');
       await server.ok('server', 'start');
       await expectReach(server);
       safety.match(await server.fails('NEEDS_ATTENTION', 'store', 'lab', 'off'), 'over 30 days old');
