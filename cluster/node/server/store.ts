@@ -51,7 +51,11 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
  * server's health is unknown, the period counts as longer. Separate trackers have no such option.
  * @throws MtError NEEDS_ATTENTION
  */
-async function requireNoLongTermVersions(context: ServerContext, group: Group, hasOnlyCopies: boolean): Promise<void> {
+export async function requireNoLongTermVersions(
+  context: ServerContext,
+  group: Group,
+  hasOnlyCopies: boolean,
+): Promise<void> {
   const { stored_since } = storedSince(context.state(), group);
   if (stored_since === undefined || context.medianClock.nowMs() - stored_since <= VERSION_RETENTION_MS) return;
   const health = await context.server?.health?.get();
