@@ -210,5 +210,9 @@ export async function checkSnapshot(
   for (const path of unseen.keys()) differences.push(`${path} (missing)`);
   if (differences.length === 0) return;
   const message = `${directory} differs from the snapshot: ${listed(differences)}`;
-  throw new MtError('INTEGRITY', message, 'For an exact copy, download the snapshot into a new directory.');
+  throw new MtError(
+    'INTEGRITY',
+    message,
+    withCommand('For an exact copy, download into a new directory, or replace --check with ', '--update'),
+  );
 }

@@ -140,6 +140,8 @@ scenario('--update fetches only the difference, whatever kinds the paths change 
   await publish(a, 'two');
   await a.ok('remove_snapshot', 'one');
   await refuseSnapshot(b, 'two');
+  const { suggestion } = await b.member.fails('INTEGRITY', 'download_snapshot', b.group, 'two', b.root, '--check');
+  assert.match(suggestion!, '--update');
   const { bytes_fetched } = await fetchSnapshot(b, 'two', '--update');
   assert.ok(bytes_fetched > 0 && bytes_fetched < MIB, `${bytes_fetched} bytes`);
   safety.equal(b.content(), a.content());
