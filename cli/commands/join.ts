@@ -206,6 +206,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     argument: string | undefined,
     withPassword: boolean,
   ): Promise<{ code: string | null; password?: Password }> {
+    if (v.is(idSchema, argument) && !/^mt\d/i.test(argument)) throw nameBeforeCodeError();
     if (argument !== '-') return { code: argument ?? null };
     if (process.stdin.isTTY) return { code: await askHidden('The code: ', this.signal, true) };
     return withPassword ? readCodeAndPassword() : { code: (await readStdin(INVITATION_TEXT_LENGTH_MAX)).text };
@@ -271,6 +272,14 @@ function suggestedName(): string | undefined {
 function requireOwnLoginCode({ user_id, is_over }: Opened, name: string | undefined, isHere: boolean): void {
   if (name !== user_id) throw loginCodeMismatchError(user_id);
   if (is_over && !isHere) throw loginCodeExpiredError();
+}
+
+function nameBeforeCodeError(): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    'The first argument must be an invitation code, which begins with "mt1"',
+    'Your name follows it: mt join <code> [user_id]. On the server, run mt join alone, and it asks for your name.',
+  );
 }
 
 function expiredError(): MtError {

@@ -3,6 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
 import { decodeInvitation, encodeInvitation } from '../../../codec/auth/invitation.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { describe, type MtResult, parseError } from '../../harness/mt.ts';
@@ -186,6 +187,7 @@ test(
     const brief = await alice.ok<Invited>('invite', 'lab', '--days', '0.0000001');
     await refuses(out, brief.code);
     const revoked = await alice.ok<Invited>('invite', 'lab');
+    assert.match((await bob.fails('INVALID_INVITATION', 'join', 'bob')).suggestion!, 'Your name follows it');
     await bob.fails('INVALID_INVITATION', 'revoke_invitation', revoked.invitation_id);
     await alice.ok('revoke_invitation', revoked.invitation_id);
     await refuses(out, revoked.code);
