@@ -213,6 +213,10 @@ export async function checkSnapshot(
   throw new MtError(
     'INTEGRITY',
     message,
-    withCommand('For an exact copy, download into a new directory, or replace --check with ', '--update'),
+    withCommand(
+      'For an exact copy, download into a new directory, or replace --check with ',
+      '--update',
+      '. Changed or added files also need --force.',
+    ),
   );
 }
