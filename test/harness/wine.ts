@@ -51,6 +51,8 @@ export class Windows {
   /** The disk C:, seen from here. */
   readonly disk: string;
   readonly #dir: string;
+  /** The stderr of Wine's own commands, and of a server that they start. */
+  readonly #log: string;
   readonly env: NodeJS.ProcessEnv;
   #commands: Record<keyof Bins, string[]> = {
     mt: [NODE, BINS.mt],
@@ -66,6 +68,7 @@ export class Windows {
    */
   constructor(dir: string, single?: string, session?: NodeJS.ProcessEnv) {
     this.#dir = dir;
+    this.#log = join(dir, 'wine.log');
     const prefix = join(dir, 'wine');
     this.disk = join(prefix, 'drive_c');
     mkdirSync(join(dir, 'home'), { recursive: true });
@@ -92,7 +95,13 @@ export class Windows {
 
   /** Runs one of our programs to its end. @param input what is typed. */
   async run(program: keyof Bins, args: readonly string[], input = ''): Promise<MtResult> {
-    return await this.start(program, args, input).ended;
+    const result = await this.start(program, args, input).ended;
+    // A program hangs when Wine's server dies, which would look like a fault of ours. `-k0` only probes the server.
+    if (result.code === null && !this.#wine('wineserver', '-k0'))
+      throw new Error(
+        `${program} did not exit, and Wine's server is gone:\n${result.stderr}${readFileSync(this.#log)}`,
+      );
+    return result;
   }
 
   /** Starts one of our programs. `stdout` tells what it has said so far. */
@@ -129,7 +138,11 @@ export class Windows {
     await Promise.allSettled(this.#ends);
   }
 
-  #wine(command: string, ...args: string[]): void {
-    spawnSync(command, args, { env: this.env, stdio: 'ignore' });
+  /** Runs one of Wine's commands. @returns whether it succeeded. */
+  #wine(command: string, ...args: string[]): boolean {
+    const log = openSync(this.#log, 'a');
+    const { status } = spawnSync(command, args, { env: this.env, stdio: ['ignore', 'ignore', log] });
+    closeSync(log);
+    return status === 0;
   }
 }
