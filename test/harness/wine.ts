@@ -86,8 +86,8 @@ export class Windows {
     }
     // Node wants Windows 10
     this.#wine('wine', 'reg', 'add', 'HKCU\\Software\\Wine', '/v', 'Version', '/d', 'win10', '/f');
-    if (session === undefined) return;
-    // With a display, the first boot would ask questions. Wine looks for one only when it starts.
+    // Restarts Wine, because the first boot leaves its services running twice. The display is added only now: with one,
+    // that boot would ask questions.
     this.#wine('wineserver', '-k');
     this.#wine('wineserver', '-w');
     Object.assign(this.env, session);
