@@ -18,7 +18,7 @@
  * (cluster/node/membership/upgrade.ts), so that no tracker meets an entry that it cannot apply. The first change after
  * a release raises the number, and later changes share it.
  */
-export const RULES_VERSION = 8;
+export const RULES_VERSION = 9;
 
 /** The first log rules with each feature. */
 export const RULES_SINCE = {
@@ -110,7 +110,7 @@ export const RULES_SINCE = {
  * know; later ones ignore unknown error codes, fields and values (codec/wire/lenient.ts).
  */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 9;
+export const PROTOCOL_VERSION_MAX = 10;
 
 /** The first protocol version with each feature. */
 export const PROTOCOL_SINCE = {

@@ -5,8 +5,10 @@ import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { BINS, type Bins, PROJECT } from './program.ts';
 
+/** Has one line for each kept build: its version and its commit. */
+export const RELEASES_FILE: string = join(PROJECT, 'test', 'fixtures', 'releases.txt');
 /** Oldest first. The log rules of each have its position, counted from 1. */
-export const RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'];
+export const RELEASES: readonly string[] = readFileSync(RELEASES_FILE, 'utf8').match(/^\S+/gm)!;
 export const LAST_RELEASE: string = RELEASES.at(-1)!;
 
 export function releasesSince(first: string): string[] {
