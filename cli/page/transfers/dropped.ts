@@ -1,4 +1,5 @@
 // Reads the files and directories that were dropped on a page, or picked.
+import { APPLE_DOUBLE_MAGIC, isAppleDouble, osMetadataVerdict } from '../../../codec/os-metadata.ts';
 import { RequestError } from '../api/server.ts';
 import type { Item, Skip } from './queue.ts';
 
@@ -16,22 +17,17 @@ export const UNREADABLE = {
 
 /** The outcome for a file manager's metadata file, which is not uploaded. */
 export const OS_METADATA: Skip = { skipped: 'This is a file manager’s system file.' };
-const OS_METADATA_NAME = /(^|\/)(\.DS_Store|Icon\r|(eht|T)humbs\.db|[dD]esktop\.ini)$/;
-/**
- * Identifies AppleDouble files (RFC 1740, appendix B). The name alone is not enough: a user's own `._notes.txt` must
- * not be skipped as OS metadata.
- */
-const APPLE_DOUBLE = { name: /(^|\/)\._[^/]*$/, magic: '0,5,22,7' };
 
 /** Reports whether the item is a file manager's metadata file. Folders ignore such files by default. */
 export async function isOsMetadata({ path, content }: DroppedItem): Promise<boolean> {
   if (!(content instanceof File)) return false;
-  if (!APPLE_DOUBLE.name.test(path)) return OS_METADATA_NAME.test(path);
+  const verdict = osMetadataVerdict(path, false);
+  if (verdict !== 'if-apple-double') return verdict === 'yes';
   const head = await content
-    .slice(0, 4)
+    .slice(0, APPLE_DOUBLE_MAGIC.length)
     .arrayBuffer()
     .catch(() => new ArrayBuffer(0));
-  return new Uint8Array(head).join() === APPLE_DOUBLE.magic;
+  return isAppleDouble(new Uint8Array(head));
 }
 
 /** Converts the files of a file picker to items for upload. */

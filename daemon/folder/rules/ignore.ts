@@ -2,6 +2,7 @@
 // docs/reference/rules.md says which overrides which.
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { isBelow, leafName } from '../../../codec/group-path.ts';
+import { OS_METADATA_DIRECTORIES, OS_METADATA_FILES } from '../../../codec/os-metadata.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../core/messages.ts';
 import type { Mode } from '../core/steps.ts';
@@ -41,16 +42,7 @@ const UNFINISHED = ['part', 'partial', 'crdownload', 'download', 'tmp', 'TMP', '
 const EDITORS = ['*~', '\\#*#', '.#*', '.goutputstream-*', '~$*', '.~lock.*#'];
 /** Finder's file for a directory's icon is called `Icon\r`. */
 const CONTROL_CHARACTER = '[[:cntrl:]]';
-/** What file managers leave in a directory about that directory. */
-const OS_METADATA = [
-  '.DS_Store',
-  '._*',
-  `Icon${CONTROL_CHARACTER}`,
-  'Thumbs.db',
-  'ehthumbs.db',
-  'desktop.ini',
-  'Desktop.ini',
-];
+const OS_METADATA = OS_METADATA_FILES.map((name) => name.replace('\r', CONTROL_CHARACTER));
 /** What systems keep at the top of a volume, and in place of a deleted file that is still open. */
 const VOLUMES = [
   ...['.fseventsd', '.Spotlight-V100', '.Trashes', '.TemporaryItems', '.DocumentRevisions-V100'],
@@ -308,9 +300,9 @@ export function isTemporaryRule(rule: string): boolean {
   return [UNFINISHED, EDITORS, SIDECARS].some((list) => list.includes(rule));
 }
 
-/** Reports whether a file that this rule ignores may be deleted with its directory. */
+/** Reports whether an entry that this rule ignores may be deleted with its directory. */
 export function isOsMetadataRule(rule: string): boolean {
-  return OS_METADATA.includes(rule);
+  return OS_METADATA.includes(rule) || OS_METADATA_DIRECTORIES.includes(rule);
 }
 
 /**

@@ -256,10 +256,11 @@ for (const [what, change] of Object.entries(CHANGES)) {
   play(`litter keeps no directory alive that another member ${what}`, { 'd/f': 'f', 'e/g': 'g' }, async (script) => {
     const { sim, ann, bob } = script;
     put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/Icon\r': LITTER_TEXT, 'e/Thumbs.db': LITTER_TEXT });
+    put(bob, { 'd/@eaDir/f/SYNOFILE_THUMB_M.jpg': LITTER_TEXT, 'd/.@__thumb/s100f': LITTER_TEXT });
     await sim.rest();
     change(ann);
     await sim.rest();
-    const kept = Object.entries(bob.content()).filter(([, text]) => text !== LITTER_TEXT);
+    const kept = Object.entries(bob.content()).filter(([path, text]) => text !== LITTER_TEXT && !path.includes('@'));
     assert.equal(Object.fromEntries(kept), ann.content());
   });
 }
@@ -271,6 +272,17 @@ play('litter stays beside another ignored file', { 'd/f': 'f' }, async ({ sim, a
   await sim.rest();
   assert.equal(texts(bob), [LITTER_TEXT, 'draft', 'x']);
 });
+
+for (const path of ['d/@eaDir', 'd/#recycle/report', 'd/Thumbs.db/report']) {
+  play(`${path} is no OS metadata, and stays when its directory is deleted`, { 'd/f': 'f' }, async (script) => {
+    const { sim, ann, bob } = script;
+    put(bob, { [path]: 'mine' });
+    await sim.rest();
+    CHANGES.deletes!(ann);
+    await sim.rest();
+    assert.equal(texts(bob), ['mine']);
+  });
+}
 
 play('a ._ file is litter only if it is an AppleDouble file', { 'd/f': 'f', 'e/g': 'g' }, async ({ sim, ann, bob }) => {
   put(bob, { 'd/._notes.txt': 'notes', 'e/._g': LITTER_TEXT });

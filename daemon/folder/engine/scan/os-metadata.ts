@@ -1,37 +1,34 @@
-// Deletes what file managers have left in a directory that is being removed, such as `.DS_Store`. It describes only
-// that directory.
+// Recognises OS metadata on a folder's disk, and deletes it from a directory that is being removed.
 
-import { leafName } from '../../../../codec/group-path.ts';
+import { APPLE_DOUBLE_MAGIC, isAppleDouble, osMetadataVerdict } from '../../../../codec/os-metadata.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { isOsMetadata } from '../../core/entries.ts';
+import type { Disk, Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** RFC 1740, appendix B. */
-const APPLE_DOUBLE_MAGIC = Buffer.from([0x00, 0x05, 0x16, 0x07]);
-
-/** Deletes a directory's OS metadata files, unless it has any other entry and so stays. */
+/** Deletes a directory's OS metadata, unless it has any other entry and so stays. */
 export function deleteOsMetadata(space: Workspace, directory: string): void {
   const { disk, trees } = space;
-  const osMetadata = trees.children(directory).filter(isOsMetadata);
-  if (osMetadata.length === 0) return;
-  const present = osMetadata.filter(
-    ({ path }) => disk.stat(space.diskPath(path))?.kind === 'file' && hasOsMetadataContent(space, space.diskPath(path)),
-  );
+  const rows = trees.children(directory).filter(isOsMetadata);
+  if (rows.length === 0) return;
+
+  const present = rows
+    .map(({ path }) => space.diskPath(path))
+    .filter((diskPath) => isOsMetadataAt(disk, diskPath, disk.stat(diskPath)));
   if (disk.list(space.diskPath(directory)).length !== present.length) return;
-  for (const { path } of present) disk.unlink(space.diskPath(path));
-  for (const { path } of osMetadata) trees.update(path, { local: null, state: 'dirty' });
+
+  for (const diskPath of present) disk.removeTree(diskPath);
+  for (const { path } of rows) trees.update(path, { local: null, state: 'dirty' });
 }
 
-/**
- * Reports whether a file with the name of OS metadata really is that. A user may call a file `._notes.txt` too, so such
- * a name counts only for an AppleDouble file.
- */
-export function hasOsMetadataContent({ disk }: Workspace, diskPath: string): boolean {
+/** Reports whether the entry on the disk is OS metadata. */
+export function isOsMetadataAt(disk: Disk, diskPath: string, stat: Stat | null): boolean {
+  if (stat?.kind !== 'file' && stat?.kind !== 'directory') return false;
+  const verdict = osMetadataVerdict(diskPath, stat.kind === 'directory');
+  if (verdict !== 'if-apple-double') return verdict === 'yes';
+
   try {
-    return (
-      !leafName(diskPath).startsWith('._') ||
-      APPLE_DOUBLE_MAGIC.equals(disk.readHead(diskPath, APPLE_DOUBLE_MAGIC.length))
-    );
+    return isAppleDouble(disk.readHead(diskPath, APPLE_DOUBLE_MAGIC.length));
   } catch (error) {
     if (isErrno(error)) return false;
     throw error;
