@@ -3,11 +3,11 @@
 
 import { createHmac } from 'node:crypto';
 import { hasCause } from '../../../codec/causes/causes.ts';
-import { isMtError, MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import type { BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import type { Payloads } from '../../state/log/types.ts';
+import type { Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { requireUnexpiredPassword } from '../../state/rules/accounts/accounts.ts';
@@ -96,7 +96,23 @@ export async function gatewayLoginFields(
 const changePassword: Handler<'change_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, old_password, new_password, login_code } = params;
   const requester = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwnPassword(context, caller, requester, old_password, timeoutMs);
+
+  // After a lost reply, the retry's old password would be compared with the new hash, and count as a guess.
+  await context.engine.readBarrier(timeoutMs);
+  const repeated = appliedChangeOf(context.state(), requester);
+  if (repeated) return repeated;
+
+  let verified: Awaited<ReturnType<typeof verifyOwnPassword>>;
+  try {
+    verified = await verifyOwnPassword(context, caller, requester, old_password, timeoutMs);
+  } catch (error) {
+    // Another tracker may have committed the first attempt meanwhile.
+    const applied = appliedChangeOf(context.state(), requester);
+    if (applied) return applied;
+    throw error;
+  }
+
+  const { userId, password_version } = verified;
   const password = await context.passwords.hash(new_password, { lane: caller.remote, subject: userId });
   const renewal = login_code && context.state().version >= RULES_SINCE.secondFactor && { login_code };
   return proposeAs(
@@ -107,6 +123,14 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
     { timeoutMs },
   );
 };
+
+/** Returns the stored result of this request, if it has succeeded before and under the same key. */
+function appliedChangeOf({ clients }: State, { request, fingerprint }: Requester): ResultOf<'change_password'> | null {
+  const client = clients.get(request.client_id);
+  const stored = client?.fingerprint === fingerprint ? client.replies.get(request.seq) : undefined;
+  const reply = stored && (JSON.parse(stored.json) as Reply<'change_password'>);
+  return reply?.ok ? reply.result : null;
+}
 
 const checkPassword: Handler<'check_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password } = params;
@@ -129,11 +153,12 @@ export async function verifyOwnPassword(
   const shown = context.state().sessions.get(requester.session)?.gateway
     ? { visitor: caller.fingerprint.slice(0, 32) }
     : {};
-  return {
-    userId,
-    password_version: await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown),
-  };
+  const { password_version } = await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown);
+  return { userId, password_version };
 }
+
+/** The fields of a log entry about a right password. */
+type Verified = Pick<Payloads['login'], 'password_version' | 'rehash'>;
 
 /** An invitation whose secret the caller has, and the address that a gateway reports. */
 interface Shown {
@@ -153,19 +178,16 @@ export async function verifyLogin(
   password: string,
   timeoutMs: number,
   shown: Shown,
-): Promise<Pick<Payloads['login'], 'password_version' | 'rehash'>> {
-  const { state, passwords, clock, medianClock } = context;
-  const password_version = await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown);
+): Promise<Verified> {
+  const { state, clock, medianClock } = context;
+  const verified = await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown);
+  const { password_version } = verified;
   const user = state().users.get(userId);
   // The state machine refuses a password that has changed meanwhile, and repeats a stored reply.
   if (user?.password.version !== password_version || hasStoredReply(context, requester.request))
     return { password_version };
   requireUnexpiredPassword(user, clock.elapsedMs, medianClock.nowMs());
-  if (!needsRehash(state(), user.password)) return { password_version };
-  // Every spelling that matched the old hash has this NFC form. The account's own lane has no guesses to wait for.
-  const hashing = passwords.hash(password.normalize('NFC'), { lane: `user ${userId}`, subject: userId });
-  const rehash = await hashing.catch(nullOn('OVERLOADED'));
-  return { password_version, ...(rehash && { rehash }) };
+  return needsRehash(state(), user.password) ? verified : { password_version };
 }
 
 /** Reports whether a login failed because its password was wrong, rather than expired. */
@@ -174,7 +196,7 @@ export function isWrongPassword(error: unknown): boolean {
 }
 
 /**
- * Verifies a password with throttling, and returns its version. A failure is logged.
+ * Verifies a password with throttling. A failure is logged.
  * @throws MtError BAD_CREDENTIALS, with the same message and timing for an unknown user; TOO_MANY_ATTEMPTS.
  */
 async function verifyPassword(
@@ -185,7 +207,7 @@ async function verifyPassword(
   password: string,
   timeoutMs: number,
   shown: Shown,
-): Promise<number> {
+): Promise<Verified> {
   await engine.readBarrier(timeoutMs); // the account may have been made a moment ago, on another tracker
   const loggedName = state().users.has(userId) ? userId : digestOfName(key, userId);
   const attempt = {
@@ -204,10 +226,11 @@ async function verifyPassword(
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
   const lane = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
-  if (await passwords.verify(password, stored, { lane, subject: userId })) {
+  const match = await passwords.verify(password, stored, { lane, subject: userId });
+  if (match) {
     // Guesses that were sent together have all passed the first check.
     requireNotThrottled();
-    return stored!.version;
+    return { password_version: stored!.version, ...match };
   }
   // Log the failure, so that its count survives a failover. The state machine replies with the error.
   await proposeAs(engine, requester, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });

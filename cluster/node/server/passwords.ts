@@ -2,8 +2,8 @@
 // by address, so a flood of logins from one address delays nobody else. An unknown user takes as long as a wrong
 // password.
 //
-// A client retries a call that gets no response within seconds. The retry joins the job that is already queued.
-// Otherwise a queue that once grew that long would never drain.
+// A daemon up to 0.8.0 retries a call that gets no response within seconds. The retry joins the job that is already
+// queued. Otherwise a queue that once grew that long would never drain.
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { PasswordHash } from '../../state/log/types.ts';
@@ -36,12 +36,18 @@ interface HashRequest {
   readonly subject: string;
 }
 
+/** The result for a right password. */
+interface Match {
+  /** The password's hash at the current cost, if the stored one is weaker. */
+  readonly rehash?: PasswordHash;
+}
+
 /** Hashes and verifies passwords with scrypt, in a queue that is fair between addresses. */
 export class Passwords {
   readonly #queue = new FairQueue({ atOnce: AT_ONCE, waitingMax: WAITING_MAX });
   readonly #state: () => State;
   readonly #hashing = new Map<string, Promise<PasswordHash>>();
-  readonly #verifying = new Map<string, Promise<boolean>>();
+  readonly #verifying = new Map<string, Promise<Match | null>>();
 
   constructor(state: () => State) {
     this.#state = state;
@@ -49,27 +55,25 @@ export class Passwords {
 
   /** Hashes a password with a new salt. @throws MtError OVERLOADED if the queue is full. */
   hash(password: string, { lane, subject }: HashRequest): Promise<PasswordHash> {
-    return shared(this.#hashing, [lane, subject, password], async () => {
-      const salt = randomBytes(SALT_SIZE);
-      const cost = currentCost(this.#state());
-      const hash = Uint8Array.from(await this.#queue.run(lane, () => derive({ password, salt, cost })));
-      return { ...cost, salt, hash };
-    });
+    const job = () => newHash(password, currentCost(this.#state()));
+    return shared(this.#hashing, [lane, subject, password], () => this.#queue.run(lane, job));
   }
 
   /**
    * Verifies a password, also in its NFC and NFD forms, since systems and keyboards differ.
-   * @param stored null for an unknown user, which gives false after the same work.
+   * @param stored null for an unknown user, which takes the same work.
+   * @returns null for a wrong password or an unknown user.
    * @throws MtError OVERLOADED
    */
-  verify(password: string, stored: PasswordHash | null, { lane, subject }: HashRequest): Promise<boolean> {
+  verify(password: string, stored: PasswordHash | null, { lane, subject }: HashRequest): Promise<Match | null> {
     const hash = Buffer.from(stored?.hash ?? []).toString('hex');
     return shared(this.#verifying, [lane, subject, password, hash], async () => {
       const costs = costsInUse(this.#state());
       for (const form of new Set([password, password.normalize('NFC'), password.normalize('NFD')])) {
-        if (await this.#queue.run(lane, () => matches(form, stored, costs))) return true;
+        const match = await this.#queue.run(lane, () => compare(form, stored, costs));
+        if (match) return match;
       }
-      return false;
+      return null;
     });
   }
 }
@@ -92,12 +96,28 @@ function costsInUse(state: State): Cost[] {
   return [currentCost(state)];
 }
 
-/** Compares a password with a hash. It runs scrypt once at each of `costs`, so that every account takes as long. */
-async function matches(password: string, stored: PasswordHash | null, costs: readonly Cost[]): Promise<boolean> {
+/**
+ * Compares a password with a hash. It runs scrypt once at each of `costs`, so that every account takes as long. For a
+ * weak hash, the run at the higher cost also yields its replacement.
+ */
+async function compare(password: string, stored: PasswordHash | null, costs: readonly Cost[]): Promise<Match | null> {
+  const others: PasswordHash[] = [];
   for (const cost of costs) {
-    if (cost.p !== stored?.p) await derive({ password, salt: new Uint8Array(SALT_SIZE), cost });
+    // Every spelling that matches the stored hash has this NFC form.
+    if (cost.p !== stored?.p) others.push(await newHash(password.normalize('NFC'), cost));
   }
-  return stored !== null && timingSafeEqual(await derive({ password, salt: stored.salt, cost: stored }), stored.hash);
+  if (stored === null) return null;
+
+  const hash = await derive({ password, salt: stored.salt, cost: stored });
+  if (!timingSafeEqual(hash, stored.hash)) return null;
+
+  const rehash = others.find(({ p }) => p > stored.p);
+  return rehash ? { rehash } : {};
+}
+
+async function newHash(password: string, cost: Cost): Promise<PasswordHash> {
+  const salt = randomBytes(SALT_SIZE);
+  return { ...cost, salt, hash: Uint8Array.from(await derive({ password, salt, cost })) };
 }
 
 /** Joins the running work with the same parts, or starts it. */

@@ -5,6 +5,7 @@ import { accountHandlers } from '../../../cluster/node/server/accounts.ts';
 import { adminHandlers } from '../../../cluster/node/server/admin-server.ts';
 import type { Caller, ServerContext } from '../../../cluster/node/server/context.ts';
 import { invitationHandlers } from '../../../cluster/node/server/invitations.ts';
+import { needsRehash } from '../../../cluster/node/server/passwords.ts';
 import { secondFactorHandlers } from '../../../cluster/node/server/second-factor.ts';
 import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
 import type { Applied, Command, PasswordHash } from '../../../cluster/state/log/types.ts';
@@ -101,8 +102,10 @@ export class Trackers {
       // scrypt would take nearly all of a run's time.
       passwords: {
         hash: async (password: string) => ({ ...passwordOf(password), p: this.parallelism }),
-        verify: async (password: string, stored: PasswordHash | null) =>
-          stored !== null && isEqual(passwordOf(password), stored),
+        verify: async (password: string, stored: PasswordHash | null) => {
+          if (stored === null || !isEqual(passwordOf(password), stored)) return null;
+          return needsRehash(world.state, stored) ? { rehash: { ...passwordOf(password), p: this.parallelism } } : {};
+        },
       },
       reaches: { of: () => undefined },
       budgets: { accounts: { take: () => {} } },

@@ -100,4 +100,34 @@ test('a short session ends after 12 hours, and earlier log rules ignore the requ
   }
 });
 
+/** Logs Ann in, and returns a function that sends the same change of her password each time. */
+async function passwordChangeAt(trackers: Trackers) {
+  await together(trackers, 'login', ANN);
+  const session = trackers.world.state.sessionsByFingerprint.get(fingerprintOf('machine 0'))!.id;
+  const params = { session, old_password: 'ann', new_password: 'new', request: trackers.requestOf('machine 0') };
+  return (key = 'machine 0') => trackers.send(key, 'change_password', params);
+}
+
+test('a repeated change of password gets the first reply and counts as no guess, but only under its key', async () => {
+  const trackers = new Trackers(World.ofToday().people('ann'));
+  const send = await passwordChangeAt(trackers);
+  assert.equal(await (await send()).finish(), { result: {} });
+  const { index } = trackers.world;
+
+  assert.equal(await (await send()).finish(), { result: {} });
+  assert.is(trackers.world.index, index);
+  safety.ok('error' in (await (await send('stranger')).finish()));
+});
+
+test('a repeated change of password succeeds, at whichever of its steps the first attempt is committed', async () => {
+  for (let stepCount = 0; stepCount < 8; stepCount++) {
+    const send = await passwordChangeAt(new Trackers(World.ofToday().people('ann')));
+    const first = await send();
+    const retry = send();
+    for (let step = 0; step < stepCount; step++) await Promise.resolve();
+    await first.finish();
+    assert.equal(await (await retry).finish(), { result: {} }, `after ${stepCount} steps`);
+  }
+});
+
 test.run();

@@ -1,12 +1,13 @@
 // The trackers' password checks: what they cost, also when clients repeat their calls.
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
+import { verifyLogin } from '../../../../cluster/node/server/accounts.ts';
 import '../../../harness/cheap-scrypt.cjs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Passwords } from '../../../../cluster/node/server/passwords.ts';
 import { safety } from '../../../harness/safety.ts';
-import { ok, World } from '../../state/world.ts';
+import { fingerprintOf, ok, World } from '../../state/world.ts';
 
 const test = suite('cluster/node passwords');
 
@@ -23,7 +24,7 @@ test('repetitions of a call add no work, and no other call gets its answer', asy
   // More than the queue holds.
   const repeated = Array.from({ length: 300 }, () => passwords.verify('secret', stored!, ann));
   const others = [passwords.verify('wrong', stored!, ann), passwords.verify('secret', changed, ann)];
-  assert.equal(await Promise.all([...repeated, ...others]), [...Array(300).fill(true), false, false]);
+  assert.equal(await Promise.all([...repeated, ...others]), [...Array(300).fill({}), null, null]);
 });
 
 /** Returns scrypt's p for each of its runs during `work`, sorted. */
@@ -52,7 +53,9 @@ test('an unknown user costs what every account costs, before, during and after t
     for (const stored of [...hashes, null]) {
       for (const typed of ['secret', 'wrong']) {
         const isRight = typed === 'secret' && stored !== null;
-        const costs = await costsOf(async () => safety.is(await passwords.verify(typed, stored, request), isRight));
+        const costs = await costsOf(async () =>
+          safety.is((await passwords.verify(typed, stored, request)) !== null, isRight),
+        );
         safety.equal(costs, expected);
       }
     }
@@ -65,6 +68,35 @@ test('an unknown user costs what every account costs, before, during and after t
   await expectCosts([old, strong], [1, 3]);
   ok(world.runCluster('reset_password', { user_id: 'ann', password: strong }));
   await expectCosts([strong], [3]);
+});
+
+test('the first login with an old hash takes four passes of scrypt, which include its replacement', async () => {
+  const world = World.ofToday(7);
+  const passwords = new Passwords(() => world.state);
+  const request = { lane: 'lab', subject: 'ann' };
+  const old = await passwords.hash('sécret', request);
+  ok(world.runCluster('add_user', { user_id: 'ann', password: old }));
+  ok(world.runCluster('upgrade', { version: 8 }));
+
+  const context = {
+    engine: { readBarrier: async () => {} },
+    state: () => world.state,
+    passwords,
+    clock: { elapsedMs: world.state.elapsed },
+    medianClock: { nowMs: () => world.at },
+  };
+  const caller = { remote: '192.0.2.1', fingerprint: fingerprintOf('laptop') };
+  const requester = { request: { client_id: 'new', seq: 1 } };
+  let rehash!: typeof old;
+  const costs = await costsOf(async () => {
+    rehash = (await verifyLogin(context as never, caller as never, requester as never, 'ann', 'sécret', 0, {})).rehash!;
+  });
+
+  assert.equal(costs, [1, 3]);
+  assert.is(rehash.p, 3);
+  safety.ok(rehash.salt.some((byte) => byte !== 0));
+  assert.equal(await passwords.verify('sécret'.normalize('NFD'), rehash, request), {});
+  safety.is(await passwords.verify('wrong', rehash, request), null);
 });
 
 test.run();
