@@ -1,6 +1,7 @@
 // One connection to the daemon for a command that runs for long, such as the page's server. It reconnects after the
 // daemon restarts.
 import type { ControlApi } from '../../codec/control/control-api.ts';
+import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';
 
@@ -32,7 +33,8 @@ export class DaemonClient {
     { signal, onEvent, unbounded = onEvent !== undefined }: DaemonCallOptions<M>,
   ): Promise<Result<ControlApi, M>> {
     const client = await this.#client();
-    const options = { signal, timeoutMs: this.timeoutMs, unbounded };
+    const timeoutMs = Math.max(this.timeoutMs, isPasswordCall(method, params) ? PASSWORD_CALL_MS_DEFAULT : 0);
+    const options = { signal, timeoutMs, unbounded };
     return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
   }
 

@@ -14,11 +14,12 @@ import { PATH_LENGTH_MAX } from '../../codec/limits.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { joinUnits } from '../../codec/text/typed-size.ts';
 import { WARNING_PREFIX } from '../../codec/text/warning.ts';
+import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from '../client/control-client.ts';
 import { folderRoots } from '../client/folders.ts';
 import { socketPath } from '../client/socket-path.ts';
-import { GROUP_PATH_ARGUMENTS, groupArg, positionalsOf } from '../input/arguments.ts';
+import { GROUP_PATH_ARGUMENTS, groupArg, hasFlag, positionalsOf } from '../input/arguments.ts';
 import { type GroupPath, type PathOptions, readGroupPath } from '../input/group-paths.ts';
 import { withSlashes } from '../render/paths.ts';
 import type { TransferProgress } from '../render/progress.ts';
@@ -242,7 +243,9 @@ export abstract class BaseCommand extends Command {
     options: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void } = {},
   ): Promise<Result<ControlApi, M>> {
     const client = await this.client();
-    return client.call(method, params, { signal: this.signal, timeoutMs: this.timeoutMs, ...options });
+    const needsLonger = isPasswordCall(method, params) && !hasFlag(this.argv, '--timeout');
+    const timeoutMs = needsLonger ? PASSWORD_CALL_MS_DEFAULT : this.timeoutMs;
+    return client.call(method, params, { signal: this.signal, timeoutMs, ...options });
   }
 
   /** Sends a request that reads a file, and shows its progress in a bar until it ends. */

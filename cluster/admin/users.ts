@@ -9,6 +9,7 @@ import { printable, requireId, requirePassword } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
 import { authenticatorReminder, removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
 import { guestChangeLine, withGuestMark } from '../../codec/tracker/guest-text.ts';
+import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
@@ -168,7 +169,8 @@ export const users: Subcommand = {
       withCluster(values, env, (cluster) => {
         if (isNew) requireProtocol8(cluster, `users ${verb}`);
         if (method === 'set_guest' && cluster.version < PROTOCOL_SINCE.guests) throw needsNewerTrackers('A guest');
-        return cluster.call(method, params, { timeoutMs: ADMIN_TIMEOUT_MS });
+        const timeoutMs = isPasswordCall(method, params) ? PASSWORD_CALL_MS_DEFAULT : ADMIN_TIMEOUT_MS;
+        return cluster.call(method, params, { timeoutMs });
       });
     const [json, lines] = await VERBS[verb]!({ user_id, flags: values, call });
     print({ user_id, ...json }, lines.join('\n'));

@@ -15,6 +15,7 @@ import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../codec/http/pictures.ts';
 import * as codec from '../../codec/limits.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
+import { PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/base/system/listen-defaults.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
@@ -232,6 +233,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       'the same options',
     ],
     ['wait for a quorum', time(tracker.COMMAND_MS_DEFAULT), '`--timeout`'],
+    ['wait for a command with a password', time(PASSWORD_CALL_MS_DEFAULT), '`--timeout`'],
     ['silence after which a daemon counts as offline', time(codec.LEASE_MS), ''],
     ['life of a ticket', time(codec.TICKET_TTL_MS), 'without trackers, a running transfer ends when its ticket does'],
   ],

@@ -13,7 +13,7 @@ import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
 import { TrackerClient, type TrackerClientOptions } from '../../network/trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { Browser } from './browser.ts';
-import { PASSWORD_CALL_OPTIONS, PasswordCheckCache } from './passwords.ts';
+import { PasswordCheckCache } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 /** The maximum number of active sessions. Each has a connection to a tracker. */
@@ -101,8 +101,8 @@ export class Browsers {
     const login = { user_id: userId, password, otp, address: peers.addresses.main, browser };
     try {
       const { session } = await (code === undefined
-        ? client.command('browser_login', login, PASSWORD_CALL_OPTIONS)
-        : client.command('browser_join', { ...login, ...this.invitationOf(code) }, PASSWORD_CALL_OPTIONS));
+        ? client.command('browser_login', login)
+        : client.command('browser_join', { ...login, ...this.invitationOf(code) }));
       log.info({ user: userId, kind, visitor }, 'a member logged in');
       return { nonce, token: session, userId };
     } catch (error) {

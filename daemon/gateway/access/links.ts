@@ -14,7 +14,7 @@ import type { TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { PathPort, ReadAccess } from '../../transfers/reader/ports.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
-import { PASSWORD_CALL_OPTIONS, PasswordCheckCache } from './passwords.ts';
+import { PasswordCheckCache } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 const ACTIVE_MAX = 512;
@@ -54,8 +54,7 @@ export class Links {
   async unlock(secret: LinkPass['secret'], password: string, visitor: string): Promise<Proof> {
     if (!v.is(passwordSchema, password)) throw new MtError('BAD_CREDENTIALS', 'The password is wrong');
     try {
-      return (await this.#parts.client.command('unlock_link', { secret, password, visitor }, PASSWORD_CALL_OPTIONS))
-        .proof;
+      return (await this.#parts.client.command('unlock_link', { secret, password, visitor })).proof;
     } catch (error) {
       if (isMtError(error, 'BAD_CREDENTIALS')) this.#parts.log.warn({ kind: 'link', visitor }, 'a login failed');
       if (isMtError(error, 'OUTCOME_UNKNOWN')) throw new MtError('TIMEOUT', 'The password was not answered');

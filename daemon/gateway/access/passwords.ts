@@ -8,10 +8,6 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
 
-/**
- * Call options for a password check. The timeout is long because a busy tracker checks passwords after its other work.
- */
-export const PASSWORD_CALL_OPTIONS = { timeoutMs: 45_000 } as const;
 const REMEMBERED_MAX = 4_096;
 /** How long the gateway caches that a password was wrong. */
 export const REFUSAL_TTL_MS = 60_000;

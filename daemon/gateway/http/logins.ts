@@ -8,11 +8,11 @@ import { requireId } from '../../../codec/ids.ts';
 import { BROWSER_TTL_MS } from '../../../codec/limits.ts';
 import { readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
+import { PASSWORD_CALL_MS_DEFAULT } from '../../../codec/tracker/password-calls.ts';
 import { generateCode } from '../../control/accounts/invitations.ts';
 import { secondFactorHandlers } from '../../control/accounts/second-factor.ts';
 import type { Browser } from '../access/browser.ts';
 import { type Credential, isShortSession, type Login } from '../access/browsers.ts';
-import { PASSWORD_CALL_OPTIONS } from '../access/passwords.ts';
 import { browserNameOf } from './browser-name.ts';
 import type { RouteContext } from './context.ts';
 import { cookieOf, type Exchange, readJson, setCookie } from './exchange.ts';
@@ -107,16 +107,12 @@ export class Logins {
         );
     await this.#context.guard.passwords.use(exchange.visitor, async () => {
       try {
-        await browser.client.command(
-          'change_password',
-          { old_password, new_password, login_code },
-          PASSWORD_CALL_OPTIONS,
-        );
+        await browser.client.command('change_password', { old_password, new_password, login_code });
         await renew();
       } catch (error) {
         if (isMtError(error, 'BAD_CREDENTIALS')) throw new MtError('BAD_CREDENTIALS', 'The current password is wrong');
-        // If the response is lost, the repeated command finds its session revoked. The new password then shows whether
-        // the change was applied.
+        // If the response is lost, a tracker up to 0.8.0 refuses the retry, whose session is revoked. The new password
+        // then shows whether the change was applied.
         if (!isMtError(error, 'NOT_LOGGED_IN', 'OUTCOME_UNKNOWN') || !(await renew())) throw error;
       }
     });
@@ -132,7 +128,7 @@ export class Logins {
   ): Promise<object> {
     const params = {
       ...(await readJson(exchange, controlApi[method].params)),
-      timeout_ms: PASSWORD_CALL_OPTIONS.timeoutMs,
+      timeout_ms: PASSWORD_CALL_MS_DEFAULT,
     };
     const handler = secondFactorHandlers({ client, session: { userId } })[method] as (
       params: object,

@@ -7,7 +7,6 @@ import { passwordSchema } from '../../../codec/ids.ts';
 import { pathFields } from '../../../codec/tracker/lock-api.ts';
 import { purgePath } from '../../control/files/purge.ts';
 import type { Browser } from '../access/browser.ts';
-import { PASSWORD_CALL_OPTIONS } from '../access/passwords.ts';
 import type { RouteContext } from './context.ts';
 import { explainOldTrackers } from './errors.ts';
 import { type Exchange, readJson } from './exchange.ts';
@@ -36,7 +35,7 @@ export class PurgeRoute {
   async #requirePassword({ visitor }: Exchange, { client }: Browser, password: string): Promise<void> {
     const { guard, log } = this.#context;
     try {
-      await guard.passwords.use(visitor, () => client.command('check_password', { password }, PASSWORD_CALL_OPTIONS));
+      await guard.passwords.use(visitor, () => client.command('check_password', { password }));
     } catch (error) {
       if (!isMtError(error, 'BAD_CREDENTIALS')) throw error;
       log.warn({ kind: 'browser', visitor }, 'a login failed');

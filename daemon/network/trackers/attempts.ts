@@ -7,8 +7,6 @@ export interface RetryState {
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
   readonly isUrgent: boolean;
-  /** The timeout of each attempt after the first. */
-  retryMs: number;
   /** A tracker may have accepted the command. */
   uncertain: boolean;
   /** Why the last attempt failed. */

@@ -11,6 +11,7 @@ import { isMtError, MtError, noQuorum, notLoggedIn } from '../../../codec/errors
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
+import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../../codec/tracker/password-calls.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
@@ -45,11 +46,6 @@ import { WITHOUT_SESSION } from './without-session.ts';
 export const COMMAND_MS_DEFAULT = 10_000;
 /** The timeout of one attempt. Another tracker is then tried, under the same request id. */
 const ATTEMPT_MS_MAX = 3_000;
-/**
- * That timeout for the retries of a command with a password: a busy tracker hashes for seconds, and the next would
- * start again. The first attempt stays short, so that an isolated tracker is left in time.
- */
-const HASHING_ATTEMPT_MS_MAX = 7_000;
 /** The extra wait for a tracker's own NO_QUORUM, which it sends at the deadline. */
 const GRACE_MS = 250;
 const RETRY_MS = 60;
@@ -68,7 +64,7 @@ export type CommandParams<M extends CommandMethod> = Omit<Params<TrackerApi, M>,
 
 /** The timeout, cancellation and session of one tracker call. */
 export interface CallSettings {
-  /** The timeout of the whole call; default COMMAND_MS_DEFAULT. */
+  /** The timeout of the whole call; default COMMAND_MS_DEFAULT, or PASSWORD_CALL_MS_DEFAULT with a password. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /** Overrides the current session, because the outbox also sends for sessions that have ended. */
@@ -212,8 +208,8 @@ export class TrackerClient {
     settings: CommandSettings = {},
   ): Promise<Result<TrackerApi, M>> {
     const session = this.#sessionFor(method, settings);
-    const attempts = this.#begin(method, settings);
-    if ('password' in params || 'new_password' in params) attempts.retryMs = HASHING_ATTEMPT_MS_MAX;
+    const isHashed = isPasswordCall(method, params);
+    const attempts = this.#begin(method, isHashed ? { timeoutMs: PASSWORD_CALL_MS_DEFAULT, ...settings } : settings);
     const own = settings.request ? null : await this.#takeId(attempts);
     try {
       return await this.#repeat(attempts, (connection, timeoutMs) => {
@@ -222,7 +218,15 @@ export class TrackerClient {
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
         requireKnownFields(connection, full);
         const shaped = withoutNewerParams(method, full, connection.rpc.version);
-        return connection.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
+
+        // A hash may take until the deadline, since the next tracker would start again. A tracker without a quorum
+        // still reports that after `timeoutMs`, and a dead one fails the liveness check.
+        const hashingMs = isHashed ? Math.max(0, attempts.deadlineMs - performance.now() - timeoutMs) : 0;
+        return connection.rpc.call(method, shaped, {
+          timeoutMs,
+          graceMs: GRACE_MS + hashingMs,
+          signal: attempts.signal,
+        });
       });
     } catch (error) {
       if (isMtError(error, 'CLIENT_EXPIRED') && own) {
@@ -388,7 +392,6 @@ export class TrackerClient {
       method,
       signal: AbortSignal.any(signals),
       deadlineMs,
-      retryMs: ATTEMPT_MS_MAX,
       isUrgent,
       uncertain: false,
       lastError: null,
@@ -441,8 +444,7 @@ export class TrackerClient {
       const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
       if (leftMs <= 0) throw deadlineErrorOf(attempts, this.connectionError);
       try {
-        const attemptMs = attempts.lastError ? attempts.retryMs : ATTEMPT_MS_MAX;
-        const answer = send(connection, Math.min(this.#connector.timeoutFactor * attemptMs, leftMs));
+        const answer = send(connection, Math.min(this.#connector.timeoutFactor * ATTEMPT_MS_MAX, leftMs));
         return await this.#connector.awaitResponse(connection, answer);
       } catch (error) {
         if (attempts.signal.aborted || !isRetryable(error))

@@ -517,7 +517,8 @@ for (const { words, method = words[0]!, params, inJson: other, json, shows, inpu
     if (ahead !== undefined) assert.is(server.calls.shift()?.method, ahead);
     if (besides !== undefined) assert.is(server.calls.pop()?.method, besides);
     assert.equal(server.onlyCall, { method, params });
-    assert.is(server.calls[0]!.params.timeout_ms, 10_000);
+    const hasPassword = /password":"/.test(JSON.stringify(params)) || method === 'operator_reset_password';
+    assert.is(server.calls[0]!.params.timeout_ms, hasPassword ? 45_000 : 10_000);
 
     server.calls.length = 0;
     const inJson = [...words, '--json', '--timeout', '2.5'];

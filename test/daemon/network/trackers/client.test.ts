@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -222,18 +223,16 @@ test('an expired client is replaced when nothing was sent under it, and never af
   await work;
 });
 
-test('a tracker gets longer for the retry of a command with a password', async () => {
-  const timeouts: number[] = [];
-  const note = (_params, { timeoutMs }) => {
-    if (timeouts.push(timeoutMs) === 2) throw new MtError('NO_QUORUM', 'busy');
-    return {};
+test('a password whose hash outlasts an attempt is hashed by one of three trackers', async () => {
+  let hashCount = 0;
+  const create_user = (_params, { timeoutMs }) => {
+    hashCount++;
+    return sleep(timeoutMs + 500, {});
   };
-  const one = await tracker(1, { create_group: note, create_user: note });
-  const { client: daemon } = client([one.address]);
-  await daemon.command('create_group', { group_id: 'g' }, { timeoutMs: 60_000 });
-  await daemon.command('create_user', { user_id: 'ann', password: 'pw' }, { timeoutMs: 60_000 });
-  assert.is(timeouts[1], timeouts[0]);
-  assert.ok(timeouts.at(-1)! > 2 * timeouts[0]!, `${timeouts}`);
+  const trackers = await Promise.all([1, 2, 3].map((number) => tracker(number, { create_user })));
+  const { client: daemon } = client(trackers.map(({ address }) => address));
+  await daemon.command('create_user', { user_id: 'ann', password: 'pw' });
+  assert.is(hashCount, 1);
 });
 
 test('a command whose patience ends takes no other one along', async () => {
