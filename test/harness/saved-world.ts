@@ -2,6 +2,7 @@
 // daemon's database records absolute paths, inodes and mtimes, which no copy keeps. Restoring rewrites them, so that
 // the daemon finds every file as it left it. Archived files keep the age that they had when the world was saved; they
 // would otherwise expire with the fixture.
+import { hash } from 'node:crypto';
 import {
   chmodSync,
   existsSync,
@@ -11,10 +12,11 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import Database from 'better-sqlite3';
 import { clockOffBy } from './clock.ts';
@@ -92,10 +94,21 @@ export function restoreWorld(archive: string, root: string): number {
     relocate(join(root, database), { from: saved.root, to: root }, byInode);
   }
   for (const database of globSync(FOLDER_STORES, { cwd: root })) restamp(join(root, database), root, byInode);
+  for (const record of globSync(`${root}/*/${STATE}/peer/snapshots/*.json`)) relocateSnapshot(record, root, byInode);
   const savedAtMs = Math.max(...saved.entries.map(({ mtimeNs }) => Number(mtimeNs) / 1e6));
   for (const database of globSync([STORES, FOLDER_STORES], { cwd: root }))
     postponeExpiry(join(root, database), Math.floor(Date.now() - savedAtMs));
   return savedAtMs;
+}
+
+/** In release 0.8.0, a snapshot's record is named after its directory's path, and has that directory's inode. */
+function relocateSnapshot(path: string, root: string, byInode: ReadonlyMap<string, SavedEntry>): void {
+  const record = JSON.parse(readFileSync(path, 'utf8'));
+  const directory = join(root, byInode.get(record.inode)!.path);
+  const { ino, birthtimeNs } = lstatSync(directory, { bigint: true });
+  const relocated = { ...record, inode: String(ino), born: record.born && String(birthtimeNs) };
+  rmSync(path);
+  writeFileSync(join(dirname(path), `${hash('sha256', directory)}.json`), JSON.stringify(relocated));
 }
 
 /** The trackers need no such change: their versions age only while they run. */

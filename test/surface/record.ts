@@ -207,7 +207,9 @@ async function teams(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     'list_snapshots team',
     'download_snapshot team first copy-of-first',
     'download_snapshot team first copy-of-first --check',
+    'download_snapshot team first copy-of-first --update',
     'download_file team notes/ copy-of-notes',
+    'download_file team notes/ copy-of-notes --update',
     'remove_file team plan.txt',
     'list_files team --removed',
     'rewind team --to first --dry-run',
@@ -443,4 +445,12 @@ async function operator(surface: Surface, ann: Daemon, cat: Daemon): Promise<voi
     await run(`operator ${line}`);
   }
   surface.visited.add('operator');
+  if (!surface.commands.has('archive_group')) return;
+
+  // Release 0.8.0 added guests and archived groups.
+  const invitation = await surface.run<{ code: string }>(ann, 'invite office --guest');
+  await until('the removed user is logged out', async () => (await cat.ok('whoami')).user_id === null);
+  await cat.ok('join', invitation!.code, 'gus', 'pw');
+  for (const line of ['archive_group office --yes', 'archive_group office --off']) await surface.run(ann, line);
+  for (const line of ['guest gus --off', 'archive_group annex']) await run(`operator ${line}`);
 }

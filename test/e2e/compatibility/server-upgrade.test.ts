@@ -153,4 +153,40 @@ for (const release of releasesSince('0.7.0'))
     ),
   );
 
+for (const release of releasesSince('0.8.0'))
+  test(
+    `${release}: its guest, archived group and undo period stay, and its tree downloads are updated in place`,
+    inWorld(
+      async (world) => {
+        const server = new Computer(world, 'server');
+        onLoopback(server, world);
+        restoreWorldAtItsDate(serverDataOf(release), world);
+        try {
+          await server.ok('server', 'start');
+          safety.is((await server.ok('server', 'status')).undo_days, 365);
+          await server.ok('wait', 'lab');
+          await server.fails('FORBIDDEN', 'remove_file', 'data', 'set/same.txt');
+
+          await server.ok('download_file', 'data', 'set/', 'Set', '--update');
+          await server.ok('download_snapshot', 'data', 'second', 'Snapshot', '--update');
+          for (const copy of ['Set', 'Snapshot/set']) {
+            safety.equal(readdirSync(server.path(copy)), ['labels.csv', 'same.txt']);
+            safety.is(readFileSync(server.path(copy, 'labels.csv'), 'utf8'), 'second');
+          }
+
+          await server.ok('logout');
+          await server.ok('login', 'gus', 'pw-gus-of-data');
+          safety.is((await server.ok('whoami')).guest, true);
+          await server.fails('NO_SUCH_GROUP', 'list_files', 'lab');
+        } catch (error) {
+          console.error(server.logs());
+          throw error;
+        } finally {
+          await server.die();
+        }
+      },
+      { trackerCount: 1, addresses: serverDataAddresses(release) },
+    ),
+  );
+
 test.run();
