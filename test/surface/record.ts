@@ -453,4 +453,6 @@ async function operator(surface: Surface, ann: Daemon, cat: Daemon): Promise<voi
   await cat.ok('join', invitation!.code, 'gus', 'pw');
   for (const line of ['archive_group office --yes', 'archive_group office --off']) await surface.run(ann, line);
   for (const line of ['guest gus --off', 'archive_group annex']) await run(`operator ${line}`);
+  // Release 0.8.0 failed at this flag.
+  if (surface.lines.has('mt gateway --spooled')) await run('operator archive_group office --yes');
 }

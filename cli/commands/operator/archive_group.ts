@@ -12,8 +12,10 @@ export default class OperatorArchiveGroup extends OperatorCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OperatorArchiveGroup);
-    const request = { group_id: requireId('group', args.group_id), on: !flags.off, force: flags.yes };
-    const report = await this.change(flags, (fields) => this.rpc('operator_archive_group', { ...request, ...fields }));
+    const request = { group_id: requireId('group', args.group_id), on: !flags.off };
+    const report = await this.change(flags, ({ yes, ...code }) =>
+      this.rpc('operator_archive_group', { ...request, ...code, force: yes === true }),
+    );
     const { json, text } = archivingAnswer(request.group_id, request.on, report);
     this.done(json, text);
   }
