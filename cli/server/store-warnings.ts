@@ -3,18 +3,19 @@
 
 import { join } from 'node:path';
 import { causeOf, hasCause } from '../../codec/causes/causes.ts';
-import type { FolderRoot } from '../../codec/control/folder-api.ts';
+import type { FolderRoot, FolderRow } from '../../codec/control/folder-api.ts';
 import type { TeamGroups } from '../../codec/control/supervision.ts';
 import type { StoreStatus as Shown } from '../../codec/control/top-folder-api.ts';
 import type { Reason } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { ControlClient } from '../client/control-client.ts';
-import { type DaemonRpc, folderRoots } from '../client/folders.ts';
+import { type DaemonRpc, folderRoots, foldersIfKnown } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { logFile, storedOptions } from './files.ts';
+import { keeperWarning } from './keeper-warnings.ts';
 import {
   errorSentenceOf,
   RESTART_COMMANDS,
@@ -35,6 +36,8 @@ export interface StoreWarningInput {
   readonly store: Pick<StoreStatus, 'path' | 'state'> | null;
   /** The folders of the member's daemon on this computer. */
   readonly folders: readonly FolderRoot[];
+  /** Their states; null if the daemon gave none, and absent if it was not queried. */
+  readonly states?: readonly FolderRow[] | null | undefined;
   /** The store's response; null if it gave none, and absent if it was not queried. */
   readonly shown?: Shown | null | undefined;
   readonly socket: string;
@@ -53,8 +56,10 @@ export async function withStoreWarnings(
   const socket = storeSocketOf(options);
   const { store } = status;
   const storeTimeoutMs = RESPONSE_MS_MAX + teamGroups.on.length * RESPONSE_MS_PER_GROUP;
-  const [folders, shown] = await Promise.all([
-    withDaemonRpc(socketPath(options.socket as string | undefined, process.env), signal, folderRoots),
+  const daemonSocket = socketPath(options.socket as string | undefined, process.env);
+  const [folders, states, shown] = await Promise.all([
+    withDaemonRpc(daemonSocket, signal, folderRoots),
+    queriesStore && teamGroups.waiting.length > 0 ? withDaemonRpc(daemonSocket, signal, foldersIfKnown) : undefined,
     queriesStore && store?.state === 'running'
       ? withDaemonRpc(socket, signal, (rpc) => rpc('show_store', {}), storeTimeoutMs)
       : undefined,
@@ -64,7 +69,10 @@ export async function withStoreWarnings(
     store:
       store && shown ? { ...store, size: shown.size, ...(shown.state === 'missing' && { state: 'missing' }) } : store,
     undo_since: shown?.state === 'ok' ? undoSinceOf(shown.groups) : null,
-    warnings: [...status.warnings, ...storeWarnings({ teamGroups, store, folders: folders ?? [], shown, socket })],
+    warnings: [
+      ...status.warnings,
+      ...storeWarnings({ teamGroups, store, folders: folders ?? [], states, shown, socket }),
+    ],
   };
 }
 
@@ -78,6 +86,7 @@ export function storeWarnings(facts: StoreWarningInput): ServerWarning[] {
   const twice = store ? received.filter(({ group_id }) => teamGroups.on.includes(group_id)) : [];
   return [
     ...(waiting.length > 0 ? [notStored(aboutWaiting(waiting, store !== null))] : []),
+    ...keeperWarningsOf(facts),
     ...problemWarningsOf(facts),
     ...undoWarningsOf(shown?.groups ?? []),
     ...(shown?.groups ?? []).flatMap((group) => unlistedWarning(group, facts.socket) ?? []),
@@ -146,6 +155,17 @@ function isUnlisted(trouble: Reason): boolean {
 
 function notStored(message: string): ServerWarning {
   return { code: 'NOT_STORED', message };
+}
+
+function keeperWarningsOf({ teamGroups, folders, states }: StoreWarningInput): ServerWarning[] {
+  if (states === undefined) return [];
+  return folders
+    .filter(({ group_id, mode }) => mode !== 'send' && teamGroups.waiting.includes(group_id))
+    .flatMap(
+      ({ group_id, path }) =>
+        keeperWarning(group_id, states?.find((row) => row.group_id === group_id && row.path === path) ?? null) ?? [],
+    )
+    .slice(0, LISTED_MAX);
 }
 
 function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInput): ServerWarning[] {
