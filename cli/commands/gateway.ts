@@ -33,7 +33,11 @@ Run it on a computer that stays on. Members log in to its page or use WebDAV, wi
     'at-login': Flags.boolean({ description: 'Start it with these options whenever you log in', allowNo: true }),
     unattended: Flags.boolean({ description: 'Only warn of a fault in --packages, as a start at boot needs' }),
     stranded: Flags.boolean({ description: 'Instead of running, list the uploads that the trackers no longer know' }),
-    'copy-to': Flags.string({ description: 'With --stranded: copy them to DIR/<group_id>/<path>', helpValue: 'DIR' }),
+    spooled: Flags.boolean({ description: 'Instead of running, list all uploads that wait in the spool' }),
+    'copy-to': Flags.string({
+      description: 'With --stranded or --spooled: copy them to DIR/<group_id>/<path>',
+      helpValue: 'DIR',
+    }),
     discard: Flags.string({
       description: 'With --stranded: delete these from the spool; ids with commas, or all',
       helpValue: 'IDS',

@@ -27,8 +27,11 @@ const words = process.argv.slice(3);
 async function main(): Promise<void> {
   const args = parseArguments(words, process.env);
   if (args.stranded) {
-    const result = await runStranded(args.dataDir, args.stranded);
-    return void process.stdout.write(`${args.json ? JSON.stringify(result) : describeStranded(result)}\n`);
+    const { scope } = args.stranded;
+    const rows = await runStranded(args.dataDir, args.stranded);
+    return void process.stdout.write(
+      `${args.json ? JSON.stringify({ [scope]: rows }) : describeStranded(rows, scope)}\n`,
+    );
   }
   const packages = args.packages && new PackageDirectory(args.packages.path);
   if (args.packages?.isTyped && args.atLogin !== false) await requireIntactPackages(packages!);

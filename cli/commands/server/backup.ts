@@ -3,6 +3,7 @@ import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { NO_AT_LOGIN, ServerCommand } from '../../common/server-command.ts';
 import { backUpServer } from '../../server/backup.ts';
 import { storedOptions } from '../../server/files.ts';
+import { spooledUploads } from '../../server/spooled-uploads.ts';
 import { storeDirectoryOf } from '../../server/store.ts';
 
 export default class ServerBackup extends ServerCommand {
@@ -29,6 +30,7 @@ It has the accounts, groups and names of files, and no file's content. It contai
     const { args } = await this.parseLine(ServerBackup);
     const made = await backUpServer(this.absolutePath(args.file), await this.daemon(), this.signal);
     const store = storeDirectoryOf(storedOptions() ?? {});
+    const spooled = await spooledUploads(this.signal);
     const lines = [
       `Wrote and verified ${made.file}. It has the accounts, groups and names of files, and no file's content.`,
       'It contains the cluster key. Keep it secret, and on another computer.',
@@ -36,7 +38,8 @@ It has the accounts, groups and names of files, and no file's content. It contai
       ...(store
         ? [`To move this server, stop it before the backup, and take the store's files along too: ${store}`]
         : []),
+      ...spooled.lines,
     ];
-    this.done(made, lines.join('\n'));
+    this.done({ ...made, spooled: spooled.paths }, lines.join('\n'));
   }
 }

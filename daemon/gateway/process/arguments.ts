@@ -50,6 +50,8 @@ export interface GatewayArguments {
 
 /** The options of `mt gateway --stranded`, which handles uploads that the trackers no longer list. */
 export interface StrandedArguments {
+  /** `spooled` takes every upload in the spool, also those that the trackers list. */
+  readonly scope: 'stranded' | 'spooled';
   readonly copyTo: string | null;
   /** The ids of the uploads to discard, or `all`. */
   readonly discard: readonly string[];
@@ -114,13 +116,16 @@ export function defaultDataDir(env: NodeJS.ProcessEnv): string {
 function strandedOf(flags: ReturnType<typeof parse>): StrandedArguments | null {
   const copyTo = flags['copy-to'] as string | undefined;
   const discard = flags.discard as string | undefined;
-  if (flags.stranded !== true) {
+  const scope = flags.spooled === true ? 'spooled' : 'stranded';
+  if (flags[scope] !== true) {
     if (copyTo === undefined && discard === undefined) return null;
     throw usage('--copy-to and --discard need --stranded');
   }
-  if (flags['at-login'] !== undefined) throw usage('--stranded and --at-login do not go together');
+  if (scope === 'spooled' && (flags.stranded || discard !== undefined))
+    throw usage('--spooled does not go together with --stranded or --discard');
+  if (flags['at-login'] !== undefined) throw usage(`--${scope} and --at-login do not go together`);
   if (copyTo === '') throw usage('--copy-to needs a directory');
-  return { copyTo: copyTo ?? null, discard: discard?.trim().split(/[\s,]+/) ?? [] };
+  return { scope, copyTo: copyTo ?? null, discard: discard?.trim().split(/[\s,]+/) ?? [] };
 }
 
 /** Returns the tracker info file of this user's daemon, or else of this user's tracker. */
@@ -152,6 +157,7 @@ function parse(argv: readonly string[]): Record<string, string | boolean | undef
     'json',
     'at-login',
     'stranded',
+    'spooled',
     'unattended',
     'quiet',
     'full',

@@ -15,7 +15,9 @@ import { groupPathSchema } from '../../../codec/group-path.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { replaceFileSync, syncDirectorySync, syncFileSync } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
+import { stateError } from '../../base/system/disk-error.ts';
 import { TEMPORARY_PREFIX } from '../../folder/rules/ignore.ts';
+import { openDurably, type Sqlite } from '../../storage/database/database.ts';
 import { gatewayFiles } from '../process/data-dir.ts';
 import type { Upload } from './spool.ts';
 
@@ -59,6 +61,34 @@ export function listStranded(dataDir: string): StrandedUpload[] {
       `No gateway has compared a spool in ${dataDir} with the trackers yet`,
       'Start the gateway first, or name its directory with --data-dir.',
     );
+  }
+}
+
+/**
+ * Lists all complete uploads in the spool. The newest come first, so that a path's last version is copied under its
+ * own name.
+ * @throws MtError PATH_NOT_FOUND, PERMISSION
+ */
+export function listSpooled(dataDir: string): StrandedUpload[] {
+  const file = gatewayFiles(dataDir).store;
+  if (!existsSync(file))
+    throw new MtError(
+      'PATH_NOT_FOUND',
+      `No gateway's data can be read in ${dataDir}`,
+      "Run this as the gateway's user, with its --data-dir.",
+    );
+
+  let db: Sqlite | undefined;
+  try {
+    db = openDurably(file, () => {});
+    const rows = db
+      .prepare('SELECT id, user_id, group_id, path, size_bytes AS size, stored_at FROM uploads ORDER BY stored_at DESC')
+      .all();
+    return v.parse(v.array(strandedSchema), rows).filter((upload) => existsSync(fileOf(dataDir, upload)));
+  } catch (cause) {
+    throw stateError(`${file} cannot be read`, cause);
+  } finally {
+    db?.close();
   }
 }
 
