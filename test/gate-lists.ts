@@ -47,6 +47,7 @@ const LONG = files(
   'cluster/state/paths',
   'cluster/state/properties',
   'cluster/state/queries/activity',
+  'cluster/state/queries/guest-view',
   'cluster/state/random-trees',
   'cluster/state/rewind',
   'cluster/state/rules/files/locks',

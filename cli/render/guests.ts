@@ -5,10 +5,10 @@ import { plural } from './numbers.ts';
 export const OPEN_REGISTRATION_TEXT =
   "Anybody can create an account on this server, so a guest can make a second one and see every group's name.";
 
-/** States that a guest reads the group's past. @param preview null while the Trash is not counted. */
+/** States that guests see each other, and read the group's past. @param preview null while the Trash is not counted. */
 export function guestPastText(preview: GuestPreview | null): string {
   const count = preview && `${preview.is_partial ? 'at least ' : ''}${plural(preview.deleted_files, 'deleted file')}`;
-  return `A guest can read the Trash${count ? ` (${count})` : ''}, earlier versions and History, also from before they joined.`;
+  return `The guests of one group see each other. A guest can read the Trash${count ? ` (${count})` : ''}, earlier versions and History, also from before they joined.`;
 }
 
 /** As `guestPastText`, with the command that purges. */

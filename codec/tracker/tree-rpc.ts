@@ -414,7 +414,7 @@ export const treeReads = {
       horizon: countSchema,
       /**
        * The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers
-       * have forgotten its folders and copies.
+       * have forgotten its folders and copies, and the reader starts again from 0: a guest may get no earlier removal.
        */
       joined: countSchema,
       /** The log index at which the user's membership began. Trackers before release 0.8.0 do not send it. */

@@ -7,9 +7,12 @@ import { findSession } from '../../state/access/guards.ts';
 import { guestRefusal, isGuestCommand } from '../../state/access/guest-rights.ts';
 import type { ServerContext } from './context.ts';
 
-/** The reads and streams for guests. One without a `group_id` must itself keep to the caller's groups. */
+/**
+ * The reads and streams for guests. One without a `group_id` must itself keep to the caller's groups, and one of the
+ * past must ask cluster/state/queries/guest-view.ts.
+ */
 // biome-ignore format: one row for each subject
-const ALLOWED: ReadonlySet<string> = new Set<keyof TrackerApi>([
+const GUEST_READS = [
   'password_status', 'second_factor_status', 'check_password', 'operator_role', 'list_sessions',
   'heartbeat', 'goodbye', 'dial_back', 'watch_session', 'watch_tree', 'watch_file',
   'list_groups', 'list_own_groups', 'list_own_requests', 'list_members', 'list_colleagues', 'find_display_name',
@@ -21,7 +24,9 @@ const ALLOWED: ReadonlySet<string> = new Set<keyof TrackerApi>([
   'list_snapshot_names', 'describe_snapshot', 'list_snapshot_entries',
   'list_contents', 'count_copies', 'list_seeders', 'list_holders', 'locate_holders',
   'locate_file', 'locate_batch', 'get_manifest', 'check_holders', 'report_peer', 'call_peer',
-]);
+] as const satisfies (keyof TrackerApi)[];
+export type GuestRead = (typeof GUEST_READS)[number];
+const ALLOWED: ReadonlySet<string> = new Set(GUEST_READS);
 
 export interface GatedRequest {
   readonly method: keyof TrackerApi;

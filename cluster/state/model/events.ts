@@ -39,6 +39,11 @@ export type EventKey = Pick<HistoryEvent, 'log_index' | 'position'>;
 export const BEFORE_ALL_EVENTS: EventKey = { log_index: 0, position: 0 };
 export const AFTER_ALL_EVENTS: EventKey = { log_index: Number.MAX_SAFE_INTEGER, position: 0 };
 
+/** Returns the revision at which an event's path had the entry that the event is about. */
+export function subjectRevisionOf({ type, log_index }: HistoryEvent): number {
+  return type === 'removed' || type === 'lost' ? log_index - 1 : log_index;
+}
+
 /** The table of the groups' history events, which `mt history` lists. */
 export class Events {
   readonly table: Table<typeof EVENTS>;

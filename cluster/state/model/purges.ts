@@ -85,6 +85,15 @@ export class Purges {
     return path === '' ? 0 : Math.max(this.#row(group, '', path)?.at ?? 0, this.timeOf(group, parentOf(path)));
   }
 
+  /**
+   * Returns the revision at which the owner last named exactly this path, or 0. The result is too high, never too low,
+   * if that revision shares its millisecond with later ones, or precedes the retained history.
+   */
+  revisionOf(group: Group, path: string): number {
+    const row = this.#row(group, '', path);
+    return row ? Math.max(this.#state.revisions.latestAt(group, row.at), group.tree!.start) : 0;
+  }
+
   #rowsAt(group: Group, hash: string, path: string): Stored<typeof PURGES>[] {
     if (!group.tree?.purgeCount) return [];
     return [...new Set([hash, pastPrefixOf(hash)])].flatMap((key) => this.#row(group, key, path) ?? []);

@@ -26,7 +26,7 @@ const FILE_CHANGES: ReadonlySet<string> = new Set(['published', 'replaced', 'res
 /** Returns one filtered page of a group's changes, newest first. */
 export function listActivity(state: State, actor: Actor, query: ActivityQuery): ActivityPage {
   const group = requireSyncedGroup(state, actor, query.group_id);
-  const reader = new ActivityReader(state, group, query.before ?? AFTER_ALL_EVENTS, query.after ?? undefined);
+  const reader = new ActivityReader(state, actor, group, query.before ?? AFTER_ALL_EVENTS, query.after ?? undefined);
   const rows: Activity[] = [];
   let bytes = 0;
   for (const change of reader.changes(PAGE_EXAMINED_MAX, filterOf(state, group, query))) {
@@ -59,16 +59,16 @@ export function listRecent(state: State, actor: Actor): { rows: RecentRow[] } {
   let rows: RecentRow[] = [];
   for (const group of groups) {
     if (group.tree!.revision < (rows[RECENT_ROWS_MAX - 1]?.key.log_index ?? 0)) break;
-    rows = [...rows, ...recentIn(state, group, examinedMax)]
+    rows = [...rows, ...recentIn(state, actor, group, examinedMax)]
       .sort((a, b) => b.key.log_index - a.key.log_index)
       .slice(0, RECENT_ROWS_MAX);
   }
   return { rows };
 }
 
-function recentIn(state: State, group: Group, examinedMax: number): RecentRow[] {
+function recentIn(state: State, actor: Actor, group: Group, examinedMax: number): RecentRow[] {
   // Whatever follows the tree's revision, such as a new computer's fetches, has changed no file.
-  const reader = new ActivityReader(state, group, { log_index: group.tree!.revision + 1, position: 0 });
+  const reader = new ActivityReader(state, actor, group, { log_index: group.tree!.revision + 1, position: 0 });
   const names = new Set<string>();
   const entryIds = new Set<number>();
   const rows = new Map<string, RecentRow>();

@@ -2,11 +2,13 @@
 // looked up in the tree's history. That pairs the two events of a rename, and shows whether the file was purged since.
 import { fileNameOfPath, leafName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
+import type { Actor } from '../log/types.ts';
 import type { Entry } from '../model/entry.ts';
-import type { EventKey, HistoryEvent } from '../model/events.ts';
+import { type EventKey, type HistoryEvent, subjectRevisionOf } from '../model/events.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { type PathState, stateOf, stateOfPath } from '../tree/path-history.ts';
+import { type GuestView, guestViewOf } from './guest-view.ts';
 import { describeEvent } from './version-queries.ts';
 
 /** A history event, resolved to the entry that it changed. */
@@ -24,15 +26,17 @@ export interface EntryActivity {
 export class ActivityReader {
   readonly #state: State;
   readonly #group: Group;
+  readonly #guest: GuestView | null;
   readonly #events: Iterator<HistoryEvent, undefined>;
   /** Read from the table, and not yet examined. */
   readonly #ahead: HistoryEvent[] = [];
   #last: HistoryEvent | undefined;
   #examinedCount = 0;
 
-  constructor(state: State, group: Group, before: EventKey, after?: EventKey) {
+  constructor(state: State, actor: Actor, group: Group, before: EventKey, after?: EventKey) {
     this.#state = state;
     this.#group = group;
+    this.#guest = guestViewOf(state, actor, group);
     this.#events = state.events.before(group, before, after);
   }
 
@@ -53,7 +57,12 @@ export class ActivityReader {
       const isWanted = wants(event);
       if (!isWanted && !(removal && wants(removal))) continue;
       const change = this.#changeOf(event, removal);
-      if ((isWanted || change.from !== null) && !this.#isPurged(change)) yield change;
+      if ((!isWanted && change.from === null) || this.#isPurged(change)) continue;
+      if (this.#guest?.hidesPath(change.path, subjectRevisionOf(event))) continue;
+
+      // To a guest, what was moved out of a purged directory is new.
+      const isSourceHidden = change.from !== null && this.#guest?.hidesPath(change.from, event.log_index - 1);
+      yield isSourceHidden ? { ...change, from: null } : change;
     }
   }
 
@@ -74,7 +83,7 @@ export class ActivityReader {
     const { type, file, log_index: revision } = event;
     if (file === '' || type === 'purged') return { event, path: '', from: null, subject: null };
     const path = pathOfFileName(file);
-    const subject = this.#stateAt(path, type === 'removed' || type === 'lost' ? revision - 1 : revision);
+    const subject = this.#stateAt(path, subjectRevisionOf(event));
     const from = removal && pathOfFileName(removal.file);
     if (!from || !subject || this.#stateAt(from, revision - 1)?.id !== subject.id)
       return { event, path, from: null, subject };

@@ -141,8 +141,9 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
   const range =
     'FROM entries INDEXED BY entries_feed WHERE retired = 0 AND tree = ? AND (revision, dir, name) >= (?, ?, ?)';
   const sorted = 'ORDER BY revision, dir, name';
+  // The cursor names this row, so it is no tombstone, whose name may have been purged.
   const [end] = storage.query(
-    `SELECT revision, dir, name ${range} ${sorted} LIMIT 1 OFFSET ${SEARCHED_PER_CALL}`,
+    `SELECT revision, dir, name ${range} AND kind <> ${REMOVED} ${sorted} LIMIT 1 OFFSET ${SEARCHED_PER_CALL}`,
     number,
     ...first,
   );

@@ -16,7 +16,7 @@ import { fromHex } from '../base/bytes.ts';
 import { lostPrefixesOf } from '../base/past-contents.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Directory, Move } from '../model/directories.ts';
-import type { Entry } from '../model/entry.ts';
+import { ENTRY_KINDS, type Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
@@ -60,12 +60,23 @@ const positionSchema = v.strictObject({
 });
 type Position = v.InferOutput<typeof positionSchema> & { readonly revision: number };
 
+/** Where a page starts. Removals and moves up to the revision `hiddenUntil` are left out, also from its cursor. */
+type Start = Position & { readonly hiddenUntil: number };
+
 /** A row that was read, and what it adds to the feed. */
 type Item = readonly [Position, Change | null];
 
 /** Returns one page of the changes to a group's tree after the requested revision. */
-export function feedPage(state: State, group: Group, request: FeedRequest, rowsMax = Number.POSITIVE_INFINITY): Page {
-  const start = positionOf(group, request);
+export function feedPage(
+  state: State,
+  group: Group,
+  request: FeedRequest & Pick<Start, 'hiddenUntil'>,
+  rowsMax = Number.POSITIVE_INFINITY,
+): Page {
+  const { hiddenUntil } = request;
+  const position = positionOf(group, request);
+  const start = { ...position, floor: Math.max(position.floor, hiddenUntil), hiddenUntil };
+
   const move = request.whole_move && request.after === null ? onlyMoveAfter(state, group, start.floor) : undefined;
   // On a single page, so that no reader is ever between the move and the rows that go with it.
   const page = move && pageFrom(state, group, { ...start, floor: move.revision }, rowsMax);
@@ -83,15 +94,15 @@ function onlyMoveAfter(state: State, { number, counts }: Group, since: number): 
   return pathProblem(from) === null && pathProblem(to) === null ? { from, to, revision } : undefined;
 }
 
-function pageFrom(state: State, group: Group, start: Position, rowsMax: number): Page {
+function pageFrom(state: State, group: Group, start: Start, rowsMax: number): Page {
   const changes: Change[] = [];
   let [bytes, next]: [number, string | null] = [0, null];
-  let last = start;
+  let last: Position = start;
   for (const [position, change] of itemsFrom(state, group, start)) {
     bytes += change ? bytesOf(change) : SKIPPED_BYTES;
     if (bytes > PAGE_BYTES_MAX || changes.length === rowsMax) {
-      const { revision, ...rest } = last;
-      next = revision + CURSOR_SEPARATOR + JSON.stringify(rest);
+      const { revision, floor, phase, dirs, name } = last;
+      next = revision + CURSOR_SEPARATOR + JSON.stringify({ floor, phase, dirs, name });
       break;
     }
     if (change) changes.push(change);
@@ -115,19 +126,19 @@ function positionOf({ tree }: Group, { since, after }: FeedRequest): Position {
   }
 }
 
-function* rowsFrom(state: State, { number }: Group, start: Position): Generator<readonly [Position, Entry]> {
+function* rowsFrom(state: State, { number }: Group, start: Start): Generator<readonly [Position, Entry]> {
   const { floor, phase, revision, dirs, name } = start;
   const first = phase === 'rows' ? [revision, dirs[0]!, storedName(name)] : [revision + 1, 0, ''];
   const entries = paged<Entry>((last, limit) => {
     const key = last ? [last.revision, last.dir.id, storedName(last.leaf)] : first;
-    return state.entries.select('feed', FEED_ROWS_SQL, number, ...key, limit);
+    return state.entries.select('feed', VISIBLE_ROWS, start.hiddenUntil, number, ...key, limit);
   });
   for (const entry of entries) {
     yield [{ floor, revision: entry.revision, phase: 'rows', dirs: [entry.dir.id], name: entry.leaf }, entry];
   }
 }
 
-function* itemsFrom(state: State, group: Group, start: Position): Generator<Item> {
+function* itemsFrom(state: State, group: Group, start: Start): Generator<Item> {
   const { floor, phase, revision, dirs } = start;
   const moves = paged<Move>((last, limit) => {
     const key = last ? [last.revision, last.dir + 1] : [revision, phase === 'rows' ? 0 : dirs[0]!];
@@ -147,9 +158,9 @@ function* itemsFrom(state: State, group: Group, start: Position): Generator<Item
   for (; move.done !== true; move = moves.next()) yield* expand(state, move.value, start);
 }
 
-function* expand(state: State, move: Move, start: Position): Generator<Item> {
+function* expand(state: State, move: Move, start: Start): Generator<Item> {
   const { revision } = move;
-  const { floor } = start;
+  const { floor, hiddenUntil } = start;
   const moved = state.directories.get(move.dir);
   const resumed = start.phase !== 'rows' && start.revision === revision && start.dirs[0] === move.dir ? start : null;
   if (resumed?.phase !== 'new paths') {
@@ -162,7 +173,14 @@ function* expand(state: State, move: Move, start: Position): Generator<Item> {
       entry.kind === 'removed' && entry.revision <= floor
         ? null
         : removalOf(state, moved.group, prefix + entry.leaf, revision);
-    yield* subtree(state, { childName, changeOf: removal }, moved, prefixBefore(state, moved, revision), at, resumed);
+    yield* subtree(
+      state,
+      { childName, changeOf: removal, hiddenUntil },
+      moved,
+      prefixBefore(state, moved, revision),
+      at,
+      resumed,
+    );
   }
   if (moved.lastMove !== revision) return;
   const at: Position = { floor, revision, phase: 'new paths', dirs: [moved.id], name: '' };
@@ -172,7 +190,7 @@ function* expand(state: State, move: Move, start: Position): Generator<Item> {
     entry.kind !== 'removed' && entry.revision < revision ? changeOf(entry) : null;
   yield* subtree(
     state,
-    { childName, changeOf: arrival },
+    { childName, changeOf: arrival, hiddenUntil },
     moved,
     '',
     at,
@@ -180,7 +198,7 @@ function* expand(state: State, move: Move, start: Position): Generator<Item> {
   );
 }
 
-interface Expansion {
+interface Expansion extends Pick<Start, 'hiddenUntil'> {
   /** Returns the name of a directory that is or was in `parent`, or null if it does not count as a child. */
   childName(child: Directory, parent: Directory): string | null;
   changeOf(entry: Entry, prefix: string): Change | null;
@@ -204,7 +222,7 @@ function* subtree(
     const stages = [0, 1].map((stage) =>
       paged<Entry>((last, limit) => {
         const after = storedName(last?.leaf ?? resumed?.name ?? '');
-        return state.entries.select('place', IN_DIRECTORY, dir.id, stage, after, limit);
+        return state.entries.select('place', IN_DIRECTORY, expansion.hiddenUntil, dir.id, stage, after, limit);
       }),
     );
     for (const [entry] of mergeByKey(stages, ({ leaf }) => leaf))
@@ -301,6 +319,8 @@ function changeOf(entry: Entry): Change {
 export const FEED_ROWS_SQL = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
 /** The SQL condition that selects the next directory moves of the change feed. */
 export const FEED_MOVES_SQL = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
-const IN_DIRECTORY = `dir = ? AND stage = ? AND name > ? ORDER BY name ${LIMIT}`;
+const IS_VISIBLE = `(kind <> ${ENTRY_KINDS.indexOf('removed')} OR revision > ?)`;
+const VISIBLE_ROWS = `${IS_VISIBLE} AND ${FEED_ROWS_SQL}`;
+const IN_DIRECTORY = `${IS_VISIBLE} AND dir = ? AND stage = ? AND name > ? ORDER BY name ${LIMIT}`;
 const NEXT_CHILD = `SELECT min(id) FROM (SELECT min(id) AS id FROM directories INDEXED BY directories_child WHERE parent = ? AND id >= ?
   UNION ALL SELECT min(dir) FROM moves INDEXED BY moves_child WHERE old_parent = ? AND dir >= ?)`;

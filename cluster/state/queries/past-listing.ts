@@ -3,10 +3,13 @@
 import type { PastPage, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
 import { lostPrefixesOf, NO_CONTENT, pastPrefixesOf } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
+import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
+import { paged } from '../storage/sequences.ts';
 import { FEED_MOVES_SQL, FEED_ROWS_SQL } from './feed.ts';
+import { type GuestView, guestViewOf } from './guest-view.ts';
 import type { GroupParams } from './queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -25,33 +28,30 @@ export function listPast(
   { group_id, after }: GroupParams & { readonly after: PastPosition | null },
 ): PastPage {
   const group = requireSyncedGroup(state, actor, group_id);
-  return after?.phase === 'paths' ? pathsAfter(state, group, after) : movesAfter(state, group, after ?? START);
+  const guest = guestViewOf(state, actor, group);
+  return (after?.phase === 'paths' ? pathsAfter : movesAfter)(state, group, after ?? START, guest);
 }
 
-function movesAfter({ directories }: State, { number }: Group, after: PastPosition): PastPage {
+function movesAfter({ directories }: State, { number }: Group, after: PastPosition, guest: GuestView | null): PastPage {
   const rows = directories.moves.select('age', FEED_MOVES_SQL, number, after.revision, after.dir + 1, 0, ROWS_MAX);
   const moves: PastPage['moves'] = [];
   let bytes = 0;
-  for (const { revision, dir, old_parent, old_name } of rows) {
+  for (const [index, move] of rows.entries()) {
+    const { revision, dir, old_parent, old_name } = move;
     const from = directories.get(old_parent).prefix + old_name;
     const to = directories.get(dir).prefix.slice(0, -1);
-    moves.push({ from, to });
+    if (!guest?.hidesMove(move)) moves.push({ from, to });
     bytes += ITEM_BYTES + 3 * (from.length + to.length);
-    if (bytes > PAGE_BYTES || moves.length === ROWS_MAX) return { moves, paths: [], next: { ...START, revision, dir } };
+    if (bytes > PAGE_BYTES || index + 1 === ROWS_MAX) return { moves, paths: [], next: { ...START, revision, dir } };
   }
   return { moves, paths: [], next: { ...START, phase: 'paths' } };
 }
 
-function pathsAfter(state: State, group: Group, after: PastPosition): PastPage {
-  const rows = state.entries.select(
-    'feed',
-    FEED_ROWS_SQL,
-    group.number,
-    after.revision,
-    after.dir,
-    storedName(after.name),
-    ROWS_MAX,
-  );
+function pathsAfter(state: State, group: Group, after: PastPosition, guest: GuestView | null): PastPage {
+  const rows = paged<Entry>((last, limit) => {
+    const { revision, dir, name } = last ? { revision: last.revision, dir: last.dir.id, name: last.leaf } : after;
+    return state.entries.select('feed', FEED_ROWS_SQL, group.number, revision, dir, storedName(name), limit);
+  });
   const paths: PastPage['paths'] = [];
   let bytes = 0;
   let count = 0;
@@ -65,7 +65,8 @@ function pathsAfter(state: State, group: Group, after: PastPosition): PastPage {
       paths.push({ path, marks });
       bytes += ITEM_BYTES * (1 + marks.length) + 3 * path.length;
     }
-    if (bytes > PAGE_BYTES || ++count === ROWS_MAX)
+    const isFull = bytes > PAGE_BYTES || ++count >= ROWS_MAX;
+    if (isFull && (marks.length > 0 || !guest?.hidesCursor(path)))
       return { moves: [], paths, next: { phase: 'paths', revision, dir: dir.id, name: leaf } };
   }
   return { moves: [], paths, next: null };

@@ -14,6 +14,7 @@ import { childrenOf, narrowScope, recordsAt, spanAt, stateAt, wholeTree } from '
 import { findCaseCollision } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
+import { type GuestView, guestViewOf } from './guest-view.ts';
 import { type ContentParams, resolveVersion } from './locating.ts';
 import { allPiecesServable, type GroupParams, type ServablePiecesOf } from './queries.ts';
 import { countComputers } from './store-queries.ts';
@@ -83,24 +84,30 @@ export function listDirectory(
   servablePiecesOf = allPiecesServable,
 ) {
   const { group, revision } = groupAt(state, actor, params);
-  return directoryIn(state, group, { ...params, revision }, detailsOf(params, servablePiecesOf));
+  return directoryIn(
+    state,
+    group,
+    { ...params, revision, guest: guestViewOf(state, actor, group) },
+    detailsOf(params, servablePiecesOf),
+  );
 }
 
 /** Returns one page of a directory as of a revision. It checks no rights. */
 export function directoryIn(
   state: State,
   group: Group,
-  params: { path: string; revision: number; from: string | null },
+  params: { path: string; revision: number; from: string | null; guest?: GuestView | null },
   details: AvailabilityOf | null,
 ) {
-  const { revision } = params;
+  const { revision, guest } = params;
   const entries: PathRow[] = [];
   let bytes = 0;
   const window = { since: revision, until: revision };
   const scope = narrowScope(state, wholeTree(state, group), params.path, window);
   for (const records of childrenOf(state, scope, window, leafName(params.from ?? ''))) {
-    if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
-    const row = rowAt(state, group, records, revision, details);
+    const row = guest?.hidesPath(records.path, revision) ? null : rowAt(state, group, records, revision, details);
+    if (bytes > PAGE_BYTES_MAX && (row || !guest?.hidesCursor(records.path)))
+      return { revision, entries, next: records.path };
     if (row) entries.push(row);
     if (row?.availability) bytes += DETAIL_BYTES;
     bytes += row ? ROW_BYTES_MAX + 3 * (row.path.length + (row.source ?? row.target ?? '').length) : SKIPPED_BYTES;

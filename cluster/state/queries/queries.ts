@@ -256,10 +256,15 @@ export function listSeeders(
   openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
 ) {
   const file = requireFile(state, requireGroupAsMember(state, actor, group_id), file_name);
+  const { user: caller } = requireSession(state, actor).daemon;
+  // A guest does not learn what another guest has fetched.
+  const isHidden = ({ daemon: { user } }: Sharer): boolean =>
+    caller.isGuest && user.isGuest && user !== caller && user.id !== file.by;
+
   const rows: { share: Sharer; left: number | null }[] = [];
   for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
     if (rows.length === limit) break;
-    if (!share.daemon.session?.online || keyOfDaemon(share.daemon) === after) continue;
+    if (!share.daemon.session?.online || keyOfDaemon(share.daemon) === after || isHidden(share)) continue;
     const left = remainingPiecesOf(file, share, servablePiecesOf);
     if (left !== 0) rows.push({ share, left });
   }

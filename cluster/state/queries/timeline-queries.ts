@@ -33,6 +33,7 @@ import {
 } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
+import { type GuestView, guestViewOf } from './guest-view.ts';
 import type { GroupParams } from './queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -134,6 +135,7 @@ function beforeHistory({ id, tree, createdAt }: Group, what: string): MtError {
 interface Caller {
   readonly group: Group;
   readonly daemon: Daemon;
+  readonly guest: GuestView | null;
 }
 
 interface DifferenceParams extends GroupParams {
@@ -151,15 +153,18 @@ export function listDifferences(state: State, actor: Actor, params: DifferencePa
   const { daemon } = requireSession(state, actor);
   requireKnownRevision(group, params.revision);
   if (params.after === null) requireScope(state, group, params);
+  const guest = guestViewOf(state, actor, group);
   const differences: Difference[] = [];
   let bytes = 0;
   let pathCount = 0;
   for (const records of recordsInScope(state, group, params)) {
     const { path } = records;
     if (pathProblem(path) !== null) continue;
-    if (bytes > PAGE_BYTES_MAX || ++pathCount > PAGE_PATHS_MAX) return { differences, next: path };
-    const difference = differenceOf(state, { group, daemon }, records, params);
+    const isFull = bytes > PAGE_BYTES_MAX || ++pathCount > PAGE_PATHS_MAX;
+    if (isFull && !guest?.hidesCursor(path)) return { differences, next: path };
+    const difference = differenceOf(state, { group, daemon, guest }, records, params);
     if (difference === null) continue;
+    if (isFull) return { differences, next: path };
     differences.push(difference);
     bytes += ROW_BYTES_MAX + 3 * path.length;
   }
@@ -201,16 +206,22 @@ function entryToFollow(state: State, group: Group, path: string, revision: numbe
 
 function differenceOf(state: State, caller: Caller, records: PathRecords, params: DifferenceParams): Difference | null {
   const { revision, by } = params;
-  const { group, daemon } = caller;
+  const { group, daemon, guest } = caller;
   const { path, now = null, spans } = records;
   const changed = now?.revision ?? spans.at(-1)?.ended ?? 0;
   if (changed <= revision) return null;
   const goal = by === null ? { revision, isOverridden: false } : goalWithout(records, by, revision);
-  const before = stateAt(records, goal?.revision ?? revision);
+  const target = goal?.revision ?? revision;
+  const before = stateAt(records, target);
   if (isSameState(now, before)) return null;
+
+  // A guest does not learn of a purged path. What has moved out of one stays where it is, or it would be deleted.
+  const isHidden = [before, now].some((held) => held !== null && guest?.hidesEntry(held.id, target));
+  if (isHidden && now === null) return null;
+
   // A rewind first moves directories back, which gives the paths in them a revision after its own start.
   const isOwnMove = params.by_entry && now?.stamp.by === daemon.user.id;
-  const isOverridden = goal?.isOverridden || (isOwnMove ? now.entry!.revision : changed) > params.until;
+  const isOverridden = isHidden || goal?.isOverridden || (isOwnMove ? now.entry!.revision : changed) > params.until;
   let verdict: Difference['verdict'] = goal === null ? 'others' : isOverridden ? 'overridden' : 'revert';
   if (verdict === 'revert') {
     const needsContent = before?.kind === 'file' && before.content !== now?.content;
@@ -221,7 +232,7 @@ function differenceOf(state: State, caller: Caller, records: PathRecords, params
     if (verdict === 'revert' && span && span.exactUntil <= goal!.revision) verdict = 'thinned';
   }
   const brief = (one: PathState | null) => one && { kind: one.kind as 'file' | 'directory' | 'link', id: one.id };
-  const revisions = { expect: now?.entry?.pathRevision ?? 0, revision: goal?.revision ?? revision };
+  const revisions = { expect: now?.entry?.pathRevision ?? 0, revision: target };
   return { path, ...revisions, now: brief(now), before: brief(before), verdict };
 }
 

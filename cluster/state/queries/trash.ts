@@ -20,6 +20,7 @@ import { narrowScope, since, wholeTree } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
+import { type GuestView, guestViewOf } from './guest-view.ts';
 import {
   allPiecesServable,
   copiesOf,
@@ -85,6 +86,11 @@ function walkOver(
   };
 }
 
+/** Returns the path of a walk's item. The name of the item that begins a directory ends with a separator. */
+function pathOfItem(name: string): string {
+  return pathOfFileName(name.replace(/\u2215$/, ''));
+}
+
 /** Like `allFlatBranches`, but limited to `children`. */
 function branchesAmong(children: Children, parents: readonly Directory[], from: string) {
   const keyOf = ({ name }: Directory): string => `${name}\u2215`;
@@ -123,15 +129,20 @@ export function listRemoved(
   const source = walkOver(state, (dir, from) => [state.entries.versionsIn(dir, from)]);
   let examined = 0;
   let last = after;
+  let mayEndAtLast = true;
+  const guest = guestViewOf(state, actor, group);
   for (const { name, rows } of group.counts.versions === 0
     ? []
     : walk(source, [state.directories.rootOf(group)], '', after ?? '')) {
     if (name === after) continue;
     if (page.isFull) break;
     // Most names may be in use again, so stop early with a short page. The next page resumes here.
-    if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, servablePiecesOf), next: last };
+    if (examined >= EXAMINED_MAX && mayEndAtLast)
+      return { columns: fileColumns(page.rows, servablePiecesOf), next: last };
     examined += 1 + rows.length;
     last = name;
+    // A name that has versions was not purged.
+    mayEndAtLast = rows.length > 0 || !guest?.hidesCursor(pathOfItem(name));
     const held = (rows as File[]).filter((file) => copiesOf(file, servablePiecesOf) > 0 && isVisible(file, actor));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
     if (newest && hasValidPath(newest) && !state.entries.file(group, name)) page.add(newest, name);
@@ -147,11 +158,12 @@ export function listDeleted(
   servablePiecesOf = allPiecesServable,
 ): DeletedPage & { moved_to?: string; stored_since?: number } {
   const group = requireSyncedGroup(state, actor, group_id);
-  const page = deletedPage(state, group, { within: path, from }, servablePiecesOf);
+  const guest = guestViewOf(state, actor, group);
+  const page = deletedPage(state, group, { within: path, from, guest }, servablePiecesOf);
   if (from === null && path === '') return { ...page, ...storedSince(state, group) };
   if (from !== null || !isEmpty(page) || hasOldRules(state) || state.entries.at(group, path)) return page;
   const moved_to = laterPathsOf(state, group, path).find(
-    (within) => !isEmpty(deletedPage(state, group, { within, from }, servablePiecesOf)),
+    (within) => !isEmpty(deletedPage(state, group, { within, from, guest }, servablePiecesOf)),
   );
   return moved_to === undefined ? page : { ...page, moved_to };
 }
@@ -192,7 +204,7 @@ function laterPathsOf(state: State, group: Group, path: string): string[] {
 export function deletedPage(
   state: State,
   group: Group,
-  { within, from }: { readonly within: string; readonly from: string | null },
+  { within, from, guest }: { readonly within: string; readonly from: string | null; readonly guest?: GuestView | null },
   servablePiecesOf: typeof allPiecesServable,
 ): DeletedPage {
   const files: DeletedFile[] = [];
@@ -207,7 +219,8 @@ export function deletedPage(
     from ?? '',
     directoriesWithDeleted(state, group),
   )) {
-    if (examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX) return { files, others, resume: name };
+    const isFull = examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX;
+    if (isFull && !guest?.hidesCursor(pathOfItem(name))) return { files, others, resume: name };
     if (rows.length === 0 || !hasValidPath(rows[0]!)) continue;
     const { path } = rows[0]!;
     const now = state.entries.at(group, path);
@@ -221,6 +234,11 @@ export function deletedPage(
       .at(-1);
     const span =
       now === undefined && tombstone !== undefined && !hasOldRules(state) ? removalAt(state, tombstone) : undefined;
+
+    const isHidden = guest && file === undefined && (span === undefined || guest.hidesEntry(span.id, span.ended - 1));
+    if (isHidden) continue;
+    if (isFull) return { files, others, resume: name };
+
     const top = missingAncestor(state, group, parentOf(path), tops) ?? path;
     const restore = span && { entry: span.id, revision: span.ended - 1 };
     if (span !== undefined && ENTRY_KINDS[span.kind] !== 'file') {

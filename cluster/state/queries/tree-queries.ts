@@ -21,6 +21,7 @@ import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
 import { isOlderDaemon, isOlderDaemonReturning } from '../tree/older-daemons.ts';
 import { type FeedRequest, feedPage } from './feed.ts';
+import { guestViewOf } from './guest-view.ts';
 import { allPiecesServable, type GroupParams, remainingPiecesOf, requireGroupAsMember } from './queries.ts';
 
 /**
@@ -48,6 +49,7 @@ export function changes(
   const ofStore = daemon.user.isStore && { everyone_edits: true };
   const settings =
     request.after === null ? { ...settingsOf(group), ...archivedField(group), ...rights, ...ofStore } : null;
+  const hiddenUntil = guestViewOf(state, actor, group)?.feedStart ?? 0;
   return {
     revision: tree?.revision ?? 0,
     horizon: tree?.horizon ?? 0,
@@ -55,7 +57,7 @@ export function changes(
     member_since: memberSince,
     ...(tree?.reopened && { reopened: tree.reopened }),
     settings,
-    ...feedPage(state, group, request, rowsMax),
+    ...feedPage(state, group, { ...request, hiddenUntil }, rowsMax),
     ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
     ...(tree?.purged && { purged: tree.purged }),
     ...(cursor && (isReturning || isForked(state, group, cursor)) && { forked: true as const }),

@@ -10,6 +10,7 @@ import type { State } from '../model/state.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { displacedVersions, ownEarlierVersions, versionsOf } from '../tree/versions.ts';
 import { FilePage } from './file-pages.ts';
+import { guestViewOf } from './guest-view.ts';
 import {
   allPiecesServable,
   copiesOf,
@@ -19,6 +20,9 @@ import {
   requireGroupAsMember,
   seedersOnline,
 } from './queries.ts';
+
+/** A guest's page ends after this many events that it leaves out, which bounds the time of one call. */
+const HIDDEN_EVENTS_MAX = 1_000;
 
 /** Lists a file's versions, newest first, even if the file was removed. */
 export function listVersions(
@@ -61,17 +65,23 @@ export function history(
   const isLatest = after === null && file_name === null;
   const start = isLatest ? state.events.keyBeforeLatest(group, HISTORY_LATEST_EVENTS) : { log_index, position };
   const page = new FilePage<HistoryEvent>(actor, limit);
-  for (const event of state.events.after(group, start, file_name)) {
-    if (page.isFull) break;
-    page.add(event, event.file);
-  }
   const keyOf = (event: HistoryEvent) => `${event.log_index}.${event.position}`;
+
+  const guest = guestViewOf(state, actor, group);
+  let hiddenCount = 0;
+  let earlyEnd: string | null = null;
+  for (const event of state.events.after(group, start, file_name)) {
+    if (page.isFull || earlyEnd !== null) break;
+    if (!guest?.hidesEvent(event)) page.add(event, event.file);
+    else if (++hiddenCount === HIDDEN_EVENTS_MAX) earlyEnd = keyOf(event);
+  }
+
   return {
     events: page.rows.map((event) => ({
       key: keyOf(event),
       ...describeEvent(state, group.id, event),
     })),
-    next: page.next(keyOf),
+    next: earlyEnd ?? page.next(keyOf),
     ...(!hasOldRules(state) && { history_since: historyStartOf(group) }),
   };
 }

@@ -251,6 +251,49 @@ runSideBySide('guests', [
     },
   },
   {
+    name: "a later guest reads no purged name and no other guest's fetch, and its folder follows a later purge",
+    async run(scene) {
+      const { ann, group } = scene;
+      const [anns] = await scene.pair({ 'plan.txt': 'plan', 'Staff/Dismissal of Tom.txt': 'secret' });
+      await anns.ok('remove_file', 'Staff/');
+      await anns.ok('purge', 'Staff/', '--yes');
+      assert.match((await ann.mt('invite', group, '--guest')).stderr.replace(/\s+/g, ' '), 'see each other');
+      const rival = await admitGuest(scene, 'rival');
+      await rival.ok('download_file', group, 'plan.txt');
+      const guest = await admitGuest(scene, 'greg');
+      const folder = await new Folder(guest, group).sync();
+      await folder.untilHas('plan.txt', 'plan');
+
+      const secrets = [/Staff/, /"fetched","user_id":"rival"/];
+      const ofOwner = textOf(await ann.ok('history', group));
+      const ofGuest = textOf(await guest.ok('history', group));
+      for (const secret of secrets) {
+        assert.match(ofOwner, secret);
+        safety.not.match(ofGuest, secret);
+      }
+      safety.not.match(textOf(await guest.ok('list_seeders', group, 'plan.txt')), 'rival');
+
+      const tracker = scene.world.trackerAddress(1);
+      const client = await Member.join({ tracker, address: tracker, user: 'greg', isNew: false });
+      const feed = await client.rpc.call('changes', {
+        session: client.session,
+        group_id: group,
+        since: 0,
+        after: null,
+      });
+      client.close();
+      safety.equal(
+        feed.changes.map(({ path }) => path),
+        ['plan.txt'],
+      );
+
+      await anns.ok('remove_file', 'plan.txt');
+      await anns.ok('purge', 'plan.txt', '--yes');
+      await folder.ok('wait');
+      safety.is(folder.read('plan.txt'), null);
+    },
+  },
+  {
     name: "the page invites a guest as a reader, and the guest's page offers no group, link or invitation",
     skip: findBrowser() === null ? 'there is no browser here (install chromium)' : null,
     async run(scene) {

@@ -13,6 +13,7 @@ import { startJob } from '../../model/jobs.ts';
 import type { State } from '../../model/state.ts';
 import { TreeSnapshot } from '../../model/tree-records.ts';
 import { PINNED_SPANS_MAX } from '../../old-rules/count-limits.ts';
+import { guestViewOf } from '../../queries/guest-view.ts';
 import type { GroupParams } from '../../queries/queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireSnapshot, sourceOf } from '../../queries/timeline-queries.ts';
 import { requireSyncedGroup } from '../../queries/tree-queries.ts';
@@ -98,11 +99,13 @@ export function listSnapshotEntries(
 ) {
   const group = requireSyncedGroup(state, actor, group_id);
   const { revision } = requireSnapshot(group, name);
+  const guest = guestViewOf(state, actor, group);
   const entries: SnapshotEntry[] = [];
   let bytes = 0;
   for (const records of pathsOf(state, wholeTree(state, group), { since: revision, until: revision }, after ?? '')) {
-    if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
     const held = stateAt(records, revision);
+    if (bytes > PAGE_BYTES_MAX && (held || !guest?.hidesCursor(records.path)))
+      return { revision, entries, next: records.path };
     bytes += 64;
     if (held === null) continue;
     const { path, size, content, executable } = held;

@@ -1,6 +1,6 @@
 // Purging: the owner makes a removed path unrecoverable. Its versions and spans are deleted, and the table `purges`
 // records its contents, so that every daemon deletes its own bytes when it next checks. Tombstones and events stay,
-// since they have only names and hashes.
+// since they have only names and hashes. queries/guest-view.ts keeps those from guests.
 import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
 import type { KeptContent } from '../../../../codec/tracker/purge-rpc.ts';
 import { requireSession } from '../../access/guards.ts';

@@ -1,0 +1,149 @@
+// What a guest does not read of its group's past: purged paths, and other people's fetches.
+//
+// A purge deletes the versions and spans of files. Events, tombstones, moves and the spans of directories stay, because
+// members' folders need them. Every read of those asks this class, so purges of earlier releases are covered too.
+
+import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
+import { requireSession } from '../access/guards.ts';
+import type { Actor } from '../log/types.ts';
+import type { Directory, Move } from '../model/directories.ts';
+import type { Place } from '../model/entries.ts';
+import { type HistoryEvent, subjectRevisionOf } from '../model/events.ts';
+import type { Group, Member } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { flatPrefixAt, stateOfPath } from '../tree/path-history.ts';
+
+/** Returns the caller's view of a group, or null if the caller is no guest. The caller must be in the group. */
+export function guestViewOf(state: State, actor: Actor, group: Group): GuestView | null {
+  const { user } = requireSession(state, actor).daemon;
+  return user.isGuest ? new GuestView(state, group.members.get(user.id)!) : null;
+}
+
+/** Decides which records of the past a guest reads. It caches its results, so use it for one read only. */
+export class GuestView {
+  readonly #state: State;
+  readonly #member: Member;
+  readonly #group: Group;
+  /** The revision of the group's latest purge, or 0. */
+  readonly #lastPurge: number;
+  readonly #purgeByPath = new Map([['', 0]]);
+  /** By revision and path. */
+  readonly #isHidden = new Map<string, boolean>();
+
+  constructor(state: State, member: Member) {
+    this.#state = state;
+    this.#member = member;
+    this.#group = member.group;
+    this.#lastPurge = member.group.tree?.purged ?? 0;
+  }
+
+  /**
+   * The log index up to which the change feed leaves out removals and moves. A folder needs none from before its user
+   * joined, and needs every later one, purged or not.
+   */
+  get feedStart(): number {
+    return this.#lastPurge > 0 ? this.#member.joined : 0;
+  }
+
+  /**
+   * Reports whether a page must not end at this path, unless it is a row of the listing. A cursor names its path, and
+   * a purged file's former names are not marked, so only a path that exists is safe.
+   */
+  hidesCursor(path: string): boolean {
+    return this.#lastPurge > 0 && this.#state.entries.at(this.#group, path) === undefined;
+  }
+
+  hidesEvent(event: HistoryEvent): boolean {
+    const { type, user, file } = event;
+    if (type === 'purged') return true;
+    if (type === 'fetched' && user !== this.#member.user.id) return true;
+
+    const path = pathOfFileName(file);
+    // A link may be revoked long after its path has gone.
+    if (type === 'unlinked') return path !== '' && this.hidesCursor(path);
+    return this.hidesPath(path, subjectRevisionOf(event));
+  }
+
+  /** Reports whether a path of an earlier revision has a name in it that was purged since. */
+  hidesPath(path: string, revision: number): boolean {
+    if (path === '' || revision >= this.#lastPurge) return false;
+    return getOrInsert(this.#isHidden, `${revision} ${path}`, () => {
+      const present = this.#state.entries.at(this.#group, path);
+      if (present && present.pathRevision <= revision) return false;
+
+      // A purged file has no spans, under any of its names.
+      const past = stateOfPath(this.#state, this.#group, path, revision);
+      if (past === null) return true;
+      if (past.id === present?.id) return false;
+      // What a snapshot contains cannot be purged.
+      if (this.#group.tree!.snapshots.some((snapshot) => snapshot.revision === revision)) return false;
+      return this.#hasPurgedName(past.id, revision) || this.hidesPath(parentOf(path), revision);
+    });
+  }
+
+  /** As `hidesPath`, for the path that an entry had at the revision. False if it did not exist then. */
+  hidesEntry(id: number, revision: number): boolean {
+    const place = revision < this.#lastPurge && this.#placeOf(id, revision);
+    return place ? this.hidesPath(this.#pathAt(place, revision), revision) : false;
+  }
+
+  /** Reports whether a directory has moved out of a purged path, or was purged after this move. */
+  hidesMove({ dir, old_parent, old_name, revision }: Move): boolean {
+    const { directories } = this.#state;
+    const source = { dir: directories.get(old_parent), leaf: old_name };
+    return (
+      this.#isPurgedAfter(source, revision) || this.#isPurgedAfter({ dir: directories.get(dir), leaf: '' }, revision)
+    );
+  }
+
+  /** Reports whether the entry was purged, or has left a place that was. */
+  #hasPurgedName(id: number, revision: number): boolean {
+    const { entries, spans } = this.#state;
+    const place = this.#placeOf(id, revision)!;
+    if (entries.live(place)?.id === id) return false;
+    if (this.#isPurgedAfter(place, revision)) return true;
+    if (entries.withId(this.#group, id)) return false;
+
+    const last = spans.ofEntry(this.#group, id, Number.MAX_SAFE_INTEGER)!;
+    return this.#isPurgedAfter(this.#placeOf(id, last.revision)!, last.ended);
+  }
+
+  /** Reports whether a later purge covered a place. Purges name paths, so this tries each path that it has had since. */
+  #isPurgedAfter(place: Place, revision: number): boolean {
+    for (let from = revision; from < this.#lastPurge; from = this.#nextMoveOf(place.dir, from)) {
+      if (this.#lastPurgeOf(this.#pathAt(place, from)) > from) return true;
+    }
+    return false;
+  }
+
+  /** Returns the revision of the latest purge of a path or its ancestors, or 0. */
+  #lastPurgeOf(path: string): number {
+    return getOrInsert(this.#purgeByPath, path, () =>
+      Math.max(this.#state.purges.revisionOf(this.#group, path), this.#lastPurgeOf(parentOf(path))),
+    );
+  }
+
+  /** Returns the first later revision at which a directory's path changed, or infinity. */
+  #nextMoveOf(dir: Directory, revision: number): number {
+    if (dir.lastMove <= revision) return Number.POSITIVE_INFINITY;
+    const { directories } = this.#state;
+    const move = directories.moves.first('dir', 'dir = ? AND revision > ? ORDER BY revision', dir.id, revision);
+    if (move === undefined) return this.#nextMoveOf(dir.parent!, revision);
+    return Math.min(move.revision, this.#nextMoveOf(directories.get(move.old_parent), revision));
+  }
+
+  #placeOf(id: number, revision: number): Place | undefined {
+    const { entries, spans, directories } = this.#state;
+    const entry = entries.withId(this.#group, id);
+    if (entry && entry.revision <= revision) return entry;
+    const span = spans.ofEntry(this.#group, id, revision);
+    return span && revision < span.ended ? { dir: directories.get(span.dir), leaf: span.name } : undefined;
+  }
+
+  /** Returns a place's path at a revision. With an empty `leaf`, that is the directory's own path. */
+  #pathAt({ dir, leaf }: Place, revision: number): string {
+    const prefix = flatPrefixAt(this.#state, dir, revision);
+    return pathOfFileName(leaf === '' ? prefix.slice(0, -1) : prefix + leaf);
+  }
+}
