@@ -160,7 +160,7 @@ async function refused(held: Parameters<typeof DirectoryHandle.reopen>[0]): Prom
   );
 }
 
-test('who may change names where, and which hard links others may have made', async ({ root }) => {
+test('who may change names where, and which hard links others may have made', async ({ dir, root }) => {
   const of = (mode: number, uid = own, gid = own) => ({ mode: BigInt(mode), uid: BigInt(uid), gid: BigInt(gid) });
   const other = own + 1;
   const lab = own + 2;
@@ -179,6 +179,8 @@ test('who may change names where, and which hard links others may have made', as
   assert.not(mayBePlantedHardLink(linked(0o600), of(0o755)), 'nobody else writes there');
   assert.not(mayBePlantedHardLink({ ...linked(0o600), nlink: 1n }, open));
 
+  // Without /proc, everything below a private directory counts as secure.
+  chmodSync(dir, 0o755);
   const outer = join(root, 'a');
   const inner = join(root, 'a', 'b');
   chmodSync(inner, 0o777);

@@ -7,7 +7,6 @@ import * as assert from 'uvu/assert';
 import { encodeManifest, ROW_SIZE } from '../../../../codec/content/manifest.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../../../codec/limits.ts';
-import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { announceShares } from '../../../../daemon/transfers/shares/announcer.ts';
 import { listShares } from '../../../../daemon/transfers/shares/listing.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
@@ -69,13 +68,11 @@ test('its number leaves when the disk has it: else another command could get tha
   const events: string[] = [];
   const { datasync } = prototype;
   atEnd(() => Object.assign(prototype, { datasync }));
-  let store = '';
   Object.assign(prototype, {
     async datasync(this: FileHandle) {
       // Rows that SQLite has written into its log, whether or not that is on the disk.
-      const db = openDaemonDatabase(store);
+      assert.not.ok(db.inTransaction);
       const { rows } = db.prepare('SELECT count(*) AS rows FROM outbox').get() as { rows: number };
-      db.close();
       await datasync.call(this);
       events.push(`${rows} on the disk`);
     },
@@ -86,8 +83,7 @@ test('its number leaves when the disk has it: else another command could get tha
       return {};
     },
   });
-  store = join(directory, 'store.sqlite');
-  const { shares, outbox } = daemon(directory, [one.address]);
+  const { db, shares, outbox } = daemon(directory, [one.address]);
   assert.is(await shares.addDownloaded(share(directory)), null);
   assert.is(await shares.addDownloaded(share(directory)), null);
   await until('delivered', () => outbox.size === 0);
