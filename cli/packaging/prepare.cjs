@@ -10,9 +10,9 @@ const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { name } = require('../../package.json');
+const { hasBuildTools, isNodeTooOld } = require('./prerequisites.cjs');
 
 const ROOT = fs.realpathSync(path.join(__dirname, '..', '..'));
-const NODE_MAJOR_MIN = 24;
 /** The settings of the user's command that must not reach an install inside this directory. */
 const INHERITED = /^npm_config_(global|location|prefix|global_prefix|local_prefix|omit|production|only|dry_run)$/i;
 
@@ -22,7 +22,8 @@ const isInnerInstall = isTemporaryClone && process.env._PACOTE_NO_PREPARE_ !== u
 
 if (!isInnerInstall) {
   const target = isTemporaryClone ? unlinkFromPrefix() : null;
-  if (!fs.existsSync(path.join(ROOT, 'node_modules', 'esbuild'))) installBuildTools();
+  require('./repair-lock.cjs');
+  if (!hasBuildTools) installBuildTools();
   npm('run', 'build');
   npm('run', 'man');
   if (target) copyDependencies(target);
@@ -31,7 +32,7 @@ if (!isInnerInstall) {
 function installBuildTools() {
   // Without scripts, or this one would run again. Only the package with Node needs its own.
   npm('ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
-  if (Number.parseInt(process.versions.node, 10) < NODE_MAJOR_MIN) npm('rebuild', 'node');
+  if (isNodeTooOld) npm('rebuild', 'node');
 }
 
 /**
