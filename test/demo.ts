@@ -1,17 +1,17 @@
-// `npm run demo`: the whole of mini-torrent on one screen, with the real programs and a real file, and nothing left
-// behind.
+// `npm run demo`: the whole of mini-torrent on one screen, with the real programs, and nothing left behind.
 //
-//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway,
+//   npm run demo              three trackers, three peers, one file of 100 MB, a leader killed midway,
 //                             a synced folder and a link
 //   npm run demo -- --keep    the same, then leaves it running and says how to play with it (Ctrl-C ends it)
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { get } from 'node:http';
-import { basename, relative } from 'node:path';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { Agent, get } from 'node:http';
+import { sep } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 import pc from 'picocolors';
+import { temporaryRoot, UMASK } from './harness/environment.ts';
 import { sha1Of } from './harness/files.ts';
 import { contentOf } from './harness/folders.ts';
 import { freePorts } from './harness/free-ports.ts';
@@ -22,8 +22,13 @@ import { type Daemon, World } from './harness/world.ts';
 
 /** So that the transfer lasts long enough to be watched, and to kill a leader in the middle of it. */
 const UPLOAD_LIMIT = '16M';
-const FILE = process.execPath;
-const NAME = basename(FILE);
+const NAME = 'dataset.bin';
+const SIZE_MIB = 100;
+/** On a busy computer, hashing a password alone can take longer than a command's default timeout. */
+const TIMEOUT_S = 120;
+
+process.umask(UMASK);
+process.env.TMPDIR = temporaryRoot();
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } });
 const [gatewayPort, ...ports] = await freePorts(7);
@@ -91,8 +96,9 @@ async function demo(): Promise<void> {
   await mt(alice, 'accept_request', 'lab', 'carol');
   await mt(carol, 'list_members', 'lab');
 
-  step(`Alice shares a real file: ${NAME}, ${(statSync(FILE).size / 2 ** 20).toFixed(1)} MB`);
-  await mt(alice, 'upload_file', FILE, 'lab');
+  step(`Alice shares a file: ${NAME}, ${SIZE_MIB} MB`);
+  alice.file(NAME, SIZE_MIB * 2 ** 20);
+  await mt(alice, 'upload_file', NAME, 'lab');
   await mt(bob, 'list_files', 'lab');
 
   step('Bob fetches it from Alice');
@@ -121,14 +127,14 @@ async function demo(): Promise<void> {
   });
   await mt(alice, 'tracker_status');
 
-  compareCopies(bob, carol);
+  compareCopies(alice, bob, carol);
   await syncFolder(alice, bob);
   await fetchLink(alice);
 }
 
-function compareCopies(bob: Daemon, carol: Daemon): void {
+function compareCopies(alice: Daemon, bob: Daemon, carol: Daemon): void {
   step('The SHA-1 of each copy');
-  const copies = [FILE, bob.path('copy'), carol.path('copy')];
+  const copies = [alice.path(NAME), bob.path('copy'), carol.path('copy')];
   command('', 'sha1sum', ...copies.map(shown));
   const sums = copies.map(sha1Of);
   for (const [i, copy] of copies.entries()) output(`${sums[i]}  ${shown(copy)}`);
@@ -175,8 +181,8 @@ async function fetchLink(alice: Daemon): Promise<void> {
   const link = await alice.ok<{ url: string; download_url: string }>('link', 'team', 'docs/plan.txt');
   output(link.url);
   command('', 'curl', link.download_url);
-  // Node's `fetch` cannot connect under Wine.
-  const [response] = await once(get(link.download_url), 'response');
+  // Node's `fetch` cannot connect under Wine, and its default agent may use the caller's proxy.
+  const [response] = await once(get(link.download_url, { agent: new Agent() }), 'response');
   const text = await textOf(response);
   output(text.trimEnd());
   if (text !== readFileSync(alice.path('Team/docs/plan.txt'), 'utf8')) throw new Error('the link has other content');
@@ -191,10 +197,16 @@ async function fetchWhileLeaderDies(carol: Daemon): Promise<void> {
   const meter = await Meter.of(carol);
   const download = mt(carol, 'download_file', 'lab', NAME, carol.path('copy'));
   const killed = (async () => {
-    await until('some of the file is there', async () => {
-      const row = await meter.row(NAME);
-      return row !== undefined && row.bytes_done > 20e6 && row.peers >= 2;
-    });
+    await until(
+      'some of the file is there',
+      async () => {
+        const row = await meter.row(NAME);
+        if (row === undefined) return false;
+        // On a busy computer, the download may end between two polls.
+        return (row.bytes_done > 20e6 && row.peers >= 2) || row.bytes_done === SIZE_MIB * 2 ** 20;
+      },
+      { timeoutMs: TIMEOUT_S * 1000 },
+    );
     const leader = await until('there is a leader', async () => (await meter.ask('tracker_status', {})).leader);
     await world.trackers.get(leader)!.kill();
     console.log(`\n${pc.red(`  kill -9 ${world.trackers.get(leader)!.pid}`)}   (tracker ${leader}, the leader)`);
@@ -215,12 +227,13 @@ function mt(person: Daemon, ...args: string[]): Promise<void> {
   const isTerminal = process.stdout.isTTY === true;
   const more = asks ? ['--password-stdin'] : args[0] === 'download_file' && !isTerminal ? ['--progress'] : [];
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [BINS.mt, ...args, ...more], {
+    const child = spawn(process.execPath, [BINS.mt, ...args, ...more, '--timeout', String(TIMEOUT_S)], {
       cwd: person.dir,
       env: {
         ...world.env,
         MT_SOCKET: person.socket,
-        ...(process.env.TERM !== undefined && { TERM: process.env.TERM }),
+        TERM: process.env.TERM,
+        NO_COLOR: process.env.NO_COLOR,
       },
       stdio: ['pipe', 'inherit', 'inherit'],
     });
@@ -288,6 +301,5 @@ function output(text: string): void {
 
 /** Paths inside the demo's own directory are shown from there on. */
 function shown(text: string): string {
-  const path = text.replaceAll(`${world.dir}/`, '');
-  return path === FILE ? relative(process.cwd(), FILE) : path;
+  return text.replaceAll(world.dir + sep, '');
 }

@@ -151,7 +151,9 @@ const RELEASE = files(
   'e2e/transfers/transfer-reasons',
   'e2e/transfers/transfer-sharing',
   'sim/swarm/swarm',
+  'set-ups/set-ups',
 );
+export const SET_UPS = 'set-ups/set-ups.test.ts';
 
 /** Long files that every CI run includes, as it does all of e2e/compatibility/. The others share the remaining time. */
 const REQUIRED = files(
@@ -196,6 +198,8 @@ export const ALONE = files(
   'e2e/programs/desktop-journey',
   // It rebuilds dist/, which invalidates the code caches that another file checks.
   'build',
+  // It runs whole gates.
+  'set-ups/set-ups',
 );
 /** Begun first, so that none of them is left alone at the end. */
 export const LONGEST = files(

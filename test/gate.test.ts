@@ -56,7 +56,7 @@ const BAD: [fixture: string, lastLine: string, says: RegExp][] = [
   ['never-run', '0 passed, 1 failed', /\.run\(\) is missing/],
   ['only-left', '1 passed, 1 failed', /a \.only is left/],
   ['empty', '0 passed, 1 failed', /no test was executed/],
-  ['exits-early', '0 passed, 1 failed', /no totals were printed/],
+  ['exits-early', '0 passed, 1 failed', /0 of 1 suites ended/],
   ['leftover', '1 passed, 1 failed', /left running: \d+ sleep 600/],
   ['silent-skip', '1 passed, 1 failed', /1 skipped, but 0 reasons/],
   ['late-throw', '1 passed, 1 failed', /too late for uvu/],

@@ -4,6 +4,7 @@
 //                     [--root DIR] [--limit SECONDS] [--jobs N] [--share SEED --seconds N] [--results DIR [--failed]]
 //
 // gate-lists.ts says which files belong to which tier. `--only` finds a file in any tier.
+// `--portable`, the default on Windows, leaves out the files that need Unix.
 // Container tests run with `--only containers` or MT_REQUIRE_ENGINE=1; with the latter they may not skip.
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -16,12 +17,15 @@ import { type FileResult, hasFailed, printLeftOut, printLogs, printResult } from
 import { SavedResults } from './gate/saved-results.ts';
 import { Share } from './gate/share.ts';
 import { hasFailedSoFar, judge } from './gate/verdict.ts';
-import { ALONE, isContainers, isPortable, LISTED, LONGEST, runsPrograms, tierOf } from './gate-lists.ts';
+import { ALONE, isContainers, isPortable, LISTED, LONGEST, runsPrograms, SET_UPS, tierOf } from './gate-lists.ts';
+import { UMASK } from './harness/environment.ts';
 
 /** Many times what a file takes on a quiet machine: only one that hangs meets its limit. */
 const UNIT_LIMIT_MS = 400_000;
 /** For long files, and those of real programs. */
 const LONG_LIMIT_MS = 900_000;
+/** For the file that installs and tests several whole clones. */
+const SET_UPS_LIMIT_MS = 5_400_000;
 /**
  * More failed files than this are no accident, so none of them runs again. `.ci/run` has the same limit for all its
  * stages together.
@@ -39,7 +43,7 @@ const { values: flags } = parseArgs({
     skip: { type: 'string', multiple: true, default: [] },
     long: { type: 'boolean', default: false },
     release: { type: 'boolean', default: false },
-    portable: { type: 'boolean', default: false },
+    portable: { type: 'boolean', default: process.platform === 'win32' },
     repeat: { type: 'string' },
     load: { type: 'boolean', default: false },
     root: { type: 'string', default: import.meta.dirname },
@@ -68,11 +72,13 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.exit(signal === 'SIGINT' ? 130 : 143);
   });
 }
+process.umask(UMASK);
 process.exitCode = await main();
 
 async function main(): Promise<number> {
   const startedAt = performance.now();
-  const files = chooseFiles();
+  const chosen = chooseFiles();
+  const files = flags.portable ? chosen.filter(isPortable) : chosen;
   if (flags.failed && files.length === 0) {
     console.log('No file failed in the last run.\n0 passed, 0 failed');
     return 0;
@@ -95,6 +101,9 @@ async function main(): Promise<number> {
   const cpuSeconds = sum([...first, ...again], (result) => result.cpuSeconds ?? 0);
   printLeftOut(leftOut, files.length);
   printLogs([...results, ...again.filter(hasFailed)], flaky);
+  if (files.length < chosen.length) {
+    console.log(`\nLEFT OUT ${chosen.length - files.length} of ${chosen.length} files, which need Linux or macOS`);
+  }
   for (const problem of problems) console.log(`\nFAILED: ${problem}`);
   const seconds = (performance.now() - startedAt) / 1000;
   console.log(
@@ -126,7 +135,6 @@ function chooseFiles(): string[] {
     .filter(isSelected)
     .filter((file) => !flags.skip.some((text) => file.includes(text)))
     .filter((file) => !isContainers(file) || wantsContainers)
-    .filter((file) => !flags.portable || isPortable(file))
     .sort()
     .sort((a, b) => rank(a) - rank(b));
 }
@@ -194,8 +202,10 @@ async function rerun(failures: readonly FileResult[]): Promise<FileResult[]> {
 }
 
 function limitMsOf(file: string): number {
+  if (limitSeconds) return limitSeconds * 1000;
+  if (file === SET_UPS) return SET_UPS_LIMIT_MS;
   const isLong = runsPrograms(file) || tierOf(file) !== 'daily';
-  return limitSeconds ? limitSeconds * 1000 : isLong ? LONG_LIMIT_MS : UNIT_LIMIT_MS;
+  return isLong ? LONG_LIMIT_MS : UNIT_LIMIT_MS;
 }
 
 async function runFile(file: string, limitMs: number): Promise<FileResult> {

@@ -38,5 +38,5 @@ jobs:
           node-version: 24
       - run: npm ci --no-audit --no-fund
       - run: npm run demo
-      - run: npm run test:portable
+      - run: npm test
         if: ${{ !cancelled() }}

@@ -1,35 +1,33 @@
 // Runs one test file as a process, measures it, and ends whatever it leaves running.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SAFETY_MARK } from '../harness/safety.ts';
+import { temporaryRoot, testEnvironment } from '../harness/environment.ts';
+import { readEvents, type TestEvent } from './events.ts';
 
 /** Output of one file that is kept; the end matters most. */
 const OUTPUT_CHARS_MAX = 4_000_000;
 /** How long the processes that a file started may outlive it. */
 const LEFT_GRACE_MS = 10_000;
 const LEFT_LOOK_MS = 100;
-/**
- * Node's compile cache, which the programs use too. Compiling the sources again takes half a second of CPU for each
- * test file.
- */
-const COMPILED = join(tmpdir(), 'node-compile-cache');
+const NODE_ARGS = ['--disable-warning=ExperimentalWarning', `--require=${join(import.meta.dirname, 'recorder.cjs')}`];
 const IS_WINDOWS = process.platform === 'win32';
-/** The default of macOS is behind a symbolic link, and leaves too little room for a socket's path. */
-const PLAIN_TMPDIR = process.platform === 'darwin' ? { TMPDIR: '/private/tmp' } : {};
 /** Node does not report a child's CPU time, so a shell writes it to descriptor 3. */
 const TIMED = IS_WINDOWS ? [] : ['/bin/sh', '-c', '"$@" 3>&-; code=$?; times >&3; exit $code', 'sh'];
 
-export interface Exit {
+export interface Exit extends ProcessExit {
+  events: TestEvent[];
+  /** An assertion of loss, leak or access failed. */
+  isUnsafe: boolean;
+}
+
+interface ProcessExit {
   code: number | null;
   signal: string | null;
   timedOut: boolean;
   output: string;
-  /** An assertion of loss, leak or access failed. */
-  isUnsafe: boolean;
   /**
    * Of the file and the processes that it waited for, which excludes detached daemons and containers. Null if unknown.
    */
@@ -44,13 +42,24 @@ export function killAll(): void {
   for (const child of running) killGroup(child);
 }
 
-export function runProcess(path: string, cwd: string, limitMs: number): Promise<Exit> {
+export async function runProcess(path: string, cwd: string, limitMs: number): Promise<Exit> {
+  using directory = mkdtempDisposableSync(join(temporaryRoot(), 'mt-test-'));
+  const home = join(directory.path, 'home');
+  const eventsPath = join(directory.path, 'events');
+  mkdirSync(home);
+
+  const exit = await supervise(path, cwd, { ...testEnvironment(home), MT_GATE_EVENTS: eventsPath }, limitMs);
+  const events = readEvents(eventsPath);
+  return { ...exit, events, isUnsafe: events.some(({ type }) => type === 'safety-failure') };
+}
+
+function supervise(path: string, cwd: string, env: NodeJS.ProcessEnv, limitMs: number): Promise<ProcessExit> {
   return new Promise((resolve) => {
     const mark = randomUUID();
-    const [command, ...args] = [...TIMED, process.execPath, '--disable-warning=ExperimentalWarning', path];
+    const [command, ...args] = [...TIMED, process.execPath, ...NODE_ARGS, path];
     const child = spawn(command!, args, {
       cwd,
-      env: { NODE_COMPILE_CACHE: COMPILED, ...process.env, ...PLAIN_TMPDIR, MT_GATE_MARK: mark },
+      env: { ...env, MT_GATE_MARK: mark },
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
       detached: !IS_WINDOWS, // a process group of its own, so that all of it can be killed
     });
@@ -58,9 +67,7 @@ export function runProcess(path: string, cwd: string, limitMs: number): Promise<
     let output = '';
     let times = '';
     let timedOut = false;
-    let isUnsafe = false;
     const keep = (chunk: string) => {
-      isUnsafe ||= (output.slice(-SAFETY_MARK.length) + chunk).includes(SAFETY_MARK);
       output = (output + chunk).slice(-OUTPUT_CHARS_MAX);
     };
     child.stdout!.setEncoding('utf8').on('data', keep);
@@ -81,7 +88,7 @@ export function runProcess(path: string, cwd: string, limitMs: number): Promise<
     child.on('close', async (code, signal) => {
       running.delete(child);
       const left = await swept; // a survivor may have closed our pipes
-      resolve({ code, signal, timedOut, output, isUnsafe, cpuSeconds: secondsOf(times), left });
+      resolve({ code, signal, timedOut, output, cpuSeconds: secondsOf(times), left });
     });
   });
 }

@@ -1,9 +1,8 @@
 // Decides whether a finished test file has passed.
 //
 // uvu alone exits 0 when a before hook throws, a suite is never run, a `.only` is left or nothing matches, and hangs on
-// a leaked socket. So a file passes only when it exits 0 in time, prints totals, ran at least one test, passed all of
-// them, gave a reason for each skip, and left no process behind.
-import { stripVTControlCharacters } from 'node:util';
+// a leaked socket. So a file passes only when it exits 0 in time, ended every suite, ran at least one test, passed all
+// of them, gave a reason for each skip, and left no process behind.
 import type { Exit } from './process.ts';
 
 export interface Verdict {
@@ -35,17 +34,21 @@ export function hasFailedSoFar({ isUnsafe, output }: Exit): boolean {
 
 function readTotals(exit: Exit, { source, limitMs, mustHaveEngine }: Demands): Verdict {
   const problems = sourceProblems(source);
-  const text = stripVTControlCharacters(exit.output);
-  const totals = [...text.matchAll(/^ {2}Total: +(\d+)\n {2}Passed: +(\d+)\n {2}Skipped: +(\d+)\n/gm)];
-  const skips = [...text.matchAll(/^SKIP (.+: .+)$/gm)].map((match) => match[1]!);
   if (exit.timedOut) problems.push(`still running after ${limitMs / 1000} s`);
   else if (exit.signal) problems.push(`killed by ${exit.signal}`);
   else if (exit.code !== 0) problems.push(`exit code ${exit.code}`);
-  if (totals.length !== 1) {
-    problems.push(totals.length === 0 ? 'no totals were printed' : `${totals.length} totals were printed`);
+
+  const skips = exit.events.filter((event) => event.type === 'skip').map(({ name, reason }) => `${name}: ${reason}`);
+  const queued = exit.events.filter((event) => event.type === 'suite-queued');
+  const ended = exit.events.filter((event) => event.type === 'suite-ended');
+  if (ended.length !== queued.length) {
+    problems.push(`${ended.length} of ${queued.length} suites ended`);
     return { problems, passed: 0, failed: 1, skips };
   }
-  const [total, passed, skipped] = totals[0]!.slice(1).map(Number) as [number, number, number];
+
+  const total = ended.reduce((sum, suite) => sum + suite.total, 0);
+  const passed = ended.reduce((sum, suite) => sum + suite.passed, 0);
+  const skipped = ended.reduce((sum, suite) => sum + suite.skipped, 0);
   if (total === 0 && skipped === 0) problems.push('no test was executed');
   if (passed !== total) problems.push(`${total - passed} of ${total} tests did not pass`);
   if (skipped !== skips.length)

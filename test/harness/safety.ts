@@ -3,17 +3,16 @@
 import { writeSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
-
-/** Starts the line by which the gate recognises a `SafetyError`. */
-export const SAFETY_MARK = 'SAFETY FAILURE: ';
+import { reportToGate } from '../gate/events.ts';
 
 /** Data was lost or leaked, or somebody got access without the right. */
 export class SafetyError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
     this.name = 'SafetyError';
-    // Printed at once, because the test's clean-up may hang, or throw another error in place of this one.
-    writeSync(1, `\n${SAFETY_MARK}${message.split('\n')[0]!.slice(0, 200)}\n`);
+    // Reported at once, because the test's clean-up may hang, or throw another error in place of this one.
+    reportToGate({ type: 'safety-failure' });
+    writeSync(1, `\nSAFETY FAILURE: ${message.split('\n')[0]!.slice(0, 200)}\n`);
   }
 }
 

@@ -1,5 +1,6 @@
 // A test that cannot run here says why; test/gate.ts refuses a skip without a reason.
 import type { Callback, Test } from 'uvu';
+import { reportToGate } from '../gate/events.ts';
 
 /** Registers the test where `reason` is null, else skips it and prints the reason. */
 export function testOrSkip<T>(test: Test<T>, name: string, reason: string | null, body: Callback<T>): void {
@@ -8,6 +9,7 @@ export function testOrSkip<T>(test: Test<T>, name: string, reason: string | null
     return;
   }
   test.skip(name, body);
+  reportToGate({ type: 'skip', name, reason });
   console.log(`\nSKIP ${name}: ${reason}`);
 }
 

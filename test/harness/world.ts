@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
+import { AS_MACOS, programEnvironment } from './environment.ts';
 import { makeFile } from './files.ts';
 import { IS_LEAN } from './lean.ts';
 import { loopbackAddress } from './loopback.ts';
@@ -20,7 +21,6 @@ import { until } from './until.ts';
 /** Who tests what a command does, not how soon, waits for it: many run at once, and each waits for the disk. */
 const PATIENT = ['--timeout', '60'];
 const TRACKER_PORT = 5353;
-const AS_MACOS = `--require=${join(import.meta.dirname, 'macos.cjs')}`;
 const DAEMON_PORT = 18_000;
 /**
  * The mode of a world's directory. A daemon searches for a missing file in the directories above it, unless others may
@@ -190,17 +190,12 @@ export class World {
     this.#startsMt = startsMt;
     this.#addresses = addresses;
     for (const name of ['home', 'state', 'run']) mkdirSync(join(this.dir, name), { mode: 0o700 });
-    const { PATH, LANG, MT_GATE_MARK, MT_AS_MACOS, NODE_COMPILE_CACHE } = process.env;
     this.env = {
-      PATH,
-      ...(NODE_COMPILE_CACHE !== undefined && { NODE_COMPILE_CACHE }),
-      ...(LANG !== undefined && { LANG }),
-      ...(MT_GATE_MARK !== undefined && { MT_GATE_MARK }),
-      ...((MT_AS_MACOS === '1' || asMacos) && { NODE_OPTIONS: AS_MACOS }),
-      HOME: join(this.dir, 'home'),
+      ...programEnvironment(join(this.dir, 'home')),
       XDG_STATE_HOME: join(this.dir, 'state'),
       XDG_RUNTIME_DIR: join(this.dir, 'run'),
     };
+    if (asMacos || process.env.MT_AS_MACOS === '1') this.env.NODE_OPTIONS = AS_MACOS;
     const lines = Array.from({ length: trackerCount }, (_, i) => {
       const { host, port } = this.trackerAddress(i + 1);
       return `${host}\n${port}\n`;
