@@ -28,7 +28,7 @@ const DAEMON: BuildOptions = {
 
 /**
  * `mt` starts for every command, so that starting is what it costs: one file with everything in it, in the module
- * system that starts faster, each module run only when it is needed. Together they halve the start (npm run bench:cli).
+ * system that starts faster, each module run only when it is needed. Together they halve the start (test/bench/cli.ts).
  */
 const COMMAND_LINE: BuildOptions = {
   format: 'cjs',

@@ -1,5 +1,6 @@
 // npm run man: writes the manual pages into dist/man/, with the help that the built daemons print, and lists them in
-// package.json: npm installs only the listed ones.
+// package.json: npm installs only the listed ones. The list must be committed, because npm reads it before `prepare`
+// when it installs from git or a directory, and expands `directories.man` only when it publishes.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 // Encodes a long list as columns: `{ name: ['a', 'b'], size: [1, 2] }` instead of `[{ name: 'a', size: 1 }, …]`. Each
 // key is sent once, and each column is validated in one pass. Hashes are concatenated into one byte string, and names
 // into one text with a line each. A constant column, such as the publisher of most listings, is sent as one value. `npm
-// run bench:keeper` measures long lists.
+// run bench -- keeper` measures long lists.
 import * as v from 'valibot';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 

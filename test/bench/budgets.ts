@@ -1,4 +1,4 @@
-// npm run bench:budgets [-- --only TEXT]: runs each test file that has budgets (test/harness/budget.ts), alone, and
+// npm run bench -- budgets [--only TEXT]: runs each test file that has budgets (test/harness/budget.ts), alone, and
 // prints its figures. It exits with 1 if a figure is over its budget or a file fails. Run it on an idle machine.
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

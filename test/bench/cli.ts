@@ -1,7 +1,7 @@
 // How long `mt list_groups` takes from start to end, next to bare node in the same run: the target is at most 2.3
 // times. The daemon is the tests' control server, which answers at once: what is measured is mt alone.
 //
-//   npm run bench:cli [-- --rounds 25]     After `npm run package`, the single executable is measured too.
+//   npm run bench -- cli [--rounds 25]     After `npm run package`, the single executable is measured too.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // A closed loop: N callers with one request outstanding each, for some seconds or for so many requests. Shared by the
-// generators of bench:cluster, so that trackers and etcd are measured alike.
+// generators of bench/cluster.ts, so that trackers and etcd are measured alike.
 
 export interface LoopOptions {
   readonly seconds: number;

@@ -2,7 +2,7 @@
 // With --etcd the same loads run in turn against etcd, where it is installed, and the table says the ratios: absolute
 // figures are the machine's.
 //
-//   npm run bench:cluster -- [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256]
+//   npm run bench -- cluster [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256]
 //                            [--seconds 5] [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000]
 //                            [--release 0.4.0] [--profile DIR]
 //

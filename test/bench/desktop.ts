@@ -1,7 +1,7 @@
 // The CPU time and memory of an idle minute: the daemon alone, with the page's background process, and with the icon
 // too.
 //
-//   npm run bench:desktop [-- --minutes N]
+//   npm run bench -- desktop [--minutes N]
 import { globSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

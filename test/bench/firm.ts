@@ -1,7 +1,7 @@
 // What an ordinary day costs a firm: a server and two laptops with one large folder, a month's edits in its history,
 // and a page open on one laptop. Then the same for three Syncthing devices, if that is installed. Linux only.
 //
-//   npm run bench:firm -- [--files 100000] [--idle 60] [--settle 100] [--only ours|syncthing]
+//   npm run bench -- firm [--files 100000] [--idle 60] [--settle 100] [--only ours|syncthing]
 //
 // The month's edits are made at once, since only their number matters. The second laptop has the files on its disk
 // before it joins.

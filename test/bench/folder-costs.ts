@@ -2,7 +2,7 @@
 // virtual machine's speed varies by more than they differ. The CPU time is that of two daemons and their tracker.
 // Linux only.
 //
-//   npm run bench:costs -- [--only sync|join] [--files 5000] [--rounds 3] [--release 0.6.0]
+//   npm run bench -- costs [--only sync|join] [--files 5000] [--rounds 3] [--release 0.6.0]
 //
 // `sync`: a first sync, single edits, and the page's poll without and with ignored files in one directory.
 // `join`: what a laptop writes when it joins with the files on its disk.

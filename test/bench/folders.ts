@@ -8,7 +8,7 @@
 // --delay instead measures only the time from a save to the other computer, with Syncthing at its shortest watcher
 // delay.
 //
-//   npm run bench:folders -- [--files 5000] [--rounds 3] [--mib 0] [--idle 60] [--settle 100] [--alone]
+//   npm run bench -- folders [--files 5000] [--rounds 3] [--mib 0] [--idle 60] [--settle 100] [--alone]
 import {
   appendFileSync,
   existsSync,

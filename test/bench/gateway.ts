@@ -2,7 +2,7 @@
 // upload queue, rclone over WebDAV, and a large upload, with TLS between real programs on loopback. Needs curl, nginx,
 // chromium and rclone.
 //
-//   npm run bench:gateway -- [--only link,crowd,zip,item,form,photos,queue,rclone,upload] [--mib 1024] [--rounds 3]
+//   npm run bench -- gateway [--only link,crowd,zip,item,form,photos,queue,rclone,upload] [--mib 1024] [--rounds 3]
 //                            [--seconds 30] [--upload-mib 5120] [--files 40000] [--queue-files 1000] [--photos 200]
 //
 // With MT_NO_MULTI_BUFFER=1, the programs hash one piece at a time.

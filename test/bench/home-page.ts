@@ -1,4 +1,4 @@
-// npm run bench:home-page -- [--groups 20] [--files 100000]: how long the page's Home, its search and a History take
+// npm run bench -- home-page [--groups 20] [--files 100000]: how long the page's Home, its search and a History take
 // for a member of every group. The state is the real one, in an SQLite database in memory, and each answer is encoded,
 // decoded and checked as on the wire. The network, the browser and a cold disk are not included. It fails if a median
 // of Home is above 300 ms.

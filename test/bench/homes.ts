@@ -2,7 +2,7 @@
 // included. `cells`: from the README's server in each network (anywhere.ts), or in those whose name contains TEXT.
 // Needs root, `ip`, `nft`, `tc`, nginx, Caddy and tinyproxy; nothing leaves the networks that it makes.
 //
-//   npm run bench:homes -- [--only ways|cells|TEXT] [--mib 64]
+//   npm run bench -- homes [--only ways|cells|TEXT] [--mib 64]
 import { parseArgs } from 'node:util';
 import { sha1Of } from '../harness/files.ts';
 import { atHomes } from '../harness/homes.ts';

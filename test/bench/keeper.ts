@@ -1,4 +1,4 @@
-// npm run bench:keeper -- [--files 100000] [--directories 1]: what a keeper of many files costs. A real tracker, a
+// npm run bench -- keeper [--files 100000] [--directories 1]: what a keeper of many files costs. A real tracker, a
 // member who shares tiny files, and a keeper that finds the same files in its directory, so that no hour goes by with
 // fetching them. Then the keeper is started again and measured, and the member is off.
 import { execFileSync } from 'node:child_process';

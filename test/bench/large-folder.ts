@@ -1,4 +1,4 @@
-// npm run bench:large -- [--files 1000000] [--idle 60] [--settle 100]: a folder of generated files of 0.1 to 4 KB, 20
+// npm run bench -- large [--files 1000000] [--idle 60] [--settle 100]: a folder of generated files of 0.1 to 4 KB, 20
 // files for every 3 directories, between two real daemons and one tracker with its default limits. Meanwhile a third
 // user lists groups ten times a second.
 import { execFile } from 'node:child_process';

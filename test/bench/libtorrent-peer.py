@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""One libtorrent peer of bench:transfer, without DHT, LSD and PEX. Plaintext, unless libtorrent-ssl.py made the torrent.
+"""One libtorrent peer of bench/transfer.ts, without DHT, LSD and PEX. Plaintext, unless libtorrent-ssl.py made the torrent.
 
 libtorrent-peer.py TORRENT DIR HOST PORT seed|leech UPLOAD_LIMIT STAMP
 

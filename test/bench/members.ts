@@ -1,7 +1,7 @@
 // What many daemons cost three real trackers. The daemons are light ones (test/cluster/crowd.ts), all in this process.
 // Linux only.
 //
-//   npm run bench:members -- [--only idle,outside,failover,edit,sync,twins,publish] [--daemons 1000,10000]
+//   npm run bench -- members [--only idle,outside,failover,edit,sync,twins,publish] [--daemons 1000,10000]
 //                            [--members 200] [--twins 20000] [--files 200000] [--idle-seconds 10] [--tracker-share 1]
 //                            [--profile DIR]
 //

@@ -1,6 +1,6 @@
 // What `mt offsite` costs beside bare restic, with a directory as the repository. It needs root, for a network
 // namespace.
-//   npm run bench:offsite -- [--files 100000] [--mib 2048] [--restic PATH]
+//   npm run bench -- offsite [--files 100000] [--mib 2048] [--restic PATH]
 // The files have 1 KiB each, and `--mib` more are in files of 16 MiB. CPU includes restic, and the daemon's scan.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-// npm run bench:operator -- [--people 2000] [--groups 500] [--rows 1000000]: how long the tracker works on each of an
+// npm run bench -- operator [--people 2000] [--groups 500] [--rows 1000000]: how long the tracker works on each of an
 // operator's questions. A tracker has one thread, so that time is also how long it stalls. The state is the real one,
 // in an SQLite database in memory, so the network, the gateway and a cold disk are not included. It fails if one page
 // takes more than 100 ms.

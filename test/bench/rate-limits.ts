@@ -1,4 +1,4 @@
-// npm run bench:rates: how exact real daemons' rate limits are, how they are shared out, and what they must not hold
+// npm run bench -- rates: how exact real daemons' rate limits are, how they are shared out, and what they must not hold
 // up. The target is 3 % over 5 s, on an idle machine. test/daemon/network/flow/limiter.test.ts checks the arithmetic
 // with an injected clock.
 import { suite } from 'uvu';

@@ -1,4 +1,4 @@
-// npm run bench:read -- [--mib 1024] [--rounds 5] [--files 1000000] [--only cat,mount,crowd,list]: reading without
+// npm run bench -- read [--mib 1024] [--rounds 5] [--files 1000000] [--only cat,mount,crowd,list]: reading without
 // syncing, by a member who has no copy, between real programs on loopback.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

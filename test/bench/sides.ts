@@ -1,4 +1,4 @@
-// What bench:cluster asks of either side, our trackers or etcd: load, failover, what the processes cost.
+// What bench/cluster.ts asks of either side, our trackers or etcd: load, failover, what the processes cost.
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 // The CPU time of each service from exec to its ready line, as a multiple of bare Node's in the same round. Linux only.
 //
-//   npm run bench:start [-- --rounds 9] [--release 0.7.0]     With --release, that release runs in alternate rounds.
+//   npm run bench -- start [--rounds 9] [--release 0.7.0]     With --release, that release runs in alternate rounds.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// npm run bench:store -- [--groups 50] [--files 100000] [--fetch] [--seconds 60]: what the server's store costs while
+// npm run bench -- store [--groups 50] [--files 100000] [--fetch] [--seconds 60]: what the server's store costs while
 // nothing changes. A real tracker, a member who shares tiny files in team groups, and the store. That adopts copies of
 // the files, as after a restore, or with --fetch fetches them. It is measured once it has them all, and again after a
 // restart. The member is off meanwhile. --archived 500 adds that many archived groups of one file each.

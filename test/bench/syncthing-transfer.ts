@@ -1,4 +1,4 @@
-// Syncthing as a contender of bench:transfer. It also encrypts and checks SHA-256. The clock runs from resuming the
+// Syncthing as a contender of bench/transfer.ts. It also encrypts and checks SHA-256. The clock runs from resuming the
 // downloaders' folders.
 import { spawnSync } from 'node:child_process';
 import { existsSync, linkSync, mkdtempSync, rmSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// BitTorrent clients as contenders of bench:transfer: how each is started, and one run with any of them. All but
+// BitTorrent clients as contenders of bench/transfer.ts: how each is started, and one run with any of them. All but
 // libtorrent-ssl are plaintext. They run without DHT and the like, each with the settings that make it fast on a local
 // line.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-// The load generator of bench:cluster, a process of its own: callers over a few real encrypted connections to one
+// The load generator of bench/cluster.ts, a process of its own: callers over a few real encrypted connections to one
 // tracker. Speaks codec/ only, so that it takes as little of the machine from the trackers as it can.
 // Started with one JSON argument; prints one JSON line.
 import { createHash, randomBytes } from 'node:crypto';

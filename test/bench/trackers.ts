@@ -1,7 +1,7 @@
 // What a large group costs real trackers, beside release 0.3.0 in the same run. Figures are of one tracker: the leader,
 // or the one that is restarted. Linux only.
 //
-//   npm run bench:trackers -- [--files 1000000] [--released-files 200000] [--only today|0.3.0] [--trackers 3]
+//   npm run bench -- trackers [--files 1000000] [--released-files 200000] [--only today|0.3.0] [--trackers 3]
 //                             [--seconds N] [--profile DIR]
 //
 // `--trackers 1` reaches a large state soonest, because the tracker has a core to itself. `--seconds` ends the first

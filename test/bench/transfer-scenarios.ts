@@ -1,5 +1,5 @@
-// What bench:transfer measures of anybody who can move a file: the scenarios, the figures of one run, and what bounds
-// them.
+// What bench/transfer.ts measures of anybody who can move a file: the scenarios, the figures of one run, and what
+// bounds them.
 import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { sha1Of } from '../harness/files.ts';

@@ -3,7 +3,7 @@
 // start. Our daemons are as fresh as the others. With --warm, further rows show daemons that have moved another file of
 // so many MiB before.
 //
-//   npm run bench:transfer -- [--only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB]
+//   npm run bench -- transfer [--only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB]
 //                             [--warm MIB] [--peers libtorrent,libtorrent-ssl,syncthing,aria2,transmission,0.3.0]
 //                             [--loop] [--profile DIR]
 //

@@ -1,4 +1,4 @@
-// npm run bench:trees -- [--files 2000] [--mib 260] [--file-kib 10240] [--only files|crowd]: the ways to fetch a tree,
+// npm run bench -- trees [--files 2000] [--mib 260] [--file-kib 10240] [--only files|crowd]: the ways to fetch a tree,
 // beside `mt keep`. `files`: what a new daemon spends on many small files. `crowd`: what the origin sends when six
 // daemons fetch at once.
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-// npm run bench:updates -- [--mib 64] [--files 2000] [--file-kib 64] [--rounds 5] [--only directory]: the same edits
+// npm run bench -- updates [--mib 64] [--files 2000] [--file-kib 64] [--rounds 5] [--only directory]: the same edits
 // with mini-torrent and with Syncthing, in turn, on one machine: bytes over the line (both ways, all protocols
 // included), and seconds until the new version lies on the other side; medians. Needs the program `syncthing` in the
 // PATH.

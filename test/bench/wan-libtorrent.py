@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""One libtorrent peer of bench:wan with its default settings, over TCP, without any discovery.
+"""One libtorrent peer of bench/wan.ts with its default settings, over TCP, without any discovery.
 
 wan-libtorrent.py make FILE                                writes FILE.torrent
 wan-libtorrent.py seed|leech TORRENT DIR HOST PEER_HOST…   says "ready"; a leecher begins when a line comes, and says "done"

@@ -1,4 +1,5 @@
-// What bench:wan lets move a file: mini-torrent's real programs, and libtorrent, in the same hosts over the same lines.
+// What bench/wan.ts lets move a file: mini-torrent's real programs, and libtorrent, in the same hosts over the same
+// lines.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -2,7 +2,7 @@
 // the least that the lines allow, and how often the seeder's line carried the file; medians. --release adds a column
 // for that release. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
 //
-//   npm run bench:wan -- [--only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours]
+//   npm run bench -- wan [--only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours]
 //                        [--release 0.3.0]
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

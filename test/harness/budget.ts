@@ -1,5 +1,5 @@
 // Budgets for real time and memory. They depend on the machine and its load, so no test fails because of one.
-// `npm run bench:budgets` runs the files that have budgets one at a time, and compares the figures with them.
+// `npm run bench -- budgets` runs the files that have budgets one at a time, and compares the figures with them.
 import { appendFileSync } from 'node:fs';
 
 export interface Measurement {

@@ -1,4 +1,4 @@
-// npm run sim:accounts -- [--seeds N] [--start N] [--seed N] [--mutants [TEXT]]
+// npm run sim -- accounts [--seeds N] [--start N] [--seed N] [--mutants [TEXT]]
 import { parseArgs } from 'node:util';
 
 const { values, positionals } = parseArgs({
@@ -21,7 +21,7 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
       runStaffHistory(seed);
       runGuestHistory(seed);
     } catch (error) {
-      console.log(`seed ${seed} FAILED: ${(error as Error).message}\nAgain: npm run sim:accounts -- --seed ${seed}`);
+      console.log(`seed ${seed} FAILED: ${(error as Error).message}\nAgain: npm run sim -- accounts --seed ${seed}`);
       return false;
     }
   }

@@ -32,7 +32,7 @@ test('no history gives a protected account a session without a proof, or refuses
   const reached = new Set<string>();
   for (let seed = SEED; seed < SEED + SEED_COUNT; seed++) {
     const explain = (error: Error) =>
-      Promise.reject(new Error(`npm run sim:accounts -- --seed ${seed}: ${error.message}`));
+      Promise.reject(new Error(`npm run sim -- accounts --seed ${seed}: ${error.message}`));
     for (const name of (await forSafety(runHistory(seed).catch(explain))).keys()) reached.add(name);
   }
   assert.equal(
@@ -45,7 +45,7 @@ test('no suspended or removed user, and no thief, comes back by an invitation th
   const reached = new Set<string>();
   for (let seed = SEED; seed < SEED + 20; seed++) {
     const explain = (error: Error) =>
-      Promise.reject(new Error(`npm run sim:accounts -- --seed ${seed}: ${error.message}`));
+      Promise.reject(new Error(`npm run sim -- accounts --seed ${seed}: ${error.message}`));
     for (const way of await forSafety(Promise.resolve(seed).then(runStaffHistory).catch(explain))) reached.add(way);
   }
   assert.is(reached.size, 6, `only these have revoked an invitation: ${[...reached]}`);
@@ -55,7 +55,7 @@ test('a guest stays a guest, gains no role, sees only its own groups, and is nev
   const reached = new Set<string>();
   for (let seed = SEED; seed < SEED + 30; seed++) {
     const explain = (error: Error) =>
-      Promise.reject(new Error(`npm run sim:accounts -- --seed ${seed}: ${error.message}`));
+      Promise.reject(new Error(`npm run sim -- accounts --seed ${seed}: ${error.message}`));
     for (const what of await forSafety(Promise.resolve(seed).then(runGuestHistory).catch(explain))) reached.add(what);
   }
   assert.is(reached.size, 8, `only these were reached: ${[...reached]}`);

@@ -1,6 +1,6 @@
-// npm run sim -- --seed N            replays one seed with a readable timeline, shortened if the seed fails
-// npm run sim -- --seeds N [--start S] [--seconds T] [--stop-at-first]   many, on all cores
-// npm run sim -- --mutants [name]    puts known bugs back, one by one; each must be caught
+// npm run sim -- cluster --seed N            replays one seed with a readable timeline, shortened if the seed fails
+// npm run sim -- cluster --seeds N [--start S] [--seconds T] [--stop-at-first]   many, on all cores
+// npm run sim -- cluster --mutants [name]    puts known bugs back, one by one; each must be caught
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
@@ -81,7 +81,9 @@ async function runMany({ start, count, stopAtFirst, secondsMax, threads }: Many)
     results.push(result);
     if (result.violation) {
       failures.push(result);
-      console.log(`seed ${result.seed} FAILED: ${result.violation}\n  replay: npm run sim -- --seed ${result.seed}`);
+      console.log(
+        `seed ${result.seed} FAILED: ${result.violation}\n  replay: npm run sim -- cluster --seed ${result.seed}`,
+      );
     }
     if (elapsed() - shownAt >= 20) {
       shownAt = elapsed();

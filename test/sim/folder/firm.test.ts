@@ -1,4 +1,4 @@
-// Two groups on one computer, and members who return. `npm run sim:firm` plays more of the stories.
+// Two groups on one computer, and members who return. `npm run sim -- firm` plays more of the stories.
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,6 +1,6 @@
 // The folder simulator.
 //
-//   npm run sim:folders -- OPTIONS
+//   npm run sim -- folders OPTIONS
 //
 //   --seeds 10000 [--start 1] [--seconds N]   many seeds; --theme NAME: only those of one theme
 //   --each 20 [--start 0]                     that many from each range of seeds, always the same
@@ -77,7 +77,7 @@ async function many(ranges: readonly number[], offset: number, count: number): P
       if (values['stop-at-first']) break;
     }
   }
-  console.log(`${passed} passed, ${failed} failed${failed > 0 ? '. Replay: npm run sim:folders -- --seed N' : ''}`);
+  console.log(`${passed} passed, ${failed} failed${failed > 0 ? '. Replay: npm run sim -- folders --seed N' : ''}`);
   return failed === 0 && passed > 0;
 }
 

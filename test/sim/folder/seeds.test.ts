@@ -1,4 +1,4 @@
-// The folder simulator's pinned scenarios. `npm run sim:folders` runs the seeds, in CI too.
+// The folder simulator's pinned scenarios. `npm run sim -- folders` runs the seeds, in CI too.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readPinned } from './pinned.ts';
@@ -9,7 +9,7 @@ const test = suite('folder simulator');
 for (const collection of ['regressions', 'mutants'] as const) {
   for (const [name, scenario] of readPinned(collection)) {
     test(collection === 'mutants' ? `without the mutant: ${name}` : name, async () => {
-      assert.is((await run(scenario)).violation, null, `npm run sim:folders -- --pinned "${name}"`);
+      assert.is((await run(scenario)).violation, null, `npm run sim -- folders --pinned "${name}"`);
     });
   }
 }
@@ -19,7 +19,7 @@ test('with readers and locks, no forbidden change is committed and no file stays
   const seeds = Array.from({ length: 100 }, (_, index) => 61 + index);
   for (const seed of seeds.filter((one) => scenarioOf(one).theme === 'access')) {
     const { violation, lines } = await run(scenarioOf(seed));
-    assert.is(violation, null, `npm run sim:folders -- --seed ${seed}`);
+    assert.is(violation, null, `npm run sim -- folders --seed ${seed}`);
     protectedCount += lines.filter((line) => line.includes('chmod 444')).length;
   }
   assert.ok(protectedCount > 0);

@@ -2,7 +2,7 @@
 // ignore rules, while a keeper follows and a visitor uploads through a link. The daemons and the gateway are killed at
 // random. Half-way, one member loses the folder, and in the second half the tracker is restored from backups.
 //
-//   npm run soak:folders -- [--minutes 1] [--restores 2] [--tree DIR] [--seed N]
+//   npm run soak -- folders [--minutes 1] [--restores 2] [--tree DIR] [--seed N]
 //
 // With --tree, the folder starts as a copy of DIR. At the end:
 //   - `diff -r` shows only ignored paths, also for the keeper;
