@@ -1,10 +1,11 @@
 // The check that every request with a session passes. A request is closed to guests unless it is listed here, or as a
-// command in cluster/state/access/guest-rights.ts.
+// command in cluster/state/access/rights.ts.
 
 import { isMtError, type MtError } from '../../../codec/errors.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { findSession } from '../../state/access/guards.ts';
-import { guestRefusal, isGuestCommand } from '../../state/access/guest-rights.ts';
+import { guestRefusal } from '../../state/access/guest-rights.ts';
+import { allows } from '../../state/access/rights.ts';
 import type { ServerContext } from './context.ts';
 
 /**
@@ -67,5 +68,6 @@ function refusalOf(context: ServerContext, { method, params, fingerprint }: Gate
   const state = context.state();
   const user = findSession(state, { fingerprint, session: params.session ?? null })?.daemon.user;
   if (!user?.isGuest) return null;
-  return guestRefusal(state, user, params, ALLOWED.has(method) || isGuestCommand(user, method, params));
+  const isListed = ALLOWED.has(method) || allows('guest', { type: method, payload: params }, { state, user });
+  return guestRefusal(state, user, params, isListed);
 }

@@ -1,51 +1,17 @@
-// The role and lock check that every command passes before its rule runs. A command that names a group counts as a
-// change of that group unless PASSIVE lists it, so a new command is refused to readers by default.
+// Applies the table of rights (rights.ts) to every command before its rule runs, and checks locks for the rules.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { toHex } from '../base/bytes.ts';
-import type { Command, CommandType, Payloads } from '../log/types.ts';
+import type { Command } from '../log/types.ts';
 import type { Entry, File } from '../model/entry.ts';
-import type { Group, User } from '../model/records.ts';
-import type { State } from '../model/state.ts';
+import type { User } from '../model/records.ts';
 import type { Lock } from '../model/tree-records.ts';
-import { REFUSED_WHILE_ARCHIVED, requireNotArchived } from './archived.ts';
+import { requireNotArchived } from './archived.ts';
 import { findSession, requireNotRetired } from './guards.ts';
 import { requireGuestRights } from './guest-rights.ts';
+import { allows } from './rights.ts';
 import { requireStoreRights } from './store-rights.ts';
 import type { Transaction } from './transaction.ts';
-
-type Passive = { readonly [T in CommandType]?: (payload: Payloads[T], group: Group, state: State) => boolean };
-
-const always = (): boolean => true;
-const isListedContent = ({ file_name, manifest_hash }: Payloads['share_file'], group: Group, state: State): boolean =>
-  state.entries.file(group, file_name)?.content.manifestHash === toHex(manifest_hash);
-
-/** Commands that concern only the caller's own membership and copies. */
-const PASSIVE: Passive = {
-  create_group: always,
-  join_group: always,
-  leave_group: always,
-  begin_download: always,
-  record_share: always,
-  record_shares: always,
-  stop_share: always,
-  drop_copy: always,
-  give_up_copy: always,
-  keep_group: always,
-  unkeep_group: always,
-  share_file: isListedContent,
-  replace_file: isListedContent,
-  create_app_password: ({ write, add }) => !write && !add,
-  commit: ({ steps }) => steps.length === 0,
-  // Being a reader of the group does not restrict an operator's commands.
-  operator_add_member: always,
-  operator_remove_member: always,
-  operator_invite: always,
-  operator_invite_guest: always,
-  operator_store: always,
-  operator_archive_group: always,
-};
 
 /**
  * Checks the caller's role and the named file's lock. A commit names many paths, so commit-plan.ts checks its locks.
@@ -55,25 +21,31 @@ const PASSIVE: Passive = {
 export function requireAccess(tx: Transaction, command: Command): void {
   requireStoreRights(tx, command);
   requireGuestRights(tx, command);
-  const { type, payload } = command;
+
+  const { payload } = command;
   const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
   const daemon = group && findSession(tx.state, tx.actor)?.daemon;
   const member = group && daemon && group.memberOrStore(daemon.user.id);
   if (!member) return;
   requireNotRetired(group, daemon);
-  if (PASSIVE[type]?.(payload as never, group, tx.state)) return;
+
   const { user } = daemon;
-  tx.session();
+  const caller = { state: tx.state, user };
+  const isForReaders = allows('reader', command, caller);
+  // Records the author, also of a change that is refused.
+  if (!isForReaders) tx.session();
+
   // The store only gives back what a restore has lost.
-  if (REFUSED_WHILE_ARCHIVED.has(type) && !user.isStore) requireNotArchived(group);
-  if (member.isReader) {
+  if (!allows('archived', command, caller) && !user.isStore) requireNotArchived(group);
+  if (member.isReader && !isForReaders) {
     throw new MtError(
       'FORBIDDEN',
       `You are a reader of ${group.id}, and cannot change it`,
       withCommand(`Its owner, ${group.owner.id}, can allow that: `, `mt change_role ${group.id} ${user.id} member`),
     );
   }
-  if ('file_name' in payload) requireUnlocked(tx.state.entries.file(group, payload.file_name), user);
+  if ('file_name' in payload && !allows('locked', command, caller))
+    requireUnlocked(tx.state.entries.file(group, payload.file_name), user);
 }
 
 /** Returns the lock on an entry, if the entry is a current file and has one. */

@@ -1,40 +1,22 @@
-// Restricts what a guest may do and see. Commands are denied by default, so a new command is safe. The requests that
+// Restricts what a guest may do and see. Its commands are in the table of rights.ts. The requests that
 // are not logged have their list in cluster/node/server/guest-gate.ts.
 //
 // Invariants: a guest is a member or a reader, and no owner or operator. It has no link, invitation or join request.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import type { Command, CommandType, Payloads } from '../log/types.ts';
+import type { Command } from '../log/types.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { findSession } from './guards.ts';
+import { allows } from './rights.ts';
 import type { Transaction } from './transaction.ts';
-
-/** The commands that a guest may send. A member's or reader's usual limits apply to them too. */
-// biome-ignore format: one row for each subject
-const ALLOWED: ReadonlySet<string> = new Set<CommandType>([
-  'resume', 'logout', 'change_password', 'second_factor_on', 'second_factor_off', 'create_login_code',
-  'login_failed', // a wrong password within a session must count too
-  'name_computer', 'retire_computer', 'revoke_session', 'create_app_password',
-  'accept_invitation', 'leave_group',
-  'keep_group', 'unkeep_group', 'begin_download', 'record_share', 'record_shares',
-  'stop_share', 'drop_copy', 'give_up_copy',
-  'commit', 'share_file', 'replace_file', 'upload', 'edit_tree', 'change_publisher', 'lock', 'unlock',
-  'remove_file', 'remove_version', 'remove_directory', 'restore_file', 'revert', 'create_snapshot', 'remove_snapshot',
-]);
-
-/** Reports whether the request is a command that this guest may send. */
-export function isGuestCommand(guest: User, type: string, payload: object): boolean {
-  if (type !== 'set_display_name') return ALLOWED.has(type);
-  const { of } = payload as Payloads['set_display_name'];
-  return of.kind === 'user' && of.id === guest.id;
-}
 
 /** Checks a command if it comes from a guest. @throws MtError as `guestRefusal` returns it. */
 export function requireGuestRights({ state, actor }: Transaction, { type, payload }: Command): void {
   const user = findSession(state, actor)?.daemon.user;
-  const refusal = user?.isGuest && guestRefusal(state, user, payload, isGuestCommand(user, type, payload));
+  const refusal =
+    user?.isGuest && guestRefusal(state, user, payload, allows('guest', { type, payload }, { state, user }));
   if (refusal) throw refusal;
 }
 

@@ -1,40 +1,19 @@
-// Restricts commands by and about the store's account. Both are denied by default, so a new command is safe.
+// Restricts the store's account. It sends only what rights.ts allows, and no command names it.
 
 import { MtError } from '../../../codec/errors.ts';
-import type { Command, CommandType, Payloads } from '../log/types.ts';
+import type { Command } from '../log/types.ts';
 import type { Group, User } from '../model/records.ts';
 import { findSession, notAPerson } from './guards.ts';
+import { allows } from './rights.ts';
 import type { Transaction } from './transaction.ts';
 
-type Allowed = { readonly [T in CommandType]?: (payload: Payloads[T]) => boolean };
-
-const always = (): boolean => true;
-
-/**
- * The commands that the store may send, all about its own session and copies. commit-plan.ts limits its commits' steps.
- */
-const ALLOWED: Allowed = {
-  resume: always,
-  logout: always,
-  name_computer: always,
-  keep_group: always,
-  unkeep_group: always,
-  begin_download: always,
-  record_share: always,
-  record_shares: always,
-  stop_share: always,
-  drop_copy: always,
-  give_up_copy: always,
-  commit: ({ folder, steps }) => folder.mode === 'receive' || (folder.mode === 'off' && steps.length === 0),
-};
-
-/** Throws FORBIDDEN if the command targets the store's account, or comes from the store and is not in ALLOWED. */
+/** Throws FORBIDDEN if the command targets the store's account, or is one that the store may not send. */
 export function requireStoreRights({ state, actor }: Transaction, { type, payload }: Command): void {
   if (state.store === null) return;
   const { user } = state.store;
   // A failed login as the store counts like any other.
   if ('user_id' in payload && payload.user_id === user.id && type !== 'login_failed') throw notAPerson(user.id);
-  if (findSession(state, actor)?.daemon.user !== user || ALLOWED[type]?.(payload as never)) return;
+  if (findSession(state, actor)?.daemon.user !== user || allows('store', { type, payload }, { state, user })) return;
   throw new MtError(
     'FORBIDDEN',
     "The server's store only keeps copies, and cannot do this",

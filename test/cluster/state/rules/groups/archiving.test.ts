@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isArchivedOffsite } from '../../../../../cluster/node/server/archiving.ts';
-import { REFUSED_WHILE_ARCHIVED } from '../../../../../cluster/state/access/archived.ts';
+import { alwaysAllows } from '../../../../../cluster/state/access/rights.ts';
 import { COMMAND_TYPES } from '../../../../../cluster/state/log/commands.ts';
 import { payloadOfCommit } from '../../../../../cluster/state/log/commit-payload.ts';
 import type { Applied, CommandType, Payloads } from '../../../../../cluster/state/log/types.ts';
@@ -119,8 +119,9 @@ const WRITES: { readonly [T in CommandType]?: (project: Project) => object[] } =
 };
 
 test('every write is refused, and works after reopening', () => {
+  // `reports` is a batch of commits.
   assert.equal(
-    [...REFUSED_WHILE_ARCHIVED].filter((type) => !WRITES[type]),
+    COMMAND_TYPES.filter((type) => !alwaysAllows('archived', type) && !WRITES[type] && type !== 'reports'),
     [],
   );
   const sample = project();
