@@ -103,6 +103,8 @@ export const RULES_SINCE = {
   droppedKeepers: 8,
   /** Accounts that see only their own groups. */
   guests: 8,
+  /** Thinning spreads the versions beyond 30 days over their whole period. */
+  spreadVersions: 9,
 } as const;
 
 /**

@@ -58,6 +58,7 @@ const LONG = files(
   'cluster/state/rules/groups/purge',
   'cluster/state/snapshot',
   'cluster/state/tree-properties',
+  'cluster/state/tree/thinning',
   'cluster/state/tree/versions',
   'cluster/persistence/conversion',
   'cluster/persistence/disk-faults',

@@ -4,7 +4,7 @@
 import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
-import { firstToThin } from '../../../codec/thinning.ts';
+import { firstToThin, firstToThinEvenly } from '../../../codec/thinning.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { isGroupManager } from '../access/guards.ts';
 import type { Transaction } from '../access/transaction.ts';
@@ -320,7 +320,8 @@ function leastMissed(state: State, versions: readonly File[]): File {
   const old = versions.slice(0, -LATEST_VERSIONS_KEPT);
   if (state.version >= RULES_SINCE.trees) {
     const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
-    return old.find(({ completeCount }) => completeCount === 0) ?? firstToThin(old, lifetimeOf, state.now)!;
+    const choose = state.version >= RULES_SINCE.spreadVersions ? firstToThinEvenly : firstToThin;
+    return old.find(({ completeCount }) => completeCount === 0) ?? choose(old, lifetimeOf, state.now)!;
   }
   const heldLifetimeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
     completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;

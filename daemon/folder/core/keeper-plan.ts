@@ -8,6 +8,7 @@
 // A retired version is an earlier version of a file, or any version of a removed file. With `--undo-days`, it
 // becomes a long-term version after 30 days.
 
+import { rankEvenly } from '../../../codec/thinning.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
 import { type ContentSize, diskUsageOf, peakDiskUsageOf } from './disk-usage.ts';
@@ -208,10 +209,7 @@ function keptSinceMs({ retiredAtMs, archivedAtMs = 0 }: Content): number {
   return Math.max(retiredAtMs!, archivedAtMs);
 }
 
-/**
- * Ranks the long-term versions for eviction, lowest first, by the time since the file's previous version here. A file's
- * oldest version follows those, and a deleted file's last version comes last.
- */
+/** Ranks the long-term versions for eviction, lowest first. A deleted file's last version comes last. */
 function rankLongTerm({ contents, options, nowMs }: PlanInput<Content>): Map<Content, number> {
   const ranks = new Map<Content, number>();
   if ((options.undoDays ?? 0) <= UNDO_DAYS_MIN) return ranks;
@@ -219,10 +217,11 @@ function rankLongTerm({ contents, options, nowMs }: PlanInput<Content>): Map<Con
     const held = all.filter(({ isCurrent, here }) => !isCurrent && here !== null);
     held.sort((a, b) => a.retiredAtMs! - b.retiredAtMs!);
     const last = all.some(({ isCurrent }) => isCurrent) ? undefined : held.at(-1);
-    for (const [index, one] of held.entries()) {
-      const gapMs = one.retiredAtMs! - (held[index - 1]?.retiredAtMs ?? 0);
-      if (isLongTerm(one, nowMs)) ranks.set(one, one === last ? nowMs : gapMs);
-    }
+
+    // A keeper knows only when a version was replaced.
+    const longTerm = held.filter((content) => isLongTerm(content, nowMs));
+    const ofFile = rankEvenly(longTerm, ({ retiredAtMs }) => ({ fromMs: retiredAtMs!, untilMs: retiredAtMs! }));
+    for (const [content, rank] of ofFile) ranks.set(content, content === last ? Number.MAX_SAFE_INTEGER : rank);
   }
   return ranks;
 }

@@ -227,6 +227,20 @@ test('long-term versions are evicted first: the closest together, then the oldes
   assert.equal(evict, ['a 3: 0', 'a 4: 0', 'a 2: 0', 'a: 0', 'deleted: 0', 'a 5: 0']);
 });
 
+test('when room is short, a period of frequent saves keeps versions too', () => {
+  const daily = Array.from({ length: 90 }, (_, index) => 300 - index);
+  const everyThirdDay = Array.from({ length: 50 }, (_, index) => 210 - 3 * index);
+  const ages = [...daily, ...everyThirdDay];
+  const contents = [
+    file('a', { version: 200, here: 'pinned' }),
+    ...ages.map((days, index) => retired('a', days, { here: 'kept', version: index + 2 })),
+  ];
+  const { evict } = plan(contents, { undoDays: 365, roomBytes: 80 * MB });
+  const left = ages.filter((_, index) => !evict.includes(`a ${index + 2}: 0`));
+  const gapDays = Math.max(...left.slice(1).map((days, index) => left[index]! - days));
+  assert.ok(left.length < 100 && gapDays <= 7, `${left}`);
+});
+
 test('the plan names the newest version that it has no room to fetch', () => {
   const contents = [retired('a', 10), retired('b', 100), retired('c', 200)];
   const options = { ...ALL, undoDays: 365, roomBytes: 2 * MB };
