@@ -1,11 +1,13 @@
 // Supervises the store, a second daemon that keeps every team group. Its problems are warnings, and stop nothing else.
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
 import { type ProgramReport, STORE_VARIABLE, type SupervisorRequests } from '../../codec/control/supervision.ts';
-import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { defaultTrackerInfoPath, requireSocketPath, stateDir } from '../../codec/system/base/default-paths.ts';
-import { requireNotShorter, UNDO_DAYS_MIN } from '../../codec/undo-period.ts';
+import { openDatabase } from '../../codec/system/files/node-sqlite.ts';
+import { UNDO_DAYS_MIN, undoDaysSchema } from '../../codec/undo-period.ts';
 import { socketPath } from '../client/socket-path.ts';
 import type { ServerOptions } from './documents.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
@@ -38,18 +40,19 @@ export function undoDaysIn(options: ServerOptions | null): number {
 }
 
 /**
- * Refuses an unconfirmed change of options that gives up long-term versions: a shorter period, or no store.
- * @throws MtError NEEDS_ATTENTION
+ * Returns the options with the store's own undo period, if that is longer. The file of options may have been deleted,
+ * or restored from an older backup.
  */
-export function requireUndoKept(before: ServerOptions, after: ServerOptions): void {
-  const fromDays = undoDaysIn(before);
-  requireNotShorter({ fromDays, toDays: undoDaysIn(after) });
-  if (fromDays === UNDO_DAYS_MIN || after.store !== STORE_OFF || storeDirectoryOf(before) === null) return;
-  throw new MtError(
-    'NEEDS_ATTENTION',
-    `The store keeps earlier versions and deleted files for ${fromDays} days. Turning it off gives up those that are over ${UNDO_DAYS_MIN} days old, and any current file that only the store has`,
-    withCommand('Nothing was changed. To give them up, add ', '--yes'),
-  );
+export function withStorePeriod(options: ServerOptions): ServerOptions {
+  const days = orNull(readStorePeriod) ?? UNDO_DAYS_MIN;
+  return days > undoDaysIn(options) ? { ...options, 'undo-days': String(days) } : options;
+}
+
+/** Reads the period from the store's database, because it is needed before the store starts. Throws if there is none. */
+function readStorePeriod(): number {
+  using db = openDatabase(join(storeDataDir(), 'peerd.sqlite'), { readOnly: true });
+  const row = db.prepare("SELECT value FROM settings WHERE key = 'store_undo_days'").get();
+  return v.parse(undoDaysSchema, Number(row?.value));
 }
 
 /** Returns the directory with the store's key and databases. */
@@ -69,7 +72,7 @@ export function storeSocketOf({ socket }: ServerOptions): string {
 
 /**
  * Retires the store for `--store off`. The tracker must be running.
- * @throws MtError NEEDS_ATTENTION while only the store has some files.
+ * @throws MtError NEEDS_ATTENTION while only the store has some files, or it has long-term versions.
  */
 export async function retireStore(isConfirmed: boolean): Promise<void> {
   if (!hasDocument('store')) return;

@@ -33,7 +33,15 @@ import { Program, type ProgramSpec, STOP_MS_MAX } from './program.ts';
 import { reachVariables } from './reach-options.ts';
 import { abandonRegistration, isFounding, registrationFlags } from './registration.ts';
 import { PROGRAM_NAMES, type ProgramName, type ServerStatus } from './status.ts';
-import { retireStore, STORE_OFF, Store, storeDirectoryOf, storeSocketOf, undoDaysIn } from './store.ts';
+import {
+  retireStore,
+  STORE_OFF,
+  Store,
+  storeDirectoryOf,
+  storeSocketOf,
+  undoDaysIn,
+  withStorePeriod,
+} from './store.ts';
 
 const NETWORK_CHECK_MS = 500;
 const GATEWAY_CHECK_MS = 3_000;
@@ -63,6 +71,8 @@ export class Supervisor {
   constructor({ options, is_confirmed }: Pick<Launch, 'options' | 'is_confirmed'>, isForeground: boolean) {
     const { backup, 'tracker-listen': listen } = options;
     const socket = socketPath(options.socket as string | undefined, process.env);
+    // A store that is turned off takes no new period.
+    const undoDays = undoDaysIn(options.store === STORE_OFF ? withStorePeriod(options) : options);
     const program = (
       name: ProgramName,
       words: ProgramSpec['words'],
@@ -71,7 +81,7 @@ export class Supervisor {
       new Program({
         name,
         words,
-        env: { ...environment(), ...reachVariables(options) },
+        env: { ...environment(), ...reachVariables(options), [UNDO_DAYS_VARIABLE]: String(undoDays) },
         isForeground,
         lacksAddress: () => lacksListenAddress(options, ownAddresses()),
         onReport: (one) => this.#onReport(one),

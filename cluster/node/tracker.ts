@@ -62,6 +62,8 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly tunnelDirectory?: string | null;
   /** Under `mt server`. */
   readonly health?: ServerHealth;
+  /** Under `mt server`: the store's undo period. */
+  readonly undoDays?: number;
   /** If set, the tracker starts in standby, and calls `onRepaired` once it has a state again. */
   readonly stateLoss?: StateLoss;
   readonly onRepaired?: () => void;
@@ -381,7 +383,12 @@ export class Tracker {
       server:
         tunnelDirectory === undefined
           ? null
-          : { number, hasTunnel: tunnelDirectory !== null, health: this.#config.health },
+          : {
+              number,
+              hasTunnel: tunnelDirectory !== null,
+              health: this.#config.health,
+              undoDays: this.#config.undoDays,
+            },
       onCommittedMembership: (membership) =>
         this.#config.onRoster?.(rosterOf(membership), this.#database.identity.founding?.length ?? 0),
     });

@@ -2,10 +2,11 @@
 // and advertises the server's public address.
 
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
-import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
+import { TUNNEL_VARIABLE, UNDO_DAYS_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
 import { reportToSupervisor, requestFromSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/default-paths.ts';
+import { UNDO_DAYS_MAX } from '../../codec/undo-period.ts';
 import { ServerHealth } from '../node/server/server-health.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
 import { isSuspended } from '../state/access/operator.ts';
@@ -125,11 +126,13 @@ export function historyWarningOf(state: State): string | null {
 /** Returns the tracker's extra configuration under `mt server`. @param listen the tracker's address. */
 export function supervisedConfig(
   listen: Address,
-): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health'> {
+): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health' | 'undoDays'> {
   const hasTunnel = offersTunnel(listen, process.env);
   return {
     onEvents: reportAccessChanges,
     health: new ServerHealth(() => requestFromSupervisor('health')),
+    // During an upgrade, an older supervisor may start this tracker. An unknown period counts as long.
+    undoDays: Number(process.env[UNDO_DAYS_VARIABLE]) || UNDO_DAYS_MAX,
     otherAddresses: (gatewayUrl) => publicAddresses(listen, gatewayUrl, hasTunnel),
     tunnelDirectory: hasTunnel ? ownServerDir(process.env) : null,
   };

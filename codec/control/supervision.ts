@@ -12,7 +12,7 @@ export const TUNNEL_VARIABLE = 'MT_SUPERVISED_TUNNEL';
 
 /** The environment variable that makes a daemon the server's store. Its value is the top folder. */
 export const STORE_VARIABLE = 'MT_SUPERVISED_STORE';
-/** For the store: the server's `--undo-days`. If it is empty, the store keeps its period. */
+/** The undo period in days. If it is empty, the store keeps its period. The tracker guards the long-term versions. */
 export const UNDO_DAYS_VARIABLE = 'MT_SUPERVISED_UNDO_DAYS';
 
 /** The store runs beside a member's daemon, so it has a port of its own. */

@@ -7,6 +7,7 @@ import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireTopFolderLocation } from '../../../codec/system/files/top-folder.ts';
 import { PackageDirectory, requireIntactPackages } from '../../../codec/system/packages/package-directory.ts';
+import { requireNotShorter } from '../../../codec/undo-period.ts';
 import { ownCluster, shouldSwitchCluster } from '../../client/joining.ts';
 import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { askYesOrNo } from '../../common/at-login.ts';
@@ -31,7 +32,7 @@ import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
 import { serverRunningError } from '../../server/socket.ts';
 import { errorSentenceOf, type ProgramStatus, type ServerStatus, type ServerWarning } from '../../server/status.ts';
-import { requireUndoKept, STORE_OFF } from '../../server/store.ts';
+import { STORE_OFF, storeDirectoryOf, undoDaysIn, withStorePeriod } from '../../server/store.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 /** The flags of SERVER_OPTIONS. `typedOptions` reads them by that table, so they need no types. */
@@ -96,8 +97,9 @@ It returns when they are ready. The store keeps every team group. The first star
     const { foreground, registration, unset = [], 'at-login': atLogin } = flags;
     const typed = typedOptions({ ...flags });
     const stored = storedOptions();
-    const merged = mergeOptions(stored ?? {}, typed, unset);
     const running = await currentStatus();
+    const before = running ? (stored ?? {}) : withStorePeriod(stored ?? {});
+    const merged = mergeOptions(before, typed, unset);
     if (running) {
       if ((atLogin === undefined && (!registration || foreground)) || !matchesStoredOptions(merged))
         throw serverRunningError(running);
@@ -106,7 +108,9 @@ It returns when they are ready. The store keeps every team group. The first star
       if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
       return this.done(await this.#withStoreWarnings((await currentStatus()) ?? running), lines.join('\n'));
     }
-    if (!flags.yes) requireUndoKept(stored ?? {}, merged);
+    // For --store off, the tracker guards the long-term versions.
+    if (!flags.yes && storeDirectoryOf(merged) !== null)
+      requireNotShorter({ fromDays: undoDaysIn(before), toDays: undoDaysIn(merged) });
     // A container or a service repeats its options at every boot.
     if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
       await requireIntactPackages(new PackageDirectory(typed.packages));

@@ -21,6 +21,7 @@ import { requireRules, resultOf } from './commands.ts';
 import { isServerIn } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
+import { requireNoLongTermVersions } from './store.ts';
 
 type Method =
   | 'store_code'
@@ -139,6 +140,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     },
     retire_store: async (payload, call) => {
       const copies = await storeCopies(call, ({ store }) => store?.user.groups ?? []);
+      if (!payload.force) requireNoLongTermVersions(context(), [...(context().state().store?.user.groups ?? [])]);
       return { ...(await change('retire_store', payload, call)), ...copies };
     },
     grant_membership: (payload, call) => change('grant_membership', payload, call),

@@ -43,6 +43,8 @@ export interface ServerContext {
     readonly number: number;
     readonly hasTunnel: boolean;
     readonly health: ServerHealth | undefined;
+    /** The store's undo period, which changes only when the server starts. */
+    readonly undoDays: number | undefined;
   } | null;
   readonly passwords: Passwords;
   readonly key: ClusterKey;

@@ -11,7 +11,7 @@ import { toHex } from '../../state/base/bytes.ts';
 import { mayUseGroup } from '../../state/lookups.ts';
 import type { Group } from '../../state/model/records.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
-import { storedSince } from '../../state/queries/trash.ts';
+import { hasVersionBefore } from '../../state/queries/trash.ts';
 import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
 import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
@@ -40,31 +40,31 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   const group = isEnding ? state.groups.get(payload.group_id)! : null;
   const copies = group ? storeCopiesIn(state, [group]) : {};
   const isOwner = group !== null && group.owner === findSession(state, requester)?.daemon.user;
-  if (isOwner && !payload.force && !hasStoredReply(context, request))
-    await requireNoLongTermVersions(context, group, copies.only_copies !== undefined);
+  if (isOwner && !payload.force && !hasStoredReply(context, request)) requireNoLongTermVersions(context, [group]);
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
 };
 
 /**
- * Refuses to stop storing a group whose undo reaches beyond the default period, because the trackers forget such
- * versions once nobody holds them. The period is an option of `mt server`, which the log does not know. While that
- * server's health is unknown, the period counts as longer. Separate trackers have no such option.
+ * Refuses to stop storing groups whose undo reaches beyond the default period, because the trackers forget such
+ * versions once nobody holds them. This is the one guard of `mt store GROUP off`, `--store off` and `retire_store`.
+ * It ignores who holds them now: the store's disk may be unmounted, or not yet verified after a restore.
  * @throws MtError NEEDS_ATTENTION
  */
-export async function requireNoLongTermVersions(
-  context: ServerContext,
-  group: Group,
-  hasOnlyCopies: boolean,
-): Promise<void> {
-  const { stored_since } = storedSince(context.state(), group);
-  if (stored_since === undefined || context.medianClock.nowMs() - stored_since <= VERSION_RETENTION_MS) return;
-  const health = await context.server?.health?.get();
-  if (health === undefined || health.undo_days === UNDO_DAYS_MIN) return;
-  const current = hasOnlyCopies ? ', and the only copy of some current files' : '';
+export function requireNoLongTermVersions(context: ServerContext, groups: readonly Group[]): void {
+  // Only the store of `mt server` can have a longer period.
+  if ((context.server?.undoDays ?? UNDO_DAYS_MIN) === UNDO_DAYS_MIN) return;
+
+  const state = context.state();
+  const startMs = context.medianClock.nowMs() - VERSION_RETENTION_MS;
+  const group = groups.find((stored) => stored.storeMember !== null && hasVersionBefore(state, stored, startMs));
+  if (group === undefined) return;
+
+  const where = groups.length > 1 ? `its groups, such as ${group.id},` : group.id;
+  const current = storeCopiesIn(state, groups).only_copies ? ', and the only copy of some current files' : '';
   throw new MtError(
     'NEEDS_ATTENTION',
-    `The server's store has versions of files in ${group.id} that are over ${UNDO_DAYS_MIN} days old${current}`,
-    withCommand('To give them up, add ', '--yes', '. Storing the group again may not bring the old versions back.'),
+    `The server's store has versions of files in ${where} that are over ${UNDO_DAYS_MIN} days old${current}`,
+    withCommand('To give them up, add ', '--yes', '. Storing again may not bring the old versions back.'),
   );
 }
 

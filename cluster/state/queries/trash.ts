@@ -169,7 +169,7 @@ export function listDeleted(
 }
 
 /** Returns when the oldest version that the store has was retired. Snapshots do not count, since they never expire. */
-export function storedSince(state: State, group: Group): { stored_since?: number } {
+function storedSince(state: State, group: Group): { stored_since?: number } {
   if (group.storeMember === null) return {};
   const isStored = ({ sharers, content }: Entry): boolean =>
     sharers
@@ -180,6 +180,16 @@ export function storedSince(state: State, group: Group): { stored_since?: number
     state.entries.select('versions', OLDEST_VERSIONS, group.number, limit).find(isStored);
   const oldest = among(1) ?? among(EXAMINED_MAX);
   return oldest ? { stored_since: oldest.retiredAt } : {};
+}
+
+/** Reports whether a group has a version that was retired before this time, and that no snapshot keeps. */
+export function hasVersionBefore(state: State, group: Group, atMs: number): boolean {
+  const oldest = (limit: number): Entry[] =>
+    state.entries.select('versions', OLDEST_VERSIONS, group.number, limit).filter(({ retiredAt }) => retiredAt < atMs);
+  if (oldest(1).length === 0) return false;
+
+  const old = oldest(EXAMINED_MAX);
+  return old.length === EXAMINED_MAX || old.some(({ content }) => !state.spans.isPinned(group, content.manifestHash));
 }
 
 function isEmpty({ files, others, resume }: DeletedPage): boolean {

@@ -76,6 +76,7 @@ export const SETTINGS = {
   /** The size of the read cache, as last set by `--cache`. */
   cache_bytes: countSchema,
   /** The undo period that `mt server` last gave its store. */
+  // cli/server/store.ts reads this row while the store is stopped.
   store_undo_days: undoDaysSchema,
   /** The peer port to use when none is configured. */
   port: portSchema,

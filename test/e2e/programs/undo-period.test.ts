@@ -51,12 +51,17 @@ testOrSkip(
       await server.ok('server', 'stop');
 
       server.env.TEST_DAYS_AGO = '0';
-      safety.match(await server.fails('NEEDS_ATTENTION', 'server', 'start', '--undo-days', '90'), '365 to 90 days');
-      await server.fails('NEEDS_ATTENTION', 'server', 'start', '--unset', 'undo-days');
-      safety.match(await server.fails('NEEDS_ATTENTION', 'server', 'start', '--store', 'off'), 'over 30 days old');
-      await server.ok('server', 'start');
+      // Without its options, the server learns the period from the store.
+      rmSync(server.state('server', 'options.json'));
+      const start = ['server', 'start', ...options];
+      safety.match(await server.fails('NEEDS_ATTENTION', ...start, '--undo-days', '90'), '365 to 90 days');
+      await server.fails('NEEDS_ATTENTION', ...start, '--unset', 'undo-days');
+      for (const period of [[], ['--undo-days', '30']])
+        safety.match(await server.fails('NEEDS_ATTENTION', ...start, '--store', 'off', ...period), 'over 30 days old');
+      await server.ok(...start);
       await expectReach(server);
       safety.match(await server.fails('NEEDS_ATTENTION', 'store', 'lab', 'off'), 'over 30 days old');
+      safety.match(await server.fails('NEEDS_ATTENTION', 'trackerd', 'retire_store'), 'over 30 days old');
       await site.start(site.path('bucket'));
       await server.die();
 

@@ -2,13 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ServerContext } from '../../../cluster/node/server/context.ts';
-import { ServerHealth } from '../../../cluster/node/server/server-health.ts';
 import { requireNoLongTermVersions } from '../../../cluster/node/server/store.ts';
 import { historyWarningOf } from '../../../cluster/process/supervised.ts';
 import { listDeleted } from '../../../cluster/state/queries/trash.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { DAY_MS } from '../../../codec/time.ts';
-import { unknownHealth } from '../../../codec/tracker/health.ts';
 import { TestFolder } from '../../cluster/state/folder.ts';
 import { retiredOf } from '../../cluster/state/rows.ts';
 import { ok } from '../../cluster/state/world.ts';
@@ -86,26 +84,22 @@ play('a shorter period deletes them', async (_, store) => {
   assert.equal(store.archived(), []);
 });
 
-play('turning storing off needs confirmation, unless the period is known to be the default', async ({ sim }) => {
-  const { state } = sim.trackers.world;
-  const outcomeWith = (readDays: () => number, nowMs = sim.nowMs): Promise<string> => {
-    const health = new ServerHealth(
-      async () => ({ ...unknownHealth(nowMs), undo_days: readDays() }),
-      () => nowMs,
-    );
-    const context = { state: () => state, medianClock: { nowMs: () => nowMs }, server: { health } } as ServerContext;
-    return requireNoLongTermVersions(context, state.groups.get('g')!, false).then(
-      () => 'allowed',
-      ({ code }) => code,
-    );
+play('turning storing off needs confirmation while a longer period has long-term versions', async ({ sim }, store) => {
+  const { world } = sim.trackers;
+  const guard = (undoDays: number, nowMs = sim.nowMs): void => {
+    const context = { state: () => world.state, medianClock: { nowMs: () => nowMs }, server: { undoDays } };
+    requireNoLongTermVersions(context as ServerContext, [world.state.groups.get('g')!]);
   };
-  const noAnswer = (): never => {
-    throw new Error('no answer');
-  };
-  safety.is(await outcomeWith(() => 100), 'NEEDS_ATTENTION');
-  safety.is(await outcomeWith(noAnswer), 'NEEDS_ATTENTION');
-  assert.is(await outcomeWith(() => 30), 'allowed');
-  assert.is(await outcomeWith(noAnswer, sim.nowMs - 11 * DAY_MS), 'allowed', 'the versions are 29 days old');
+  safety.throws(() => guard(100), /over 30 days old/);
+  assert.not.throws(() => guard(30));
+  assert.not.throws(() => guard(100, sim.nowMs - 11 * DAY_MS), 'the versions are 29 days old');
+
+  // As after a restore, the store has yet to declare its versions again.
+  store.computer.kill();
+  ok(world.runCluster('retire_store', { force: true }));
+  safety.throws(() => guard(100), /over 30 days old/);
+  logIn(sim, store.computer);
+  await sim.settle();
 });
 
 play('a purge reaches a file whose history has expired', async (script, store) => {
