@@ -105,6 +105,8 @@ export const RULES_SINCE = {
   guests: 8,
   /** Thinning spreads the versions beyond 30 days over their whole period. */
   spreadVersions: 9,
+  /** `retire_stolen_computer`. */
+  ownTheft: 9,
 } as const;
 
 /**

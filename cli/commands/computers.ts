@@ -1,6 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { countLines } from '../../codec/tracker/departure-text.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { chooseComputer, computersTable } from '../common/computers.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -11,6 +13,7 @@ import {
   otherGroupsSentence,
   returnConditionText,
   revokedAppPasswordLines,
+  THEFT_TEXT,
 } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
@@ -22,7 +25,8 @@ Browsers and app passwords are listed too. Nobody waits for a retired computer o
 Your own computer is also logged out. The owner and admins can retire another member's computer from their group, which it then cannot read. It keeps the member's other groups, with their app passwords: mt operator forget retires it from all. Nothing is erased from its disk.`;
   static override examples = [
     'mt computers',
-    { description: 'Your laptop was lost or reinstalled:', command: 'mt computers --forget old-laptop' },
+    { description: 'Your laptop was reinstalled:', command: 'mt computers --forget old-laptop' },
+    { description: 'It was lost or stolen:', command: 'mt computers --forget old-laptop --stolen' },
     { description: "Another member's, by its id:", command: 'mt computers lab --forget 3f9a01c2b7de' },
   ];
   static override args = {
@@ -30,6 +34,11 @@ Your own computer is also logged out. The owner and admins can retire another me
   };
   static override flags = {
     forget: Flags.string({ description: 'Retire the computer with this id or name', helpValue: 'COMPUTER' }),
+    stolen: Flags.boolean({
+      description:
+        'For your own: also end your browser sessions, the invitations that you made or used, and what a thief may have made',
+      dependsOn: ['forget'],
+    }),
     yes: Flags.boolean({ description: 'Do not ask first' }),
   };
   static override errors = [
@@ -65,18 +74,33 @@ Your own computer is also logged out. The owner and admins can retire another me
     const { computer_id, user_id, name } = computer;
     const isOwn = own.some((one) => one.computer_id === computer_id);
     const shown = `${escapeForTerminal(computerLabelOf(computer))}${isOwn ? '' : ` of ${user_id}`}`;
-    if (computer.app_password) {
+    if (flags.stolen && !isOwn) {
+      throw new MtError(
+        'FORBIDDEN',
+        `Only ${user_id} or an operator can report that computer as stolen`,
+        withCommand(
+          'Leave out --stolen to retire it from this group. Or an operator runs: ',
+          `mt operator forget ${user_id} ${computer_id} --stolen`,
+        ),
+      );
+    }
+
+    if (computer.app_password && !flags.stolen) {
       const result = await this.rpc('forget_computer', { group_id, computer_id });
       return this.done({ computer_id, user_id, name, ...result }, `The app password ${shown} has ended.`);
     }
     let previewed: readonly string[] = [];
-    if (this.isAtTerminal && !flags.yes) {
+    if (this.isAtTerminal && !flags.yes && !computer.app_password) {
       const { only_copies } = await this.rpc('list_only_copies', { group_id, computer_id }, { unbounded: true });
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
       previewed = onlyCopiesLines(only_copies, computer);
-      await this.confirm([...inUse, ...previewed], 'Retire it?', { mayAsk: true });
+      const effects = flags.stolen ? [THEFT_TEXT] : [];
+      await this.confirm([...inUse, ...effects, ...previewed], 'Retire it?', { mayAsk: true });
     }
-    const result = await this.rpc('forget_computer', { group_id, computer_id }, { unbounded: true });
+
+    const theft = flags.stolen ? await this.rpc('forget_stolen_computer', { computer_id }, { unbounded: true }) : null;
+    const result = theft ?? (await this.rpc('forget_computer', { group_id, computer_id }, { unbounded: true }));
+
     const sentence = result.logged_out
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
       : `Retired ${shown} from ${group_id}. It cannot read the group until ${returnConditionText(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
@@ -88,6 +112,15 @@ Your own computer is also logged out. The owner and admins can retire another me
       ...revokedAppPasswordLines(result.ended_app_passwords),
       ...retiredLinkLines(result.suspended_links),
     ];
+    if (theft) {
+      lines.push(
+        ...countLines([
+          ['Browsers that are logged out', theft.ended_browsers],
+          ['Invitations that have ended', theft.ended_invitations],
+        ]),
+      );
+      lines.push('If the thief may know your password: mt change_password');
+    }
     this.done({ computer_id, user_id, name, still_in: [], ...result }, lines.join('\n'));
   }
 }

@@ -70,3 +70,7 @@ export function lastCopiesSentence(count: number, isMember: boolean): string {
     : 'Such a file stays in the group only while this computer keeps it unchanged.';
   return `No other computer has the newest version of ${plural(count, 'file')}. ${outcome}`;
 }
+
+/** What reporting one's own computer as stolen does, besides retiring it. */
+export const THEFT_TEXT =
+  'Your other browser sessions will end, and so will the invitations that you have made or used. Your links and app passwords will stop if they were made on it, in a browser or on a logged-out computer.';

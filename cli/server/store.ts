@@ -48,7 +48,7 @@ export function withStorePeriod(options: ServerOptions): ServerOptions {
   return days > undoDaysIn(options) ? { ...options, 'undo-days': String(days) } : options;
 }
 
-/** Reads the period from the store's database, because it is needed before the store starts. Throws if there is none. */
+/** Reads the period from the store's database, since the store is not running yet. Throws if there is none. */
 function readStorePeriod(): number {
   using db = openDatabase(join(storeDataDir(), 'peerd.sqlite'), { readOnly: true });
   const row = db.prepare("SELECT value FROM settings WHERE key = 'store_undo_days'").get();

@@ -46,6 +46,7 @@ import { ignoreRules } from './rules/groups/ignore-rules.ts';
 import { purgeRules } from './rules/groups/purge.ts';
 import { roleRules } from './rules/groups/roles.ts';
 import { storeRules } from './rules/groups/store.ts';
+import { theftRules } from './rules/groups/theft.ts';
 import { enforceHistoryQuotas } from './tree/expiry.ts';
 
 const RULES: Rules = {
@@ -56,6 +57,7 @@ const RULES: Rules = {
   ...additionRules,
   ...displayNameRules,
   ...computerRules,
+  ...theftRules,
   ...fileRules,
   ...commitRules,
   ...revertRules,

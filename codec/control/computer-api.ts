@@ -5,7 +5,7 @@ import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { appPasswordRowSchema, newAppPasswordEntries } from '../tracker/app-rpc.ts';
 import { computerKindSchema, onlyCopySchema } from '../tracker/computer-rpc.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
-import { stillIn } from '../tracker/logged-commands.ts';
+import { stillIn, theftEntries } from '../tracker/logged-commands.ts';
 import { isStoreSchema } from '../tracker/store-api.ts';
 import { change, read } from './control-method.ts';
 
@@ -49,6 +49,7 @@ const stopped = {
   suspended_links: v.optional(v.array(suspendedLinkSchema)),
   ended_app_passwords: v.optional(countSchema),
 };
+const retiredEntries = { logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped, ...stillIn };
 
 /** The control methods that list and retire computers. */
 export const computerApi = {
@@ -59,9 +60,11 @@ export const computerApi = {
    * Retires a computer. The user's own is retired from every group and logged out; another member's is retired from
    * this group.
    */
-  forget_computer: change(
-    computerFields,
-    v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped, ...stillIn }),
+  forget_computer: change(computerFields, v.strictObject(retiredEntries)),
+  /** Retires one of the user's own computers, and ends what a thief could use. */
+  forget_stolen_computer: change(
+    { computer_id: computerFields.computer_id },
+    v.strictObject({ ...retiredEntries, ...theftEntries }),
   ),
   /**
    * Revokes a session and retires its computer. `only_copies` is absent if the trackers or this daemon are too old to

@@ -84,6 +84,9 @@ const retiredSchema = v.strictObject({
   ...stillIn,
 });
 
+/** What the report of a theft has ended, besides what every retirement ends. */
+export const theftEntries = { ended_browsers: countSchema, ended_invitations: countSchema };
+
 interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends Schema = Schema> {
   readonly payload: v.StrictObjectSchema<E, undefined>;
   readonly result: R;
@@ -210,6 +213,14 @@ const daemonCommands = {
   retire_computer: command(
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
     { since: 4, result: retiredSchema },
+  ),
+  /**
+   * Retires one of the user's own computers, and ends what a thief could use. It is a command of its own, because an
+   * older program would drop a field, and report success.
+   */
+  retire_stolen_computer: command(
+    { fingerprint: fingerprintSchema },
+    { since: RULES_SINCE.ownTheft, result: v.strictObject({ ...retiredSchema.entries, ...theftEntries }) },
   ),
   name_computer: command(
     { name: v.pipe(v.string(), v.maxLength(64)), version: since(RULES_SINCE.operators, v.optional(releaseSchema)) },

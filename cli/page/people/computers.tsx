@@ -3,7 +3,13 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ComputerRow, SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { computerLabelOf, onlyCopiesSentence, presenceOf, returnConditionText } from '../../render/computers.ts';
+import {
+  computerLabelOf,
+  onlyCopiesSentence,
+  presenceOf,
+  returnConditionText,
+  THEFT_TEXT,
+} from '../../render/computers.ts';
 import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
 import { CopyList } from '../state/last-copies.tsx';
@@ -93,11 +99,14 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
   const [suspended, setSuspended] = useState<readonly SuspendedLink[] | null>(null);
   const { data, problem } = useQuery('list_only_copies', suspended ? null : params, COMPUTERS_MS);
   const isOwn = computer.user_id === userId.value;
+  const [isStolen, setStolen] = useState(false);
   const forget = async () => {
     const send = async () => {
-      const { suspended_links: links } = await rpc('forget_computer', params);
+      const { suspended_links: links } = isStolen
+        ? await rpc('forget_stolen_computer', { computer_id: computer.computer_id })
+        : await rpc('forget_computer', params);
       showNotice(`Retired ${titleOf(computer)}.`);
-      if (links) setSuspended(links);
+      if (links?.length) setSuspended(links);
       else onClose();
     };
     if (await attempt(send)) await onDone();
@@ -127,6 +136,13 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
         there. App passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
         {isOwn ? '' : ' in this group'} are suspended if they show later changes or take uploads.
       </p>
+      {isOwn && (
+        <label class="check">
+          <input type="checkbox" checked={isStolen} onChange={() => setStolen(!isStolen)} />
+          It was stolen, or somebody else may have used it
+        </label>
+      )}
+      {isStolen && <p>{THEFT_TEXT} Change your password afterwards.</p>}
       {!isOwn && (
         <p>
           <b>It keeps access to its other groups, and their app passwords still work.</b> If it was stolen,{' '}

@@ -103,6 +103,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   logout:                       [yes,         yes,         yes,         yes,         yes],
   name_computer:                [yes,         yes,         yes,         yes,         yes],
   retire_computer:              [no,          yes,         no,          yes,         yes],
+  retire_stolen_computer:       [yes,         yes,         no,          yes,         yes],
   revoke_session:               [yes,         yes,         no,          yes,         yes],
   change_password:              [yes,         yes,         no,          yes,         yes],
   login_failed:                 [yes,         yes,         no,          yes,         yes],

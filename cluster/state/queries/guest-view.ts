@@ -109,7 +109,7 @@ export class GuestView {
     return this.#isPurgedAfter(this.#placeOf(id, last.revision)!, last.ended);
   }
 
-  /** Reports whether a later purge covered a place. Purges name paths, so this tries each path that it has had since. */
+  /** Reports whether a later purge covered a place. Purges name paths, so this tries each of its paths since. */
   #isPurgedAfter(place: Place, revision: number): boolean {
     for (let from = revision; from < this.#lastPurge; from = this.#nextMoveOf(place.dir, from)) {
       if (this.#lastPurgeOf(this.#pathAt(place, from)) > from) return true;

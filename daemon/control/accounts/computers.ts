@@ -57,6 +57,13 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
         ...(await withLinkPaths(client, retired, wait)),
       };
     },
+    forget_stolen_computer: async ({ computer_id, ...rest }) => {
+      const wait = callOptions(rest);
+      const computer = await find({ group_id: null, computer_id }, wait);
+      const copies = await collectOnlyCopies(client.pages('list_only_copies', computer, wait), namedMax);
+      const retired = await client.command('retire_stolen_computer', { fingerprint: computer.fingerprint }, wait);
+      return { logged_out: true, ...copies, ...retired, ...(await withLinkPaths(client, retired, wait)) };
+    },
     revoke_session: async ({ session: target, ...rest }) => {
       const wait = callOptions(rest);
       const { fingerprint } =

@@ -22,7 +22,8 @@ const COPIES_LISTED_MAX = 100;
 const METHODS = [
   'password_status',
   'count_copies',
-  ...(['list_computers', 'list_only_copies', 'forget_computer', 'create_app_password'] as const),
+  'create_app_password',
+  ...(['list_computers', 'list_only_copies', 'forget_computer', 'forget_stolen_computer'] as const),
   ...(['invite', 'invite_guest', 'preview_guest', 'list_invitations', 'revoke_invitation'] as const),
   ...(['join_group', 'list_requests', 'accept_request', 'reject_request'] as const),
   ...(['change_role', 'make_admin', 'transfer_ownership', 'allow_edits', 'store_group', 'archive_group'] as const),

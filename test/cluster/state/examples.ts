@@ -231,6 +231,7 @@ const PAYLOADS: Payloads = {
   set_guest: { user_id: 'zoe', on: true },
   archive_group: { ...G, on: true, force: true },
   operator_archive_group: { ...G, on: false },
+  retire_stolen_computer: { fingerprint: FINGERPRINT },
 };
 
 const CLUSTER: readonly CommandType[] = [

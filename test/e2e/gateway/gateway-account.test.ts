@@ -55,6 +55,38 @@ runSideBySide('the account at the gateway', [
     },
   },
   {
+    name: "reporting one's own laptop as stolen ends the invitation that it used, its links and the other browsers",
+    async run(scene) {
+      const { world, ann, group } = scene;
+      const gateway = await Gateway.of(world);
+      await scene.pair({ 'plan.txt': 'plan' });
+      const { code } = await ann.ok<{ code: string }>('invite', group, '--uses', '5');
+      const laptop = await world.daemon('tess').start();
+      await laptop.ok('join', code, 'tess', 'pw-tess');
+      const { url } = await laptop.ok<{ url: string }>('link', group, 'plan.txt');
+      const { computer_id } = (await laptop.ok<Result<ControlApi, 'list_computers'>>('computers')).computers[0]!;
+      const thiefsBrowser = await gateway.browserOf(laptop);
+      const desk = await world.daemon('tess-desk').start();
+      await desk.ok('login', 'tess', 'pw-tess');
+
+      await ann.fails('FORBIDDEN', 'computers', group, '--forget', computer_id, '--stolen');
+      const { stdout } = await desk.mt('computers', '--forget', computer_id, '--stolen');
+      assert.match(stdout, /plan\.txt.*logged out: 1.*ended: 1.*mt change_password/s, stdout);
+      await laptop.fails('INVALID_INVITATION', 'join', code, 'thief', 'pw-thief');
+      safety.is(await errorOf(thiefsBrowser, 'list_groups', {}), 'NOT_LOGGED_IN');
+      safety.is(await gateway.visitor().status(new URL(url).pathname), 404);
+
+      // The browser that reports a theft stays logged in.
+      const { computers } = await desk.ok<Result<ControlApi, 'list_computers'>>('computers');
+      const stolen = { computer_id: computers.find(({ this_computer }) => this_computer)!.computer_id };
+      const phone = await gateway.browserOf(laptop);
+      safety.is(await errorOf(await gateway.browserOf(ann), 'forget_stolen_computer', stolen), 'NO_SUCH_COMPUTER');
+      await ok(phone, 'forget_stolen_computer', stolen);
+      await ok(phone, 'list_groups', {});
+      await desk.fails('NOT_LOGGED_IN', 'list_members', group);
+    },
+  },
+  {
     name: 'a lost laptop is retired and the password changed, with only a browser',
     async run(scene) {
       const [gateway, laptop] = await Promise.all([Gateway.of(scene.world), scene.member('lena')]);
@@ -164,7 +196,13 @@ runSideBySide('the account at the gateway', [
       assert.ok(await errorOf(admin, 'remove_member', of(scene.ann)));
       const own: Method[] = ['change_password', 'join', 'leave_group', 'list_last_copies'];
       own.push('join_group', 'purge', 'preview_purge', 'extend_link', 'ignore', 'explain_ignore', 'lock', 'unlock');
-      own.push('list_computers', 'list_only_copies', 'forget_computer', 'create_app_password');
+      own.push(
+        'list_computers',
+        'list_only_copies',
+        'forget_computer',
+        'forget_stolen_computer',
+        'create_app_password',
+      );
       for (const [method, params] of [...managing, ...own.map((method) => [method, {}] as const)]) {
         safety.is((await gateway.visitor().post(`/api/ask/${method}`, params)).status, 401, method);
         safety.is((await owner.post(`/api/ask/${method}`, params, { origin: 'https://other.example' })).status, 403);

@@ -59,7 +59,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ['guests: a removal strands guests unasked', OPERATORS, 'successor === undefined && !yes', 'false'],
   // Somebody who was shut out stays out.
   ['staff: a suspension leaves the used invitation open', 'cluster/state/rules/cluster/suspensions.ts', 'revokeRedeemed(tx, user, state.invitations.values());', ''],
-  ['staff: a theft leaves the used invitation open', 'cluster/state/rules/cluster/console.ts', 'revokeRedeemed(tx, user, state.invitations.values());', ''],
+  ['staff: a theft leaves the used invitation open', 'cluster/state/rules/groups/theft.ts', 'revokeRedeemed(tx, user, state.invitations.values());', ''],
   ["staff: an account's removal leaves the used invitation open", OPERATORS, 'revokeRedeemed(tx, user, state.invitations.values());', ''],
   ["staff: a member's removal leaves the used invitation open", 'cluster/state/rules/groups/groups.ts', 'invitationsInto(tx.state, member.group)', '[]'],
   ['staff: a removed account returns by another invitation', OPERATORS, 'state.version >= RULES_SINCE.redemptions', 'false'],

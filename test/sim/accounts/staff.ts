@@ -146,7 +146,10 @@ class StaffHistory {
     const theft = { fingerprint: computer.fingerprint, stolen: true };
     const before = this.#codes.filter((code) => this.#isOpen(code));
     const plan = planComputerRetirement(world.state, user, theft, NO_VIEWER);
-    ok(asOperator(world, 'operator_forget', { user_id, ...theft }));
+    const mayReport = world.state.sessions.has(world.actor(user_id).session ?? '');
+    if (mayReport && world.index % 2 === 0)
+      ok(world.run(user_id, 'retire_stolen_computer', { fingerprint: computer.fingerprint }));
+    else ok(asOperator(world, 'operator_forget', { user_id, ...theft }));
     const open = before.filter((code) => this.#isOpen(code));
     const known = open.filter(({ maker, usedBy }) => maker === user_id || usedBy.has(user_id)).map(({ id }) => id);
     requireSame(`the codes that work for the thief of ${user_id}'s computer`, known, []);

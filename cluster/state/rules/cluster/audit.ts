@@ -7,6 +7,7 @@ import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts'
 import { DAY_MS, HOUR_MS } from '../../../../codec/time.ts';
 import type { AuditRow, ReportedDownload } from '../../../../codec/tracker/audit-rpc.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
+import { findSession } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../base/limits.ts';
 import type { Command, StateEvent } from '../../log/types.ts';
@@ -125,7 +126,9 @@ class Writer {
 }
 
 /** Returns the name of the computer that a command is about to retire, or ''. The command may delete its record. */
-export function retiringComputerName(state: State, { type, payload }: Command): string {
+export function retiringComputerName(state: State, { type, payload, actor }: Command): string {
+  if (type === 'retire_stolen_computer')
+    return findSession(state, actor)?.daemon.user.daemons.get(payload.fingerprint)?.name ?? '';
   if (type !== 'operator_forget' && type !== 'retire_computer') return '';
   return state.users.get(payload.user_id)?.daemons.get(payload.fingerprint)?.name ?? '';
 }
@@ -185,9 +188,11 @@ export function recordAuditRows({ state, events, causes }: Transaction, command:
 function circumstancesOf(state: State, command: Command, event: StateEvent, retiredName: string): Detail {
   const name = event.type === 'computer_retired' && retiredName;
   const isMembership = event.type === 'member_joined' || event.type === 'member_left';
+  const isTheft =
+    command.type === 'retire_stolen_computer' || (command.type === 'operator_forget' && command.payload.stolen);
   return {
     ...(command.type.startsWith('operator_') && { operator: true }),
-    ...(command.type === 'operator_forget' && command.payload.stolen && { stolen: true }),
+    ...(isTheft && { stolen: true }),
     ...(command.type === 'resume_link' && event.type === 'link_made' && { resumed: true }),
     ...(isMembership && event.user_id === state.store?.user.id && { store: true }),
     ...(name && { computer_name: name }),

@@ -18,22 +18,20 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Session, User } from '../../model/records.ts';
-import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
+import { NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
 import { storeStatusOf } from '../../queries/store-queries.ts';
 import { olderComputersOf } from '../../tree/older-daemons.ts';
-import { browsersOf } from '../accounts/browser-sessions.ts';
-import { endSession } from '../accounts/end-session.ts';
 import { requireCode } from '../accounts/factor-checks.ts';
-import { addInvitation, groupsOfInvitation, revokeInvitationsOf, revokeRedeemed } from '../accounts/invitations.ts';
+import { addInvitation, groupsOfInvitation } from '../accounts/invitations.ts';
 import { addLoginCode } from '../accounts/login-codes.ts';
-import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
-import { endLink, suspendLink } from '../gateway/links.ts';
+import { endLink } from '../gateway/links.ts';
 import { addMember, requireNonMember } from '../groups/additions.ts';
 import { setArchived } from '../groups/archiving.ts';
 import { retireFromAccount, tryRetireAsAppPassword } from '../groups/computers.ts';
 import { removeMember, transferOwnership } from '../groups/groups.ts';
 import { giveRole } from '../groups/roles.ts';
 import { storeRules } from '../groups/store.ts';
+import { revokeAfterTheft } from '../groups/theft.ts';
 import { removeUser, resetPassword, resetSecondFactor, setGuest } from './admin.ts';
 import { resumeAccount, suspendAccount } from './suspensions.ts';
 
@@ -53,23 +51,13 @@ export const operatorRules = {
     return {};
   },
 
-  /**
-   * Retires a computer. With `stolen`, also disables the browser sessions, invitations, app passwords and links that a
-   * thief may have created, and the invitations that the user has used, whose codes may be on that computer.
-   */
   operator_forget(tx, { user_id, fingerprint, stolen }) {
     const { state } = tx;
     const own = requireOperatorSession(tx).daemon.user;
     const user = user_id === own.id ? own : requireNonOperator(state, user_id);
     if (!tryRetireAsAppPassword(tx, user, fingerprint, null))
       retireFromAccount(tx, requireComputer(user, fingerprint, null));
-    if (!stolen) return {};
-    const { links, apps } = grantsAfterTheft(state, user, fingerprint);
-    for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
-    revokeAppPasswords(tx, apps);
-    for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
-    revokeInvitationsOf(tx, user);
-    revokeRedeemed(tx, user, state.invitations.values());
+    if (stolen) revokeAfterTheft(tx, user, fingerprint);
     return {};
   },
 
