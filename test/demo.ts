@@ -234,6 +234,8 @@ function mt(person: Daemon, ...args: string[]): Promise<void> {
         MT_SOCKET: person.socket,
         TERM: process.env.TERM,
         NO_COLOR: process.env.NO_COLOR,
+        // In a local terminal of macOS or Windows, `mt sync` would start the status icon's background process.
+        SSH_CONNECTION: 'demo',
       },
       stdio: ['pipe', 'inherit', 'inherit'],
     });

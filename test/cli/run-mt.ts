@@ -3,6 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCommandLine } from '../../cli/run.ts';
+import { findTool } from '../../codec/system/base/tools.ts';
 import { onlyOnLinux } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 
@@ -10,7 +11,9 @@ import { until } from '../harness/until.ts';
 const NO_DESKTOP = { DISPLAY: '', WAYLAND_DISPLAY: '' };
 
 export const MT = join(import.meta.dirname, '../../cli/bin/mt.cjs');
-export const whyNoTerminal: string | null = onlyOnLinux("util-linux's script, which makes the terminal");
+export const whyNoTerminal: string | null =
+  onlyOnLinux("util-linux's script, which makes the terminal") ??
+  (findTool('script') ? null : 'script is not installed');
 /** A run that takes longer hangs. */
 const RUN_MS_MAX = 60_000;
 

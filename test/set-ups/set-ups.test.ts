@@ -21,8 +21,10 @@ interface Row extends SetUp {
   /** A command that starts the demo and the tests. It does not apply to `npm ci`, which needs the true date for TLS. */
   readonly wrapper?: string;
   readonly isBusyDuringDemo?: boolean;
+  readonly isDemoAtTerminal?: boolean;
 }
 
+const DEMO_AT_TERMINAL = "script -qec 'npm run demo' ../demo.log";
 const ON_ONE_CORE = String.raw`taskset -c "$(sed -n 's/^Cpus_allowed_list:\s*\([0-9]*\).*/\1/p' /proc/self/status)"`;
 
 const SET_UPS = {
@@ -46,6 +48,7 @@ const SET_UPS = {
     umask: '002',
     env: { TZ: 'Asia/Kolkata', LANG: 'de_DE.UTF-8', NO_COLOR: '1', MT_AS_MACOS: '1', MT_ONE_LOOPBACK: '1' },
     needs: ['micromamba'],
+    isDemoAtTerminal: true,
   },
   slow: {
     node: 24,
@@ -74,7 +77,9 @@ for (const [name, row] of Object.entries<Row>(SET_UPS)) {
     await succeed(computer, 'npm ci');
     {
       using _load = row.isBusyDuringDemo ? startLoad() : null;
-      assert.match(await succeed(computer, 'npm run demo', row.wrapper), 'The link has the same file.');
+      const demo = await succeed(computer, row.isDemoAtTerminal ? DEMO_AT_TERMINAL : 'npm run demo', row.wrapper);
+      assert.match(demo, 'The link has the same file.');
+      assert.not.match(demo, 'notification', 'the demo started the status icon');
     }
     const output = await succeed(computer, 'npm test', row.wrapper);
     assert.match(output, /^\d{4,} passed, 0 failed$/m);

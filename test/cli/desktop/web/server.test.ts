@@ -18,10 +18,11 @@ import {
   stopPage,
 } from '../../../../cli/desktop/address/permanent-page.ts';
 import { safety } from '../../../harness/safety.ts';
+import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 import { refuses } from '../../control-server.ts';
 import { withPage } from '../../page/scene.ts';
-import { RunningMt } from '../../run-mt.ts';
+import { RunningMt, whyNoTerminal } from '../../run-mt.ts';
 
 const test = suite('web server');
 const HOST = (port: number) => `Host: 127.0.0.1:${port}`;
@@ -129,31 +130,36 @@ async function locationOf(url: string, uid = process.getuid!()): Promise<string>
   return (await text(child.stdout)).trim();
 }
 
-test('what mt web starts the browser with opens the page once, and to no other user who reads it', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'mt-browser-'));
-  const told = join(folder, 'told');
-  writeFileSync(join(folder, 'xdg-open'), `#!/bin/sh\necho "$@" > '${told}.new' && mv '${told}.new' '${told}'\n`, {
-    mode: 0o755,
-  });
-  const env = { PATH: `${folder}:${process.env.PATH}`, XDG_STATE_HOME: folder };
-  const running = new RunningMt(['web'], { socket: join(folder, 'none.sock'), terminal: true, env });
-  try {
-    await until('a browser is started', () => existsSync(told));
-    const address = /127\.0\.0\.1:(\d+)\/#key=([\w-]+)\s/;
-    const [, port, key] = await until('the address is shown', () => address.exec(running.stdout));
-    const link = readFileSync(told, 'utf8').trim();
-    assert.match(link, `http://127.0.0.1:${port}/open?once=`);
-    safety.not.ok(link.includes(key!));
-    if (process.getuid!() === 0) safety.is(await locationOf(link, 65_534), '/');
-    safety.is(await locationOf(link), `/#key=${key}`);
-    safety.is(await locationOf(link), '/');
-    safety.is(await launchUrlOf({ port: Number(port), key: generatePageKey() }), null);
-  } finally {
-    running.type('\x03');
-    await running.done;
-    rmSync(folder, { recursive: true });
-  }
-});
+testOrSkip(
+  test,
+  'what mt web starts the browser with opens the page once, and to no other user who reads it',
+  whyNoTerminal,
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'mt-browser-'));
+    const told = join(folder, 'told');
+    writeFileSync(join(folder, 'xdg-open'), `#!/bin/sh\necho "$@" > '${told}.new' && mv '${told}.new' '${told}'\n`, {
+      mode: 0o755,
+    });
+    const env = { PATH: `${folder}:${process.env.PATH}`, XDG_STATE_HOME: folder };
+    const running = new RunningMt(['web'], { socket: join(folder, 'none.sock'), terminal: true, env });
+    try {
+      await until('a browser is started', () => existsSync(told));
+      const address = /127\.0\.0\.1:(\d+)\/#key=([\w-]+)\s/;
+      const [, port, key] = await until('the address is shown', () => address.exec(running.stdout));
+      const link = readFileSync(told, 'utf8').trim();
+      assert.match(link, `http://127.0.0.1:${port}/open?once=`);
+      safety.not.ok(link.includes(key!));
+      if (process.getuid!() === 0) safety.is(await locationOf(link, 65_534), '/');
+      safety.is(await locationOf(link), `/#key=${key}`);
+      safety.is(await locationOf(link), '/');
+      safety.is(await launchUrlOf({ port: Number(port), key: generatePageKey() }), null);
+    } finally {
+      running.type('\x03');
+      await running.done;
+      rmSync(folder, { recursive: true });
+    }
+  },
+);
 
 test('a command that the trackers did not answer breaks off nothing else; a daemon that comes back is found', async () => {
   const hashed = Promise.withResolvers<void>();

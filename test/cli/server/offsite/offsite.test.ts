@@ -277,9 +277,12 @@ test('a folder gets only the bytes that the group had, also when the work is rep
     [`.mt-kept/lab/${content}-00000000`]: 'secret',
   });
   symlinkSync('private', join(job.unpublished, 'linked'));
+  // HFS+ stores every name decomposed, so the expected name comes from the disk too.
+  writeFiles(join(dir, 'expected'), { 'caf\u00e9': 'public' });
+  const expected = contentOf(join(dir, 'expected'));
   for (const _ of [1, 2]) {
     assert.equal(await rebuildFolder({ ...job, ignoredPaths: [] }), { missing: 2, set_aside: 4 });
-    assert.equal([contentOf(job.root), readdirSync(join(job.root, '.mt-kept/lab'))], [{ 'caf\u00e9': 'public' }, []]);
+    assert.equal([contentOf(job.root), readdirSync(join(job.root, '.mt-kept/lab'))], [expected, []]);
   }
 });
 
