@@ -124,8 +124,8 @@ async function gateOn(files: Record<string, string>, args = ['--only', '.test.ts
       join(root, `${name}.test.ts`),
       `import { appendFileSync, readFileSync } from 'node:fs';
       import { execFileSync } from 'node:child_process';
-      import { test } from '${import.meta.resolve('uvu')}';
-      import { forSafety, safety } from '${import.meta.resolve('./harness/safety.ts')}';
+      import { test } from ${JSON.stringify(import.meta.resolve('uvu'))};
+      import { forSafety, safety } from ${JSON.stringify(import.meta.resolve('./harness/safety.ts'))};
       const journal = ${JSON.stringify(journal)};
       appendFileSync(journal, 'start ${name}\\n');
       process.on('exit', () => appendFileSync(journal, 'end ${name}\\n'));

@@ -86,6 +86,11 @@ export const STYLE_RULES: readonly StyleRule[] = [
     except: 'test/style.ts',
   },
   {
+    name: "generated code quotes a module's path with JSON.stringify, since the clone's path may contain a quote",
+    forbidden: /\b(import|require)\('\$\{.*/g,
+    example: `import('\${url}')`,
+  },
+  {
     name: 'units of time are defined in codec/time.ts',
     forbidden: /^ *(export )?const (SECOND|MINUTE|HOUR|DAY)_MS\b.*/gm,
     example: 'const DAY_MS = 86_400_000;',

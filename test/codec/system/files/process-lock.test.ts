@@ -18,7 +18,7 @@ test.after(() => rmSync(directory, { recursive: true }));
 
 test('a lock holds however old it is, and is free as soon as its holder is killed', async () => {
   const path = join(directory, 'killed.sqlite');
-  const script = `globalThis.lock = (await import('${MODULE}')).tryLock(process.argv[1]); console.log(); process.stdin.resume();`;
+  const script = `globalThis.lock = (await import(${JSON.stringify(MODULE)})).tryLock(process.argv[1]); console.log(); process.stdin.resume();`;
   const holder = spawn(process.execPath, ['--input-type=module', '-e', script, path]);
   try {
     await once(holder.stdout, 'data');

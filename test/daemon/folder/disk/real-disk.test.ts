@@ -212,7 +212,7 @@ test("macOS's refusal names its setting", () => {
   const module = new URL('../../../../daemon/base/system/disk-error.ts', import.meta.url);
   const program = `
     Object.defineProperty(process, 'platform', { value: 'darwin' });
-    const { fileError } = await import('${module}');
+    const { fileError } = await import(${JSON.stringify(module)});
     console.log(['EPERM', 'EACCES'].map((code) => fileError({ code }, 'Team').message.includes('Files & Folders')).join());`;
   assert.is(
     execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' }),
