@@ -55,10 +55,32 @@ export type AuditColumn = 'actor' | 'user' | 'group_id';
 export class Audit {
   readonly table: Table<typeof AUDIT>;
   readonly #storage: Storage;
+  /** Caches the first row in ORDER, whose age every command that adds a row checks. */
+  #first: StoredAuditRow | undefined;
 
   constructor(storage: Storage) {
     this.#storage = storage;
     this.table = storage.table(AUDIT);
+  }
+
+  add(row: NewAuditRow): void {
+    this.table.insert(row);
+    if (this.#first && row.at <= this.#first.at) this.#first = undefined;
+  }
+
+  update(before: StoredAuditRow, row: NewAuditRow): void {
+    this.table.update(before, row);
+    this.#first = undefined;
+  }
+
+  /** Deletes the expired rows among the first `limit`, provided that the very first has expired. */
+  expire(isExpired: (row: StoredAuditRow) => boolean, limit: number): void {
+    const firstRows = (count: number) => this.beyond([-1, 0, 0], false, count);
+    this.#first ??= firstRows(1)[0];
+    if (!this.#first || !isExpired(this.#first)) return;
+
+    this.#first = undefined;
+    for (const row of firstRows(limit).filter(isExpired)) this.table.delete(row);
   }
 
   /** Returns the next rows after or before a key. @param only a filter on an indexed column. */

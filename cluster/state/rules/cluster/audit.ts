@@ -79,7 +79,9 @@ const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof EventOf<T>
 };
 
 type Detail = AuditRow['detail'];
-type Fields = Partial<Omit<NewAuditRow, 'detail'>> & { readonly detail?: Detail };
+type Fields = Partial<Omit<NewAuditRow, 'detail' | 'elapsed' | 'log_index' | 'position'>> & {
+  readonly detail?: Detail;
+};
 
 /** Adds one command's rows. */
 class Writer {
@@ -90,21 +92,29 @@ class Writer {
     this.#state = state;
   }
 
-  add({ detail = {}, ...fields }: Fields): void {
+  add(fields: Fields): void {
     const { audit, users, now, elapsed, index } = this.#state;
-    const guests = {
-      ...(users.get(fields.user ?? '')?.isGuest && { guest: true }),
-      ...(users.get(fields.actor ?? '')?.isGuest && { by_guest: true }),
-    };
-    const blank = { type: '', actor: '', fingerprint: '', address: '', user: '', group_id: '', tree: 0, path: '' };
-    const place = { at: now, elapsed, log_index: index, position: this.addedCount++ };
-    audit.table.insert({
-      ...blank,
-      tally: '',
-      count: 0,
-      ...place,
-      ...fields,
-      detail: JSON.stringify({ ...detail, ...guests }),
+    const { actor = '', user = '' } = fields;
+    const detail = { ...fields.detail };
+    if (users.get(user)?.isGuest) detail.guest = true;
+    if (users.get(actor)?.isGuest) detail.by_guest = true;
+
+    audit.add({
+      at: fields.at ?? now,
+      elapsed,
+      log_index: index,
+      position: this.addedCount++,
+      type: fields.type ?? '',
+      actor,
+      fingerprint: fields.fingerprint ?? '',
+      address: fields.address ?? '',
+      user,
+      group_id: fields.group_id ?? '',
+      tree: fields.tree ?? 0,
+      path: fields.path ?? '',
+      detail: JSON.stringify(detail),
+      tally: fields.tally ?? '',
+      count: fields.count ?? 0,
     });
   }
 
@@ -112,16 +122,14 @@ class Writer {
   tally(tally: string, count: number, fields: Fields, change: Partial<NewAuditRow> = {}): void {
     const { audit } = this.#state;
     const row = audit.withTally(tally);
-    if (row) audit.table.update(row, { ...row, ...change, count: row.count + count });
+    if (row) audit.update(row, { ...row, ...change, count: row.count + count });
     else this.add({ ...fields, tally, count: Math.max(count, 1) });
   }
 
   expire(): void {
     const { audit, elapsed, policy } = this.#state;
-    const oldest = (count: number) => audit.beyond([-1, 0, 0], false, count);
     const isOver = (row: NewAuditRow): boolean => elapsed - row.elapsed > policy.auditDays * DAY_MS;
-    if (!oldest(1).some(isOver)) return;
-    for (const row of oldest(EXPIRED_AT_ONCE + this.addedCount).filter(isOver)) audit.table.delete(row);
+    audit.expire(isOver, EXPIRED_AT_ONCE + this.addedCount);
   }
 }
 
