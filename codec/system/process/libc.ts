@@ -13,6 +13,8 @@ export interface Libc {
    * with.
    */
   func(name: string, result: 'int' | 'long', parameters: readonly CType[]): (...values: unknown[]) => number;
+  /** Runs syncfs(2) in the thread pool. Resolves to its errno, or to null on success. */
+  syncfs(fd: number): Promise<number | null>;
   /** Returns the errno of this thread's last call. */
   errno(): number;
   /**
@@ -55,8 +57,17 @@ function load(): Libc {
   const ffi = loadFfi();
   // musl accepts this name too.
   const library = ffi.load('libc.so.6');
+  const syncfs = library.func('syncfs', 'int', ['int']);
   return {
     func: (name, result, parameters) => library.func(name, result, [...parameters]),
+    syncfs: (fd) =>
+      new Promise((resolve, reject) => {
+        syncfs.async(fd, (error: unknown, result: number) => {
+          // Koffi provides the other thread's errno only during this callback.
+          if (error) reject(error);
+          else resolve(result === 0 ? null : ffi.errno());
+        });
+      }),
     errno: () => ffi.errno(),
     addressOf: (buffer) => ffi.address(buffer),
   };

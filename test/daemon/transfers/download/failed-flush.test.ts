@@ -12,12 +12,14 @@ import {
   writeSync,
 } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { syncWholeDisk } from '../../../../codec/system/files/durable.ts';
+import { isFailedFlush, runSyncProgram, syncWholeDisk } from '../../../../codec/system/files/durable.ts';
+import { loadLibc } from '../../../../codec/system/process/libc.ts';
 import { openDaemonDatabase, syncDatabase, withoutFsync } from '../../../../daemon/storage/database/database.ts';
 import { PieceFile, SYNC_INTERVAL_MS } from '../../../../daemon/storage/disk/piece-file.ts';
 import { openUpload } from '../../../../daemon/transfers/shares/upload-source.ts';
@@ -27,7 +29,7 @@ import { until } from '../../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
 
 const CONTENT = randomBytes(3_000_000);
-const NO_SYNCFS = process.platform === 'linux' ? null : 'only Linux has syncfs';
+const NO_SYNCFS = loadLibc() ? null : 'only Linux has syncfs';
 
 const handles: FileHandle = await open(import.meta.filename).then((file) =>
   file.close().then(() => Object.getPrototypeOf(file)),
@@ -164,7 +166,7 @@ testOrSkip(test, 'a finished directory is unpacked again', NO_SYNCFS, async ({ a
   const packed = Buffer.alloc(source.identity.sizeBytes);
   await source.content.read(packed, 0, packed.length, 0).finally(() => source.close());
   alice.sync('file', packed, { relative: 'packed', more: { treeSize: source.treeSize! } });
-  failSyncOnce(bob, "error syncing 'file': Input/output error");
+  mock.method(loadLibc()!, 'syncfs', async () => constants.errno.EIO, { times: 1 });
   await bob.download('file').answer;
   await untilDurable(bob);
   assert.match(readdirSync(bob.path('')).sort().join(), /^\.damaged-\w+,file$/);
@@ -173,8 +175,24 @@ testOrSkip(test, 'a finished directory is unpacked again', NO_SYNCFS, async ({ a
 
 testOrSkip(test, 'a sync program without -f is no failed flush', NO_SYNCFS, async ({ bob }) => {
   failSyncOnce(bob, "invalid option -- 'f'");
-  assert.is(await syncWholeDisk(bob.dir), false);
+  assert.is(await runSyncProgram(bob.dir), false);
 });
+
+testOrSkip(test, "the sync program's I/O error is a failed flush", NO_SYNCFS, async ({ bob }) => {
+  failSyncOnce(bob, "error syncing 'file': Input/output error");
+  assert.ok(isFailedFlush(await runSyncProgram(bob.dir).catch((error) => error)));
+});
+
+testOrSkip(
+  test,
+  'syncfs returns its errno, and a kernel without it has no failed flush',
+  NO_SYNCFS,
+  async ({ bob }) => {
+    assert.is(await loadLibc()!.syncfs(-1), constants.errno.EBADF);
+    mock.method(loadLibc()!, 'syncfs', async () => constants.errno.ENOSYS);
+    assert.is(await syncWholeDisk(bob.dir), false);
+  },
+);
 
 test('a database does not rely on a WAL whose flush has failed', async ({ bob }) => {
   const path = join(bob.dir, 'own.sqlite');
