@@ -69,6 +69,9 @@ export class Computer {
   #joinRequest: { readonly joinedBefore: number | undefined } | null = null;
   readonly #sim: Sim;
   /** A dead process keeps its own connection, so that it cannot disturb its successor. */
+  /** The length of the engine's time slices; null for random ones. */
+  stepsPerSlice: number | null = null;
+  #stepCount = 0;
   readonly #databases = [new Database(EMPTY_DATABASE)];
 
   constructor(
@@ -151,7 +154,8 @@ export class Computer {
       wallMs: () => sim.nowMs,
       lowerBoundMs: () => sim.nowMs,
       monotonicMs: () => sim.nowMs,
-      isSliceOver: () => sim.prng.chance(0.05),
+      isSliceOver: () =>
+        this.stepsPerSlice === null ? sim.prng.chance(0.05) : ++this.#stepCount % this.stepsPerSlice === 0,
       pause: process.gate,
       at: (atMs, run) => {
         const timer = { atMs, run };
@@ -232,11 +236,11 @@ export class Computer {
     this.#sibling?.kill();
   }
 
-  /** A new data directory beside the old folder. */
-  reinstall(): void {
+  /** A new data directory beside the old folder. @param databasePath by default, the database is in memory. */
+  reinstall(databasePath?: string): void {
     this.kill();
     this.#sim.trackers.endFolder(this);
-    this.#databases.push(new Database(':memory:'));
+    this.#databases.push(databasePath ? new FolderDb(databasePath).sql : new Database(':memory:'));
     this.record = { ...this.record, id: tokenOf(`${this.name} ${this.#databases.length}`) };
   }
 

@@ -215,12 +215,13 @@ export class Committer {
     const { contents, trees, db } = this.#space;
     const claims = this.#mayClaim() ? contents.claims(limit) : [];
     const inRows = trees.knownHeld(db.progress.isWithdrawn ? [] : claims);
-    const { held = [], lacking = [] } = Object.groupBy(claims, (hash) =>
-      inRows.has(hash) || this.#holds(hash) ? 'held' : 'lacking',
-    );
+    const absent = trees.knownAbsent(claims.filter((hash) => !inRows.has(hash)));
+    const isHeld = (hash: string): boolean =>
+      absent.has(hash) ? this.#space.ports.isHeldElsewhere(hash) : inRows.has(hash) || this.#holds(hash);
+    const { held = [], lacking = [] } = Object.groupBy(claims, (hash) => (isHeld(hash) ? 'held' : 'lacking'));
     if (lacking.length === 0 || !this.#mayRelease()) return { ...NO_CLAIMS, held };
     const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
-      trees.withholds(hash) ? 'withheld' : 'gone',
+      !absent.has(hash) && trees.withholds(hash) ? 'withheld' : 'gone',
     );
     const isWithheld = this.#isReconciled() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
     const isGone = gone.length > 0 && !db.progress.isWithdrawn;
@@ -237,8 +238,9 @@ export class Committer {
     contents.unclaim(hashes, BATCH_ITEMS_MAX);
     const inRows = trees.knownHeld(held);
     const haveManifests = contents.setClaimed([...inRows], true);
+    const deleted = contents.deleteUnlessBundles(isGone ? released : []);
     for (const [index, hash] of hashes.entries()) {
-      if (haveManifests && inRows.has(hash)) continue;
+      if (deleted.has(hash) || (haveManifests && inRows.has(hash))) continue;
       if ((isGone && index >= held.length) || (!this.#holdings.has(hash) && !trees.withholds(hash)))
         this.#holdings.deleteManifest(hash);
       else if (!contents.setClaimed([hash], index < held.length)) this.#rehash(hash);

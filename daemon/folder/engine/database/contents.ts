@@ -25,6 +25,8 @@ const SQL = {
   put: 'INSERT INTO manifests (hash, manifest, tree) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
   get: 'SELECT manifest, tree FROM manifests WHERE hash = ?',
   delete: 'DELETE FROM manifests WHERE hash = ?',
+  deleteUnlessBundles: `DELETE FROM manifests WHERE hash IN (SELECT unhex(value) FROM json_each(?)) AND tree IS NULL
+       RETURNING lower(hex(hash))`,
   isUploaded: 'SELECT uploaded FROM manifests WHERE hash = ?',
   setClaimed: 'UPDATE manifests SET claimed = ? WHERE hash IN (SELECT unhex(value) FROM json_each(?))',
   isClaimed: 'SELECT claimed FROM manifests WHERE hash = ?',
@@ -74,6 +76,13 @@ export class Contents {
   delete(hash: string): void {
     this.#db.begin();
     this.#db.statement(SQL.delete).run(Buffer.from(hash, 'hex'));
+  }
+
+  /** Deletes the manifests of single files with one statement, and returns their hashes. */
+  deleteUnlessBundles(hashes: readonly string[]): Set<string> {
+    if (hashes.length === 0) return new Set();
+    this.#db.begin();
+    return new Set(this.#db.statement<string>(SQL.deleteUnlessBundles).pluck().all(JSON.stringify(hashes)));
   }
 
   setMembers(hash: string, members: readonly BundleMember[]): void {

@@ -11,8 +11,10 @@ import { FIRST_PROGRESS, type Progress } from './progress.ts';
 import { knownVersionOf, migrate } from './schema.ts';
 
 const CACHE_KIB = 8_192;
-/** The bounds of the write-ahead log, in pages of 4 KiB. The lower one is SQLite's default. */
-const WAL_PAGES = { min: 1_000, max: 16_384 };
+/** The page size of a new database. A change rewrites a page of each index, so smaller pages write fewer bytes. */
+const PAGE_BYTES = 2_048;
+/** The bounds of the write-ahead log. The lower one holds several batches, which change the same pages. */
+const WAL_BYTES = { min: 8 * 2 ** 20, max: 64 * 2 ** 20 };
 
 export class FolderDb {
   readonly sql: Sqlite;
@@ -22,7 +24,8 @@ export class FolderDb {
   readonly #storeProgress: Statement<[string]>;
   /** null for a database in memory. */
   readonly #pageCount: Statement<[], number> | null;
-  #walPages = WAL_PAGES.min;
+  readonly #pageBytes: number;
+  #walPages = 0;
   readonly #caches: StatementCache<Statement>[] = [];
   readonly #statements = this.newStatementCache();
 
@@ -34,6 +37,7 @@ export class FolderDb {
       .prepare('INSERT INTO progress SELECT ? WHERE NOT EXISTS (SELECT 1 FROM progress)')
       .run(PROGRESS_FORMAT.stringify(FIRST_PROGRESS));
     this.#pageCount = this.sql.memory ? null : this.sql.prepare<[], number>('PRAGMA page_count').pluck();
+    this.#pageBytes = this.sql.pragma('page_size', { simple: true }) as number;
     this.#storeProgress = this.sql.prepare('UPDATE progress SET value = ?');
     this.#storedProgress = this.sql.prepare('SELECT value FROM progress').pluck().get() as string;
     this.progress = PROGRESS_FORMAT.parse(this.#storedProgress);
@@ -91,7 +95,9 @@ export class FolderDb {
    * the checkpoint would write the same index pages again.
    */
   #fitLog(): void {
-    const pages = Math.min(this.#pageCount?.get() ?? 0, WAL_PAGES.max);
+    if (!this.#pageCount) return;
+    const databaseBytes = this.#pageCount.get()! * this.#pageBytes;
+    const pages = Math.min(Math.max(databaseBytes, WAL_BYTES.min), WAL_BYTES.max) / this.#pageBytes;
     if (pages <= this.#walPages) return;
     this.sql.pragma(`wal_autocheckpoint = ${pages}`);
     this.#walPages = pages;
@@ -126,7 +132,12 @@ function openKnown(path: string): Sqlite {
 
 function open(path: string): Sqlite {
   const sql = openKnown(path);
-  for (const pragma of ['journal_mode = WAL', FULL_FSYNC_PRAGMA, `cache_size = -${CACHE_KIB}`]) {
+  for (const pragma of [
+    `page_size = ${PAGE_BYTES}`,
+    'journal_mode = WAL',
+    FULL_FSYNC_PRAGMA,
+    `cache_size = -${CACHE_KIB}`,
+  ]) {
     sql.pragma(pragma);
   }
   // The first write of a new WAL file lowers `synchronous`, so it is set after one.

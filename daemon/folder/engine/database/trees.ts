@@ -253,9 +253,11 @@ export class Trees implements TreeView {
     return this.#select(`${STALLED} AND local ->> 1 = ? LIMIT ${MATCHES_MAX}`, hash);
   }
 
-  /** Returns the contents that neither `holding`, `stalledWith` nor the archive can find, with one statement. */
+  /** Returns the contents that `holding`, `withholds`, `stalledWith` and the archive all lack, with one statement. */
   knownAbsent(hashes: readonly string[]): Set<string> {
+    if (hashes.length === 0) return new Set();
     const query = `SELECT key FROM json_each(?) WHERE EXISTS (SELECT 1 FROM entries WHERE held = value ->> 1)
+      OR EXISTS (SELECT 1 FROM entries WHERE withheld = value ->> 1)
       OR EXISTS (SELECT 1 FROM entries WHERE ${STALLED} AND local ->> 1 = value ->> 0)
       OR EXISTS (SELECT 1 FROM archive WHERE hash = value ->> 0)`;
     const pairs = JSON.stringify(hashes.map((hash) => [hash, contentKey(hash)]));

@@ -235,8 +235,10 @@ test('a content that is surely held has a row, also if another content has its k
 
 test('a content that is surely absent has no row', () => {
   afterRandomChanges((trees, _, message) => {
-    for (const hash of trees.knownAbsent(HASHES))
+    for (const hash of trees.knownAbsent(HASHES)) {
       assert.equal([...trees.holding(hash), ...trees.stalledWith(hash)], [], message);
+      assert.not(trees.withholds(hash), message);
+    }
   });
 });
 
@@ -264,6 +266,18 @@ test('recording several claims notices that one lacks its manifest', () => {
     HASHES.slice(2),
   );
   assert.is(contents.setClaimed(HASHES, true), false);
+});
+
+test("deleting several manifests leaves a bundle's, which cannot be computed again", () => {
+  const contents = new Contents(new FolderDb(new Database(':memory:')));
+  const [file, bundle, other] = HASHES as [string, string, string];
+  for (const hash of [file, other]) contents.put(hash, Buffer.of(1));
+  contents.put(bundle, Buffer.of(1), Buffer.of(2));
+  assert.equal([...contents.deleteUnlessBundles([file, bundle])], [file]);
+  assert.equal(
+    HASHES.filter((hash) => contents.get(hash)),
+    [bundle, other],
+  );
 });
 
 test.run();
