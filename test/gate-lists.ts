@@ -115,6 +115,7 @@ const LONG = files(
   'sim/folder/unknown-errors',
   'sim/folder/wait-races',
   'sim/folder/whole-move',
+  'sim/folder/irregular-trees',
   'sim/folder/work-growth',
   'sim/keeper/keepers',
   'soak/cluster/plant',

@@ -333,6 +333,9 @@ export class RealDisk implements Disk {
   }
 
   keepsName(directory: string, name: string): boolean {
+    // Linux's own file systems store a name as it is, or refuse it.
+    if (HAS_PROC_FD && this.#isLocal && !this.hasMounts) return true;
+
     const trial = this.#at(join(directory, `${TEMPORARY_PREFIX}name`));
     fs.rmSync(trial, { recursive: true, force: true });
     fs.mkdirSync(trial);

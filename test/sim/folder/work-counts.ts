@@ -2,6 +2,7 @@
 // code.
 import { mock } from 'node:test';
 import Database, { type RunResult, type Statement } from 'better-sqlite3';
+import { InUse } from '../../../daemon/folder/engine/workspace/in-use.ts';
 import type { Sim } from './sim.ts';
 
 export interface Counts {
@@ -29,7 +30,7 @@ export async function countWork(sim: Sim, action: () => void): Promise<Counts> {
     await sim.rest();
     return { ...counts, logEntries: sim.trackers.world.index - firstIndex };
   } finally {
-    mock.reset();
+    unwrap();
   }
 }
 
@@ -39,13 +40,15 @@ export interface Reads {
   rows: number;
   /** Calls of `stat` and `list`. */
   diskReads: number;
+  /** That the calls of `list` return, except in the search for sidecars, which stops listing at a fixed size. */
+  listedNames: number;
   /** Contents that the folders ask the trackers about. */
   askedContents: number;
 }
 
 /** Counts what the folders read during some work. */
 export async function countReads(sim: Sim, work: () => Promise<unknown>): Promise<Reads> {
-  const reads = { statements: 0, rows: 0, diskReads: 0, askedContents: 0 };
+  const reads = { statements: 0, rows: 0, diskReads: 0, listedNames: 0, askedContents: 0 };
   Object.assign(sim.prng, { chance: () => false, pick: <T>(items: readonly T[]) => items[0] });
   const statements: Statement = Object.getPrototypeOf(sim.computers[0]!.database.prepare('SELECT 1'));
   let isExplaining = false;
@@ -60,11 +63,21 @@ export async function countReads(sim: Sim, work: () => Promise<unknown>): Promis
       return result;
     });
   }
+  for (const method of ['obstacleToArrival', 'obstacleToPublishing', 'obstacleToReplacing'] as const) {
+    wrap(InUse.prototype, method, (call) => {
+      const { listedNames } = reads;
+      const result = call();
+      reads.listedNames = listedNames;
+      return result;
+    });
+  }
   for (const { running } of sim.computers.filter((computer) => computer.running)) {
     for (const method of ['stat', 'list'] as const) {
       wrap(running!.disk, method, (call) => {
         reads.diskReads++;
-        return call();
+        const result = call();
+        if (method === 'list') reads.listedNames += (result as string[]).length;
+        return result;
       });
     }
     wrap(running!.trackers, 'checkContents', (call, _, [hashes]) => {
@@ -76,13 +89,18 @@ export async function countReads(sim: Sim, work: () => Promise<unknown>): Promis
     await work();
     return reads;
   } finally {
-    mock.reset();
+    unwrap();
   }
 }
 
+/** The statements whose plan need not be read again. */
+const withoutScan = new Set<string>();
+
 /** A scan of a partial index does not count, since that has only the rows of interest. */
 function scannedRows(database: Database.Database, source: string, args: unknown[]): number {
+  if (withoutScan.has(source)) return 0;
   const plan = database.prepare(`EXPLAIN QUERY PLAN ${source}`).all(...args) as { detail: string }[];
+  if (!plan.some(({ detail }) => detail.startsWith('SCAN'))) withoutScan.add(source);
   const isPartial = database.prepare(`SELECT 1 FROM sqlite_schema WHERE name = ? AND sql LIKE '% WHERE %'`);
   return plan.reduce((rows, { detail }) => {
     const [, table, index] =
@@ -140,7 +158,15 @@ function countFlushes({ computers }: Sim, counts: Counts): void {
   }
 }
 
-/** Replaces a method until `mock.reset`. */
+const restorers: (() => void)[] = [];
+
+/** Restores the wrapped methods, and those that the counted work has mocked. */
+function unwrap(): void {
+  mock.reset();
+  for (const restore of restorers.splice(0).reverse()) restore();
+}
+
+/** Replaces a method until `unwrap`. `mock.method` would keep a stack trace of every call. */
 function wrap<T>(
   target: T,
   name: keyof T & string,
@@ -148,7 +174,10 @@ function wrap<T>(
 ): void {
   const methods = target as Record<string, (...args: unknown[]) => unknown>;
   const original = methods[name]!;
-  mock.method(methods, name, function (this: T, ...args: unknown[]) {
-    return around(() => original.apply(this, args), this, args);
+  restorers.push(() => {
+    methods[name] = original;
   });
+  methods[name] = function (this: T, ...args: unknown[]) {
+    return around(() => original.apply(this, args), this, args);
+  };
 }

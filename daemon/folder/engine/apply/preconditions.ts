@@ -1,14 +1,18 @@
 // Checks, immediately before a step, that the disk is still as the reconciler saw it.
 
-import { isBelow, leafName, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, join, leafName, parentOf } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
 import { resolveNames } from '../../rules/spellings.ts';
 import { extrasIn } from '../bundles/contents.ts';
-import { isSameTarget, needsListing } from '../scan/names.ts';
+import { isSameTarget, mayBeAlias, needsListing } from '../scan/names.ts';
 import { hasBirths } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+
+/** In a larger directory, single names are probed first. A listing after each change would take quadratic time. */
+const LISTED_NAMES_MAX = 64;
 
 /** Checks, immediately before a step, that the disk is still as the reconciler saw it. */
 export class Preconditions {
@@ -19,6 +23,8 @@ export class Preconditions {
   #missing: string | null = null;
   /** The names in directories that had to be listed since then. */
   readonly #listings = new Map<string, Map<string, string>>();
+  /** The directories whose last listing had more than LISTED_NAMES_MAX names. */
+  readonly #large = new Set<string>();
 
   constructor(space: Workspace) {
     this.#space = space;
@@ -35,6 +41,7 @@ export class Preconditions {
   onDirectoryRemoved(path: string): void {
     this.#checked.delete(path);
     this.#listings.delete(path);
+    this.#large.delete(path);
   }
 
   /** Invalidates a directory's listing after the engine has created, renamed or removed an entry in it. */
@@ -88,7 +95,10 @@ export class Preconditions {
     if (local!.kind === 'bundle') return extrasIn(this.#space, diskPath, local!) !== null;
     // A new directory often gets the inode of the one that was just removed.
     if (stat.birth !== local!.ctime && hasBirths(disk)) return false;
-    return stat.inode === local!.inode && disk.volumeOf(diskPath) === local!.note && this.#isListed(path, stat);
+    if (stat.inode !== local!.inode || disk.volumeOf(diskPath) !== local!.note) return false;
+
+    const hasExactName = this.#large.has(parentOf(path)) && !mayBeAlias(disk, parentOf(diskPath), leafName(diskPath));
+    return hasExactName || this.#isListed(path, stat);
   }
 
   /** Reports whether the directory has an entry that stands for exactly this path. */
@@ -97,11 +107,27 @@ export class Preconditions {
     const parent = parentOf(path);
     const name = leafName(path);
     const directory = this.#space.diskPath(parent);
-    const isPlain = name.normalize('NFD') === name;
-    if (!stat && isPlain) return false;
+    if (!stat && !this.#mayHaveOtherSpelling(path)) return false;
     if (stat && !needsListing(disk, directory, name)) return true;
     const listing = this.#listings.get(parent) ?? resolveNames(disk.list(directory));
     this.#listings.set(parent, listing);
+    if (listing.size > LISTED_NAMES_MAX) this.#large.add(parent);
+    else this.#large.delete(parent);
     return listing.has(name);
+  }
+
+  /**
+   * Reports whether a missing name may be there in another Unicode form. In a large directory, only the decomposed
+   * form is probed, and a partly composed one is left to the next scan. No step overwrites it, since its name differs.
+   */
+  #mayHaveOtherSpelling(path: string): boolean {
+    const name = leafName(path);
+    const decomposed = name.normalize('NFD');
+    if (decomposed === name) return false;
+    if (!this.#large.has(parentOf(path))) return true;
+
+    // The decomposed form may be too long for the disk.
+    const directory = this.#space.diskPath(parentOf(path));
+    return [name, decomposed].some((form) => orNull(() => this.#space.disk.stat(join(directory, form))));
   }
 }

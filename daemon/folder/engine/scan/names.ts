@@ -8,6 +8,8 @@ import type { Disk } from '../../ports/disk.ts';
  * as `LONGNA~1`, and name a stream after a colon.
  */
 const MAY_BE_ALIAS = /[. ]$|^ |~\d|:/;
+/** The basic Latin, Greek and Cyrillic letters. Disks disagree on the other case of letters such as ß. */
+const FOLDED_EVERYWHERE = /[A-Za-zΑ-Ωα-ρσ-ωА-я]/;
 
 /**
  * Reports whether `stat` cannot show whether the directory has exactly this name: it may have other spellings, or the
@@ -18,6 +20,19 @@ export function needsListing(disk: Disk, directory: string, name: string): boole
   const upper = name.toUpperCase();
   const other = upper === name ? name.toLowerCase() : upper;
   return other !== name && disk.stat(join(directory, other)) !== null;
+}
+
+/**
+ * Reports whether `stat` may have found this name's entry under another name, apart from its Unicode form. It probes
+ * the other case of one letter, and prefers an ASCII one, since some disks fold no others.
+ */
+export function mayBeAlias(disk: Disk, directory: string, name: string): boolean {
+  if (MAY_BE_ALIAS.test(name)) return true;
+  const letter = (/[a-z]/i.exec(name) ?? /\p{Changes_When_Casemapped}/u.exec(name))?.[0];
+  if (letter === undefined) return false;
+
+  const other = letter === letter.toUpperCase() ? letter.toLowerCase() : letter.toUpperCase();
+  return !FOLDED_EVERYWHERE.test(letter) || disk.stat(join(directory, name.replace(letter, other))) !== null;
 }
 
 /** Reports whether two targets of a symlink differ at most in Unicode normalisation. */

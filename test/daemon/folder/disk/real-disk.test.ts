@@ -1,16 +1,18 @@
 // The folder's real disk: what the simulator's disk takes for granted.
-import { execFileSync, spawn } from 'node:child_process';
+import { ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { constants, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { otherSyncAt } from '../../../../codec/system/files/other-syncs.ts';
 import { loadLibc } from '../../../../codec/system/process/libc.ts';
 import { listWriters } from '../../../../codec/system/process/writers.ts';
 import { fileError } from '../../../../daemon/base/system/disk-error.ts';
+import { isOnLocalFileSystem } from '../../../../daemon/base/system/local-disks.ts';
 import type { Disk } from '../../../../daemon/folder/ports/disk.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
@@ -279,6 +281,39 @@ testOrSkip(
     } finally {
       process.seteuid!(0);
     }
+  }),
+);
+
+const NOT_LINUX_DISK = loadLibc() && (await isOnLocalFileSystem(tmpdir())) ? null : "this is none of Linux's own disks";
+
+testOrSkip(
+  test,
+  'many files are flushed with one syncfs and no process',
+  NOT_LINUX_DISK,
+  onDisk(async (disk) => {
+    const processes = mock.method(ChildProcess.prototype as ChildProcess & { spawn(): void }, 'spawn').mock;
+    const calls = mock.method(loadLibc()!, 'syncfs').mock;
+    await disk.flush(Array(500).fill('d/f'), []).finally(() => mock.reset());
+    assert.equal(
+      { processes: processes.callCount(), syncfs: calls.callCount(), fsync: flushed.size },
+      { processes: 0, syncfs: 1, fsync: 0 },
+    );
+  }),
+);
+
+testOrSkip(
+  test,
+  'a name is not probed on a known file system, unless another is mounted inside',
+  NOT_LINUX_DISK,
+  onDisk(async (disk, at) => {
+    const isProbed = (): boolean => {
+      fs.utimesSync(at('d'), 0, 0);
+      assert.ok(disk.keepsName('d', 'q7Xf-Z_k.'));
+      return fs.statSync(at('d')).mtimeMs > 0;
+    };
+    assert.not(isProbed());
+    Object.assign(disk, { hasMounts: true });
+    assert.ok(isProbed());
   }),
 );
 
