@@ -23,7 +23,6 @@ import {
   isFailedFlush,
   syncDirectorySync,
   syncFileSync,
-  syncWholeDisk,
 } from '../../../codec/system/files/durable.ts';
 import {
   HAS_RECURSIVE_WATCH,
@@ -36,6 +35,7 @@ import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../../cod
 import { otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { serverReserveAt } from '../../../codec/system/network/own-server.ts';
+import { syncWholeDisk } from '../../../codec/system/process/syncfs.ts';
 import {
   isLeaseRefused,
   listWriters,

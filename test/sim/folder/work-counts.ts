@@ -137,9 +137,10 @@ function countSql({ computers, trackers }: Sim, counts: Counts): void {
   });
   const statements: Statement = Object.getPrototypeOf(computers[0]!.database.prepare('SELECT 1'));
   for (const method of ['run', 'get', 'all', 'iterate'] as const) {
-    wrap(statements, method, (call, { database, source }) => {
+    wrap(statements, method, (call, { database, source, readonly }) => {
       const result = call();
-      count(database, source, method === 'run' ? (result as RunResult).changes : 0);
+      const returnedCount = method === 'all' && !readonly ? (result as unknown[]).length : 0;
+      count(database, source, method === 'run' ? (result as RunResult).changes : returnedCount);
       return result;
     });
   }
