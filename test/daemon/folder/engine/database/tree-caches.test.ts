@@ -280,4 +280,13 @@ test("deleting several manifests leaves a bundle's, which cannot be computed aga
   );
 });
 
+test('the content of a file whose deletion the guard holds back is not absent', () => {
+  const db = new FolderDb(new Database(':memory:'));
+  const trees = new Trees(db, new Contents(db));
+  const base = randomBase(new Prng(SEED));
+  trees.update('a', { base, remote: base.remote, local: null, state: 'held' });
+  assert.ok(trees.withholds(base.local.content));
+  assert.is(trees.knownAbsent([base.local.content]).size, 0);
+});
+
 test.run();
