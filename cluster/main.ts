@@ -13,6 +13,7 @@ import { IS_SUPERVISED, reportToSupervisor } from '../codec/service/supervised.t
 import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
+import { guardOutput, printAnswer } from '../codec/system/process/output.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { endStartUp, holdYoungGeneration } from '../codec/system/process/start-up.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
@@ -34,26 +35,19 @@ import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const [first, ...rest] = argv;
-  if (first === '--help' || first === '-h') return void process.stdout.write(helpText());
+  if (first === '--help' || first === '-h') return printAnswer(helpText());
   if (first === '--version') return printVersion('mt-trackerd', VERSION);
   const subcommand = first !== undefined && Object.hasOwn(SUBCOMMANDS, first) ? SUBCOMMANDS[first]! : null;
-  if (subcommand) exitOnClosedPipe();
+  if (subcommand) guardOutput();
+  if (subcommand?.onlyStreams) process.stdout.on('error', () => process.exit());
   if (subcommand && rest.some((word) => word === '--help' || word === '-h')) {
     process.stdout.write(subcommandHelp(first!, rest));
   } else if (subcommand) await subcommand.run(rest, env);
   else await runOrShow(parseTrackerArguments(argv, env));
 }
 
-/** Exits quietly when the pipe closes, as in `mt-trackerd events | head`. */
-function exitOnClosedPipe(): void {
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit();
-    throw error;
-  });
-}
-
 async function runOrShow(args: TrackerArguments): Promise<void> {
-  if (args.config !== null) process.stdout.write(args.config);
+  if (args.config !== null) printAnswer(args.config);
   else if (args.atLogin === false) stopAtLogin(args, process.env);
   else if (args.atLogin === null) await runTracker(args);
   else await runAlsoAtLogin(args);

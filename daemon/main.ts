@@ -10,6 +10,7 @@ import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { shellWord } from '../codec/system/base/shell-word.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
+import { printAnswer } from '../codec/system/process/output.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { endStartUp, holdYoungGeneration } from '../codec/system/process/start-up.ts';
 import { enterDirectory } from '../codec/system/process/working-directory.ts';
@@ -25,9 +26,9 @@ import { serveAsStore } from './supervised-store.ts';
 
 async function main(): Promise<void> {
   const args = parseArguments(process.argv.slice(2), process.env);
-  if (args.help) return void process.stdout.write(`${USAGE}\n`);
+  if (args.help) return printAnswer(`${USAGE}\n`);
   if (args.version) return printVersion('mt-peerd', VERSION);
-  if (args.config !== null) return void process.stdout.write(args.config);
+  if (args.config !== null) return printAnswer(args.config);
   if (args.detach) return detach(args.dataDir);
   await run(args);
 }

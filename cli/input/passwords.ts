@@ -2,7 +2,7 @@
 // password never reaches an error, a log, a history or the process title (cli/bin/mt.cjs overwrites that).
 
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
+import { createInterface, type Interface } from 'node:readline';
 import { Writable } from 'node:stream';
 import * as v from 'valibot';
 import { INVITATION_TEXT_LENGTH_MAX } from '../../codec/auth/invitation.ts';
@@ -14,6 +14,7 @@ import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../codec/text/new-password.ts';
 import { decodePassword, stripBom } from '../../codec/text/typed-text.ts';
 import { print } from '../render/screen.ts';
+import { recordCtrlC } from './ctrl-c.ts';
 
 /** The most attempts at a prompt. If mt exited after one mistake, the user's next line would go to the shell. */
 const PROMPTS_MAX = 3;
@@ -208,16 +209,13 @@ export async function askHidden(prompt: string, signal: AbortSignal, takesPaste 
   process.stderr.write(prompt);
   try {
     return await new Promise<string>((resolve, reject) => {
-      const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
       const lines: string[] = [];
       terminal.on('line', (line) => {
         lines.push(line);
         if (takesPaste) setImmediate(() => resolve([...lines, terminal.line].join('\n')));
         else resolve(line);
       });
-      terminal.once('SIGINT', stop);
-      terminal.once('close', stop);
-      signal.addEventListener('abort', stop, { once: true });
+      rejectOnInterrupt(terminal, signal, reject);
     });
   } finally {
     terminal.close();
@@ -229,12 +227,20 @@ export async function askHidden(prompt: string, signal: AbortSignal, takesPaste 
 export async function askLine(what: string, suggestion: string | undefined, signal: AbortSignal): Promise<string> {
   using terminal = closing(createInterface({ input: process.stdin, output: process.stderr, historySize: 0 }));
   return await new Promise<string>((resolve, reject) => {
-    const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
     terminal.question(suggestion === undefined ? `${what}: ` : `${what} [${suggestion}]: `, (line) =>
       resolve(line.trim() || (suggestion ?? '')),
     );
-    terminal.once('SIGINT', stop);
-    terminal.once('close', stop);
-    signal.addEventListener('abort', stop, { once: true });
+    rejectOnInterrupt(terminal, signal, reject);
   });
+}
+
+/** Fails a prompt on Ctrl-C, at the end of input, and when `signal` aborts. */
+function rejectOnInterrupt(terminal: Interface, signal: AbortSignal, reject: (error: MtError) => void): void {
+  const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
+  terminal.once('SIGINT', () => {
+    recordCtrlC('key');
+    stop();
+  });
+  terminal.once('close', stop);
+  signal.addEventListener('abort', stop, { once: true });
 }

@@ -28,6 +28,7 @@ interface Filter {
 export const events: Subcommand = {
   usage: '[tracker_number] [--data-dir DIR] [--since N] [--user U] [--group G] [--follow] [--json]',
   summary: 'who did what and when',
+  onlyStreams: true,
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, {
       'data-dir': { type: 'string' },

@@ -25,6 +25,7 @@ const CHUNK_LENGTH = 65_536;
 export const inventory: Subcommand = {
   usage: 'FILE [--verify] [--json]',
   summary: "list a backup's groups, files and versions, one JSON object a line",
+  onlyStreams: true,
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { verify: { type: 'boolean' }, json: { type: 'boolean' } });
     if (positionals.length !== 1) throw usage('Name one backup file');

@@ -5,6 +5,8 @@ export interface Subcommand {
   readonly summary: string;
   /** The help of each verb, as in `users suspend`. With verbs, `usage` has only the options that they share. */
   readonly verbs?: Readonly<Record<string, { readonly usage: string; readonly summary: string }>>;
+  /** True if it changes nothing and may print for long, so that a closed pipe ends it. */
+  readonly onlyStreams?: true;
   /** Runs the subcommand, and writes its output to stdout. @throws MtError */
   run(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> | void;
 }

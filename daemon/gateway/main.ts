@@ -7,6 +7,7 @@ import { notifySystemd } from '../../codec/service/notify.ts';
 import { reportToSupervisor } from '../../codec/service/supervised.ts';
 import { PackageDirectory, requireIntactPackages } from '../../codec/system/packages/package-directory.ts';
 import { returnMemoryWhenIdle } from '../../codec/system/process/idle-memory.ts';
+import { printAnswer } from '../../codec/system/process/output.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import { endStartUp } from '../../codec/system/process/start-up.ts';
 import packageJson from '../../package.json' with { type: 'json' };
@@ -29,15 +30,13 @@ async function main(): Promise<void> {
   if (args.stranded) {
     const { scope } = args.stranded;
     const rows = await runStranded(args.dataDir, args.stranded);
-    return void process.stdout.write(
-      `${args.json ? JSON.stringify({ [scope]: rows }) : describeStranded(rows, scope)}\n`,
-    );
+    return printAnswer(`${args.json ? JSON.stringify({ [scope]: rows }) : describeStranded(rows, scope)}\n`);
   }
   const packages = args.packages && new PackageDirectory(args.packages.path);
   if (args.packages?.isTyped && args.atLogin !== false) await requireIntactPackages(packages!);
   if (args.atLogin === null) return await run(await withTermsAgreement(args), packages);
   const text = setAtLogin(await withTermsAgreement(args), process.env);
-  process.stdout.write(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);
+  printAnswer(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);
 }
 
 async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {

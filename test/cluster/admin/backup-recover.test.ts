@@ -40,11 +40,14 @@ function restore(cluster: TestCluster, number: number, file: string): void {
 }
 
 /** recover at a terminal, where a person types the answer. */
-async function recoverTyping(cluster: TestCluster, answer: string, ...args: string[]): Promise<Ended> {
+async function recoverTyping(cluster: TestCluster, answer: string, args: string[], { pipe = '' } = {}): Promise<Ended> {
   const program = join(import.meta.dirname, '../../../cluster/bin/mt-trackerd.cjs');
   const command = [process.execPath, program, 'recover', ...args].map((word) => `'${word}'`).join(' ');
   const env = { ...process.env, XDG_STATE_HOME: cluster.dir, SHELL: '/bin/sh' };
-  const child = spawn('script', ['-qec', command, '/dev/null'], { env, stdio: ['pipe', 'pipe', 'inherit'] });
+  const child = spawn('script', ['-qec', command + pipe, join(cluster.dir, 'transcript')], {
+    env,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
   const ended: Ended = { code: null, stdout: '', stderr: '' };
   child.stdout.on('data', (chunk: Buffer) => {
     ended.stdout += chunk;
@@ -177,14 +180,17 @@ test('recover founds a new cluster on what one tracker has; the others join with
   safety.is(untouched.identity!.cluster_id, clusterId);
   untouched.close();
 
-  const declined = await recoverTyping(cluster, 'yes?', cluster.infoFile, '2', '--data-dir', dataDir);
+  const place = [cluster.infoFile, '2', '--data-dir', dataDir];
+  const unread = await recoverTyping(cluster, 'no', place, { pipe: ' | true' });
+  assert.match(unread.stdout, 'Nothing was changed', 'a closed pipe does not end it half-way');
+  const declined = await recoverTyping(cluster, 'yes?', place);
   safety.is.not(declined.code, 0);
   assert.match(declined.stdout, /Nothing was changed/);
   const stillUntouched = openArchive(dataDir);
   safety.is(stillUntouched.identity!.cluster_id, clusterId);
   stillUntouched.close();
 
-  const agreed = await recoverTyping(cluster, 'recover', cluster.infoFile, '2', '--data-dir', dataDir);
+  const agreed = await recoverTyping(cluster, 'recover', place);
   safety.is(agreed.code, 0, agreed.stdout);
   assert.match(agreed.stdout, /What is lost[\s\S]*Done\. The new cluster is/);
   assert.match(agreed.stdout, `2 --data-dir ${dataDir}`, 'the suggested command starts the recovered data');
