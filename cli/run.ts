@@ -38,7 +38,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
     return 0;
   }
   const typed = commandNamed(first);
-  if (!typed) throw unknownCommand(first);
+  if (!typed) throw unknownCommand(first, { next: rest[0] ?? '' });
   const wantsHelp = HELP_FLAGS.some((flag) => hasFlag(rest, flag));
   const line = await resolveLine(typed, rest, { usesDefault: !wantsHelp });
   const { name, command, argv } = line;

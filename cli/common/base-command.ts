@@ -21,6 +21,7 @@ import { folderRoots } from '../client/folders.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { GROUP_PATH_ARGUMENTS, groupArg, hasFlag, positionalsOf } from '../input/arguments.ts';
 import { type GroupPath, type PathOptions, readGroupPath } from '../input/group-paths.ts';
+import { guessedActionLines } from '../input/guessed-actions.ts';
 import { withSlashes } from '../render/paths.ts';
 import type { TransferProgress } from '../render/progress.ts';
 import { print, setFullOutput } from '../render/screen.ts';
@@ -122,10 +123,16 @@ export abstract class BaseCommand extends Command {
 
   /**
    * Parses this command's own arguments and flags, and keeps the common ones. An omitted `groupArg` is added to `argv`.
+   * @throws MtError INTERRUPTED if an argument looks like a guessed action, and the user does not confirm it.
    */
   protected async parseLine<T extends MtCommandClass>(command: T): Promise<ParsedLine<T>> {
     if (Object.values(command.args)[0] === groupArg) await this.#supplyGroup(command);
-    return (await this.#parse(command, command.args)) as never;
+    const line = await this.#parse(command, command.args);
+
+    const inputs: Record<string, unknown> = { ...line.flags, ...line.args };
+    const guessed = guessedActionLines(this.id!, inputs);
+    if (guessed.length > 0) await this.confirm(guessed, 'Continue as typed?', { mayAsk: this.canAsk && !inputs.yes });
+    return line as never;
   }
 
   /**

@@ -90,7 +90,7 @@ export async function printHelp([word, action]: readonly string[]): Promise<void
     print(process.stdout, errorHelp(word.toUpperCase() as ErrorCode));
     return;
   }
-  if (!name) throw unknownCommand(word, 'help ');
+  if (!name) throw unknownCommand(word, { before: 'help ' });
   const { actions } = await loadCommand(name);
   if (actions.length === 0 || action === undefined) return printCommandHelp(name);
   if (!actions.includes(action)) throw unknownAction(`help ${name}`, actions, action);

@@ -1,6 +1,7 @@
 // The error for an unknown command, with the command that was probably meant.
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
+import { intentOf } from '../../codec/text/action-words.ts';
 import { nearestCommandWord } from '../input/did-you-mean.ts';
 import { COMMAND_NAMES } from './command-table.ts';
 import { COMMAND_SYNONYMS, VERB_SYNONYMS } from './synonyms.ts';
@@ -8,10 +9,11 @@ import { COMMAND_SYNONYMS, VERB_SYNONYMS } from './synonyms.ts';
 /**
  * Returns the USAGE error for an unknown command, with a suggestion.
  * @param before what was typed before it, such as `help `.
+ * @param next the word after it, as in `mt group list`.
  */
-export function unknownCommand(word: string, before = ''): MtError {
+export function unknownCommand(word: string, { before = '', next = '' } = {}): MtError {
   const flag = word.startsWith('-');
-  const near = flag ? undefined : nearestCommand(word);
+  const near = flag ? undefined : (commandOfTwoWords(word, next) ?? nearestCommand(word));
   return new MtError(
     'USAGE',
     flag
@@ -21,10 +23,28 @@ export function unknownCommand(word: string, before = ''): MtError {
   );
 }
 
+const KNOWN_WORDS: readonly string[] = [...COMMAND_NAMES, ...COMMAND_SYNONYMS.keys()];
+
+/** Finds the command for a noun and a verb in either order: `group list` and `list groups` are `list_groups`. */
+function commandOfTwoWords(first: string, second: string): string | undefined {
+  if (second === '') return undefined;
+  const names = [`${first}_${second}`, `${second}_${first}`];
+  if (intentOf(second) === 'query') names.push(`list_${first}`);
+  const inEitherNumber = names.flatMap((name) => [name, name.endsWith('s') ? name.slice(0, -1) : `${name}s`]);
+  return commandMeantBy(inEitherNumber.map(knownWordFor).find((known) => known !== undefined));
+}
+
 function nearestCommand(word: string): string | undefined {
-  const known = [...COMMAND_NAMES, ...COMMAND_SYNONYMS.keys()];
+  return commandMeantBy(knownWordFor(word) ?? nearestCommandWord(word, KNOWN_WORDS));
+}
+
+/** Returns the command or synonym that differs from `word` at most by a synonymous verb. */
+function knownWordFor(word: string): string | undefined {
   const [verb = '', ...nouns] = word.toLowerCase().split(/[-_]/);
   const reworded = (nouns.length > 0 ? (VERB_SYNONYMS.get(verb) ?? []) : []).map((other) => other + nouns.join('_'));
-  const likely = [word, ...reworded].find((one) => known.includes(one)) ?? nearestCommandWord(word, known);
-  return likely === undefined ? undefined : (COMMAND_SYNONYMS.get(likely) ?? likely);
+  return [word, ...reworded].find((name) => KNOWN_WORDS.includes(name));
+}
+
+function commandMeantBy(known: string | undefined): string | undefined {
+  return known && (COMMAND_SYNONYMS.get(known) ?? known);
 }

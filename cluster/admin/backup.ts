@@ -20,6 +20,7 @@ import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { type BackupInfo, writeBackupInfo } from './backup-info.ts';
 import { chooseDataDir } from './data-dir-option.ts';
+import { confirmNewValue } from './guessed-action.ts';
 import type { Subcommand } from './subcommand.ts';
 import { verifyFromState } from './verify.ts';
 import { explainDamage } from './with-archive.ts';
@@ -40,6 +41,12 @@ export const backup: Subcommand = {
     });
     const [file, number, ...more] = positionals;
     if (file === undefined || more.length > 0) throw usage('Name the file to write');
+    await confirmNewValue(file, {
+      subcommand: 'backup',
+      meaning: 'the file to write',
+      query: 'mt server status',
+      json: values.json,
+    });
     const server = values.server ? v.parse(serverBackupSchema, await readJson(process.stdin)) : undefined;
     const dataDir = server ? parseTrackerArguments([], env).dataDir : chooseDataDir(values['data-dir'], number, env);
     const path = resolveTypedPath(file, env);

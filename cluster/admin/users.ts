@@ -23,6 +23,7 @@ import {
   withCluster,
 } from './connect.ts';
 import { formatColumns } from './format-columns.ts';
+import { confirmNewValue } from './guessed-action.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
@@ -165,6 +166,14 @@ export const users: Subcommand = {
     if (more.length > 0 || name === undefined || !Object.hasOwn(VERBS, verb))
       throw usage(`Say what to do: users list, or one of these with a user's name: ${Object.keys(VERBS).join(', ')}`);
     const user_id = requireId('user', name);
+    if (verb === 'add') {
+      await confirmNewValue(name, {
+        subcommand: 'users add',
+        meaning: 'the name of a new account',
+        query: 'mt trackerd users list',
+        json: values.json,
+      });
+    }
     const call: Request['call'] = (method, params, isNew) =>
       withCluster(values, env, (cluster) => {
         if (isNew) requireProtocol8(cluster, `users ${verb}`);

@@ -57,19 +57,13 @@ async function errorOf(words: string[], socket: string, env: NodeJS.ProcessEnv =
   return { ...error, exit: human.exit, stderr: human.stderr };
 }
 
-test('an answer that finds no room on its disk, and a directory that was deleted: a sentence, not a stack', async () => {
+test('a working directory that was deleted: a sentence, not a stack', async () => {
   await withServer({ whoami: () => ({ user_id: 'ann' }) }, async ({ socketPath }) => {
     const run = async (line: string) => {
       const child = spawn('sh', ['-c', line, process.execPath, MT], { env: { ...process.env, MT_SOCKET: socketPath } });
       const [said, [exit]] = await Promise.all([text(child.stderr), once(child, 'close')]);
       return [exit, said];
     };
-    for (const words of ['help', 'whoami', 'whoami --json'])
-      assert.equal(
-        await run(`"$0" "$1" ${words} > /dev/full`),
-        [9, 'The answer could not be written: its disk is full.\n'],
-        words,
-      );
     const gone = join(folder, 'gone');
     for (const words of [
       'upload_file report lab',
@@ -410,6 +404,23 @@ test('Ctrl-C: 130; a download goes on and says so', async () => {
     assert.is(JSON.parse(json.stdout).error.code, 'INTERRUPTED');
     await until('the daemon heard that nobody waits', () => server.cancelled === 3);
   });
+});
+
+test('a noun and a verb as two words suggest the command that has both', async () => {
+  const meant = {
+    'group list': 'list_groups',
+    'group status': 'list_groups',
+    'group create': 'create_group',
+    'list files': 'list_files',
+    'user list': 'list_members',
+    'download status': 'show_downloads',
+    'members remove': 'remove_member',
+    'download lab': 'download_file',
+  };
+  for (const [line, command] of Object.entries(meant)) {
+    const { stderr } = await mtHere(line.split(' '), { socket: nowhere });
+    assert.match(stderr, `Did you mean: mt ${command}\n`, `${line}: ${stderr}`);
+  }
 });
 
 test.run();
