@@ -1,18 +1,19 @@
 // Provides `mt join` with a daemon of the invitation's cluster: the running one, the one that ran last, or a new one
 // with a tracker info file made from the code. An unused daemon of another cluster is switched to this one.
 import { once } from 'node:events';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Invitation } from '../../codec/auth/invitation.ts';
 import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultTrackerInfoPath, stateDir } from '../../codec/system/base/default-paths.ts';
+import { defaultPeerDir, defaultTrackerInfoPath, stateDir } from '../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
+import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
 import { startDaemon } from './daemon-process.ts';
@@ -25,11 +26,16 @@ export type Cluster = Pick<Invitation, 'trackers' | 'fingerprint'>;
 /**
  * Starts the daemon that ran last, or else a new one.
  * @param cluster from the code; null for the cluster that this computer knows.
- * @param words options of mt-peerd, including its socket.
+ * @param dataDir an absolute path, if the user has chosen one.
  * @throws MtError mt-peerd's error.
  */
-export async function startDaemonFor(cluster: Cluster | null, words: readonly string[]): Promise<void> {
-  const trackers = cluster === null ? undefined : writeTrackerInfo(cluster, process.env);
+export async function startDaemonFor(
+  cluster: Cluster | null,
+  { socket, dataDir }: { socket: string; dataDir?: string | undefined },
+): Promise<void> {
+  const words = ['--socket', socket];
+  if (dataDir !== undefined) words.push('--data-dir', dataDir);
+  const trackers = cluster === null ? undefined : writeTrackerInfo(cluster, process.env, dataDir);
   try {
     await startDaemon(words, trackers);
   } catch (error) {
@@ -38,6 +44,13 @@ export async function startDaemonFor(cluster: Cluster | null, words: readonly st
     if (!isMtError(error, 'INVALID_TRACKER_INFO')) throw error;
     await startDaemon([trackers, ...words]);
   }
+}
+
+/** Whether this user may create a file at the path, with its missing directories. */
+export function canCreate(path: string): boolean {
+  const parent = dirname(path);
+  if (!existsSync(parent)) return parent !== path && canCreate(parent);
+  return orNull(() => accessSync(parent, constants.W_OK)) !== null;
 }
 
 /** Returns the cluster of the tracker that runs on this computer without arguments; null if none is running. */
@@ -67,7 +80,7 @@ export async function restartInCluster(
   cluster: Cluster,
   { data_dir, socket }: Result<ControlApi, 'status'>,
 ): Promise<void> {
-  await startDaemon([writeTrackerInfo(cluster, process.env), '--data-dir', data_dir, '--socket', socket]);
+  await startDaemon([writeTrackerInfo(cluster, process.env, data_dir), '--data-dir', data_dir, '--socket', socket]);
 }
 
 function codeNeeded(): MtError {
@@ -80,11 +93,15 @@ function codeNeeded(): MtError {
 
 /**
  * Writes a cluster's tracker info file, named after its key, and returns the path. If a tracker of that cluster runs
- * here, its own file is used.
+ * here, its own file is used. A data directory that the user has chosen gets the file, so that it is self-contained.
  */
-function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.ProcessEnv): string {
+function writeTrackerInfo(
+  { trackers, fingerprint }: Cluster,
+  env: NodeJS.ProcessEnv,
+  dataDir = defaultPeerDir(env),
+): string {
   if (isIn(defaultTrackerInfoPath(env), fingerprint)) return defaultTrackerInfoPath(env);
-  const folder = stateDir(env);
+  const folder = dataDir === defaultPeerDir(env) ? stateDir(env) : dataDir;
   const path = join(folder, `trackers-${fingerprint.slice(0, 8)}.txt`);
   const lines = [
     '# Where the trackers are, as mt join was told.',
@@ -92,7 +109,7 @@ function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.Proces
     `key ${fingerprint}`,
   ];
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    makePrivateDirectory(folder);
     replaceFileSync(path, `${lines.join('\n')}\n`);
   } catch (cause) {
     throw fileError(cause, `The tracker file ${path} cannot be written`);

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
@@ -15,7 +16,14 @@ import { idSchema, requireId, similarUserError } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
-import { type Cluster, ownCluster, restartInCluster, shouldSwitchCluster, startDaemonFor } from '../client/joining.ts';
+import {
+  type Cluster,
+  canCreate,
+  ownCluster,
+  restartInCluster,
+  shouldSwitchCluster,
+  startDaemonFor,
+} from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { tryLogin } from '../common/generated-password.ts';
@@ -42,6 +50,8 @@ type Opened = Result<ControlApi, 'open_invitation'>;
 
 const CODE_UNUSED =
   "You were logged in already, so the code was not used. If it is for an operator's app, run mt logout, and then this command again.";
+const SCRIPT_ON_SERVER =
+  'On the server, a script creates an account with mt trackerd users add <user_id>, and then runs mt login <user_id>. Both take --password-stdin.';
 
 export default class Join extends OtpCommand {
   static override description =
@@ -102,7 +112,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const code = text === null ? null : extractInvitation(text);
     const cluster = invitation ?? (await ownCluster(process.env));
     const typedName = args.user_id === undefined ? undefined : requireId('user', args.user_id);
-    const here = await this.#userHere(cluster, flags);
+    const here = await this.#userHere(cluster, flags['data-dir']);
     const isLogin = invitation !== null && isServerCode(invitation);
     // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
     if (isLogin) await this.rpc('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
@@ -111,7 +121,12 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const isHere = here !== null && (name ?? here) === here;
     if (opened?.store) return this.#joinAsStore(code!);
     if (!isHere && name === undefined) {
-      requireTerminal('A name', flags['no-input'], 'Say who joins: mt join <code> <user_id>');
+      const isOnServer = code === null && cluster !== null;
+      requireTerminal(
+        'A name',
+        flags['no-input'],
+        isOnServer ? SCRIPT_ON_SERVER : 'Say who joins: mt join <code> <user_id>',
+      );
     }
     if (opened?.is_login_code) requireOwnLoginCode(opened, name, isHere);
     else if (opened) this.#announce(opened, isHere || name !== undefined);
@@ -128,7 +143,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
       : join(null));
     const { user_id, group_id } = joined;
     const group_ids = groupIdsOf(joined);
-    const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
+    const there = this.globals.socket === undefined ? '' : ` --socket ${shellWord(this.globals.socket)}`;
     const next =
       group_id === null ? [] : await nextFolderLines(flags.json ? null : this.rpc.bind(this), group_ids, there);
     this.done(
@@ -216,13 +231,25 @@ It starts the daemon, creates your account and makes you a member of the invitat
    * Returns the logged-in user, or null. Starts the daemon if none runs, and switches an unused daemon to the code's
    * cluster.
    */
-  async #userHere(cluster: Cluster | null, flags: { socket?: string | undefined; 'data-dir'?: string | undefined }) {
-    const dataDir = flags['data-dir'] === undefined ? [] : ['--data-dir', flags['data-dir']];
-    const status = await this.rpc('status', {}).catch(async (error: unknown) => {
-      if (!isMtError(error, 'DAEMON_UNREACHABLE')) throw error;
-      await startDaemonFor(cluster, ['--socket', this.socket!, ...dataDir]);
-      return this.rpc('status', {});
-    });
+  async #userHere(cluster: Cluster | null, typedDataDir: string | undefined): Promise<string | null> {
+    const dataDir = typedDataDir ? resolve(this.absolutePath(typedDataDir)) : undefined;
+    const statusIfRunning = () => this.rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE'));
+    let status = await statusIfRunning();
+
+    // Later commands find the default socket by themselves, so it is given up only if it cannot exist.
+    const isDefaultSocket = !this.globals.socket && !process.env.MT_SOCKET;
+    if (status === null && dataDir !== undefined && isDefaultSocket && !canCreate(this.socket!)) {
+      this.globals.socket = resolve(dataDir, 'peerd.sock');
+      this.warning(
+        `The default socket cannot be created. For later commands, set MT_SOCKET=${shellWord(this.socket!)}`,
+      );
+      status = await statusIfRunning();
+    }
+
+    if (status === null) {
+      await startDaemonFor(cluster, { socket: this.socket!, dataDir });
+      status = await this.rpc('status', {});
+    }
     if (cluster !== null && shouldSwitchCluster(status, cluster)) {
       await this.stopDaemon();
       await restartInCluster(cluster, status);

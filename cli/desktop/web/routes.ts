@@ -147,7 +147,7 @@ function atLoginOf(socket: string): AtLogin {
 async function startForCode(code: string, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   const cluster = decodeInvitation(code);
   const status = await daemon.rpc('status', {}, { signal }).catch(() => null);
-  if (status === null) return startDaemonFor(cluster, ['--socket', daemon.socketPath]);
+  if (status === null) return startDaemonFor(cluster, { socket: daemon.socketPath });
   if (!shouldSwitchCluster(status, cluster)) return;
   await daemon.stopDaemon(signal);
   await restartInCluster(cluster, status);

@@ -8,6 +8,7 @@ import { countSchema } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { defaultPeerDir, defaultSocket, startRecordsDir } from '../../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
+import { dataFiles } from './paths.ts';
 
 const lastStartSchema = v.object({
   /** Unix ms. */
@@ -22,13 +23,20 @@ const lastStartSchema = v.object({
 /** The recorded arguments of a daemon's last start, which a start without arguments repeats. */
 export type LastStart = v.InferOutput<typeof lastStartSchema>;
 
-/** Stores a daemon's start arguments, in one file for each data directory. */
+/**
+ * Stores a daemon's start arguments, in one file for each data directory. If the state directory is read-only, the
+ * data directory gets the record, where a start with `--data-dir` finds it.
+ */
 export function recordStart(env: NodeJS.ProcessEnv, start: LastStart): void {
   const folder = startRecordsDir(env);
   const name = createHash('sha256').update(start.data_dir).digest('hex').slice(0, 16);
   const path = join(folder, `${name}.json`);
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  replaceFileSync(path, JSON.stringify(start));
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    replaceFileSync(path, JSON.stringify(start));
+  } catch {
+    replaceFileSync(dataFiles(start.data_dir).lastStart, JSON.stringify(start));
+  }
 }
 
 /**
@@ -40,7 +48,9 @@ export function readLastStart(
   env: NodeJS.ProcessEnv,
   named: { readonly dataDir: string | undefined; readonly socket: string | undefined },
 ): LastStart | null {
-  const starts = readAll(startRecordsDir(env)).sort((a, b) => b.at - a.at);
+  const paths = recordsIn(startRecordsDir(env));
+  if (named.dataDir !== undefined) paths.push(dataFiles(named.dataDir).lastStart);
+  const starts = readAll(paths).sort((a, b) => b.at - a.at);
   const fits = (start: LastStart) =>
     (named.dataDir === undefined || start.data_dir === named.dataDir) &&
     (named.socket === undefined || start.socket === named.socket);
@@ -50,11 +60,15 @@ export function readLastStart(
   return starts.find((start) => start.data_dir === defaultPeerDir(env)) ?? null;
 }
 
-function readAll(folder: string): LastStart[] {
+function recordsIn(folder: string): string[] {
   const names = (orNull(() => readdirSync(folder)) ?? []).filter((name) => name.endsWith('.json'));
-  return names.flatMap((name) => {
+  return names.map((name) => join(folder, name));
+}
+
+function readAll(paths: readonly string[]): LastStart[] {
+  return paths.flatMap((path) => {
     // Another version may have written it in another format.
-    const start = orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(join(folder, name), 'utf8'))));
+    const start = orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(path, 'utf8'))));
     return start && existsSync(start.data_dir) ? [start] : [];
   });
 }

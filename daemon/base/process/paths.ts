@@ -19,5 +19,7 @@ export function dataFiles(dataDir: string) {
     identity: join(dataDir, 'identity.pem'),
     /** Identifies the lock holder, for the error that a second daemon shows. */
     running: join(dataDir, 'running.json'),
+    /** The start arguments, if the state directory could not take them (last-start.ts). */
+    lastStart: join(dataDir, 'last-start.json'),
   };
 }

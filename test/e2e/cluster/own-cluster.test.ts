@@ -35,13 +35,11 @@ test(
       // As it is after a code whose trackers never answered.
       writeFileSync(join(home, 'elsewhere.txt'), `127.0.0.1:9\nkey ${'ab'.repeat(32)}\n`);
       await mt('daemon', 'start', 'elsewhere.txt');
-      assert.equal(
-        await mt('join', '--quiet').catch(() => 'asks'),
-        'asks',
-        'nobody is logged in, and a script is asked nothing',
-      );
-      await mt('create_user', 'ann', 'pw');
-      await mt('login', 'ann', 'pw');
+      const unnamed = await world.mt('', ['join'], home);
+      assert.is(unnamed.code, 2, 'nobody is logged in, and a script is asked nothing');
+      assert.match(unnamed.stderr, 'mt trackerd users add <user_id>');
+      await world.mt('', ['trackerd', 'users', 'add', 'ann', '--password-stdin'], home, {}, 'a long password');
+      await mt('login', 'ann', 'a long password');
       assert.equal(await mt('join'), { user_id: 'ann', group_id: null, group_ids: [] });
       await mt('create_group', 'lab');
       // Beside the tracker, the cluster key sets what the account may not.
