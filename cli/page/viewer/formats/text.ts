@@ -1,7 +1,7 @@
 // Decodes text in the encodings that editors and spreadsheets save: UTF-8 and UTF-16, with or without a byte order
 // mark, and older ones, which it guesses.
 import { bomEncodingOf } from './byte-order-mark.ts';
-import { guessEncoding } from './guess-encoding.ts';
+import { countOf, guessEncoding } from './guess-encoding.ts';
 
 export interface DecodedText {
   readonly text: string;
@@ -64,7 +64,8 @@ export function decodeText(bytes: Uint8Array, isCut: boolean, chosen?: string): 
   // A few broken bytes do not turn a UTF-8 text into another encoding.
   const brokenCount = countOf(decoded.text, /\ufffd/g);
   if (!marked && brokenCount > 0 && decoded.encoding !== 'utf-8') return null;
-  if (!marked && brokenCount > countOf(decoded.text, /[\x80-\ufffc]/g)) decoded = decode(guessEncoding(bytes));
+  if (!marked && brokenCount > countOf(decoded.text, /[\x80-\ufffc]/g))
+    decoded = decode(guessEncoding(bytes, navigator.languages));
   else if (!marked && decoded.text.includes('\x1b$B')) decoded = decode('iso-2022-jp');
   const { text } = decoded;
   return text.includes('\0') || countOf(text, CONTROL) > text.length * CONTROL_SHARE_MAX ? null : decoded;
@@ -83,8 +84,4 @@ function wideEncodingOf(bytes: Uint8Array): string | null {
   }
   if (Math.max(even, odd) < bytes.length / 100) return null;
   return odd > 2 * even ? 'utf-16le' : even > 2 * odd ? 'utf-16be' : null;
-}
-
-function countOf(text: string, pattern: RegExp): number {
-  return text.match(pattern)?.length ?? 0;
 }

@@ -13,6 +13,7 @@ import { decodeText, ENCODINGS } from '../../../../cli/page/viewer/formats/text.
 import { hasSecondPage } from '../../../../cli/page/viewer/formats/tiff.ts';
 import { readWorkbook } from '../../../../cli/page/viewer/formats/workbook.ts';
 import { startVips } from '../../../harness/pictures.ts';
+import { SEED } from '../../../harness/seed.ts';
 import { bombOf, docxOf, flatPngOf, repeatedDeflate, wavOf, xlsxOf, zipOf } from '../samples.ts';
 
 const test = suite("the viewer's formats");
@@ -78,6 +79,66 @@ test('older encodings are guessed, and the reader can choose another', () => {
   for (const [hex, text] of Object.entries(texts)) assert.is(decodeText(Buffer.from(hex, 'hex'), false)?.text, text);
   assert.is(decodeText(Buffer.from('a3f3649f', 'hex'), false, 'windows-1250')?.text, 'Łódź');
   for (const label of Object.keys(ENCODINGS)) assert.is(new TextDecoder(label).encoding, label);
+});
+
+/** Sets the browser's languages. Node takes its own from the environment. */
+function setLanguages(...languages: string[]): void {
+  Object.defineProperty(navigator, 'languages', { value: languages, configurable: true });
+}
+test.before.each(() => setLanguages('en-US'));
+
+/** Saves a text in a single-byte encoding, and returns what the viewer shows. */
+function shownAfterSaving(text: string, encoding: string): string | undefined {
+  const characters = new TextDecoder(encoding).decode(Uint8Array.from({ length: 256 }, (_, byte) => byte));
+  return decodeText(
+    Uint8Array.from(text, (character) => characters.indexOf(character)),
+    false,
+  )?.text;
+}
+
+const NAMES = [
+  ['cs-CZ', 'windows-1250', 'Jiří Dvořák Novák Černý Růžena Šťastný Zdeněk Petr Tomáš Müller'],
+  ['cs', 'iso-8859-2', 'Jiří Dvořák Černý Růžena Šimek Zdeněk Petr Tomáš'],
+  ['pl', 'windows-1250', 'Łukasz Wałęsa Dąbrowski Kamiński Wójcik Anna Woźniak'],
+  ['hu', 'windows-1250', 'Győző Szűcs Kovács Erdős László Nagy'],
+  ['tr', 'windows-1254', 'Ayşe Yılmaz İbrahim Doğan Çelik Mehmet'],
+  ['lt', 'windows-1257', 'Eglė Šarūnas Kęstutis Žukauskas Jonas'],
+  ['uk', 'windows-1251', 'Іван Шевченко Олена Коваль Юрій'],
+  ['el', 'windows-1253', 'Νίκος Μαρία Παππάς Ελένη'],
+] as const;
+
+for (const [language, encoding, names] of NAMES) {
+  test(`a table of names in ${encoding} is shown right in a browser with the language ${language}`, () => {
+    setLanguages('en-US', 'not a tag', language);
+    const name = fc.constantFrom(...names.split(' '));
+    const rows = fc.array(fc.tuple(name, name, fc.nat(9_999)), { minLength: 1, maxLength: 60, size: 'max' });
+    const property = fc.property(rows, (people) => {
+      const text = `name;amount\r\n${people.map(([first, last, amount]) => `${first} ${last};${amount}\r\n`).join('')}`;
+      assert.is(shownAfterSaving(text, encoding), text);
+    });
+    fc.assert(property, { numRuns: 100, seed: SEED });
+  });
+}
+
+test("a text that is implausible in the encoding of the browser's language keeps its own", () => {
+  const texts = [
+    ['windows-1252', 'Søren Kierkegård;Ærø'],
+    ['windows-1252', 'Größe;Müller;£5'],
+    ['windows-1252', 'Il est déjà à la fenêtre, près de la rivière.'],
+    [
+      'windows-1252',
+      'El niño de la señora que vive en la montaña va a la escuela por la mañana con los demás. '.repeat(3),
+    ],
+    [
+      'windows-1251',
+      'Мы получили ваше письмо и постараемся ответить на него в понедельник, после того как проверим счета.',
+    ],
+    ['koi8-u', 'Мы получили ваше письмо и постараемся ответить на него в понедельник, после того как проверим счета.'],
+  ] as const;
+  for (const language of ['cs', 'pl', 'ru', 'el', 'ja', 'zh']) {
+    setLanguages(language);
+    for (const [encoding, text] of texts) assert.is(shownAfterSaving(text, encoding), text, `${language}: ${text}`);
+  }
 });
 
 test('binary files are not text', () => {
