@@ -141,13 +141,14 @@ export async function readCatalog(restic: Restic): Promise<Catalog> {
 export function snapshotFolder(
   restic: Restic,
   series: string,
-  folder: { group_id: string; path: string },
+  folder: { group_id: string; path: string; isStore: boolean },
 ): Promise<Snapshot> {
   const words = [
     '.',
     `--exclude=${ARCHIVES_DIRECTORY}/*/.staging-*`,
     '--tag=mt-folder',
     `--tag=group=${folder.group_id}`,
+    `--tag=of=${folder.isStore ? 'store' : 'member'}`,
   ];
   return backUp(restic, series, words, { cwd: folder.path, mayBePartial: true });
 }

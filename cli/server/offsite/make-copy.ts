@@ -81,10 +81,11 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
     await inventory.load(signal);
     const groups: CopiedGroup[] = [];
     for (const group of inventory.groups) {
-      const own = folders.find(({ group_id }) => group_id === group.group_id);
-      const ofOwn = own && (await copyGroup(job, inventory, group, own, stored));
       const kept = store.folderOf(group);
       const ofStore = kept && (await copyGroup(job, inventory, group, kept, stored));
+      // The member's folder goes last, so that `restic restore latest` finds the one that has the ignored files.
+      const own = folders.find(({ group_id }) => group_id === group.group_id);
+      const ofOwn = own && (await copyGroup(job, inventory, group, own, stored));
       // Another computer may be the store.
       const lack = (): CopiedGroup => uncopied(inventory, group, group.stored === 'on' ? 'not_here' : 'no_folder');
       groups.push({

@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -186,6 +187,14 @@ testOrSkip(
       await untilHas(server.path('Moved/lab/plan.txt'), 'plan');
       await site.start(site.path('bucket'));
       await server.die();
+
+      const restoreByRestic = async (tags: string) => {
+        const line = `. '${site.recoveryFile}' && restic --no-cache restore latest --tag ${tags} --target '${site.path(tags)}'`;
+        await once(site.background('sh', '-c', line), 'close');
+        return contentOf(site.path(tags));
+      };
+      safety.equal(await restoreByRestic('group=lab'), { 'plan.txt': 'plan', 'salaries.txt': 'private' });
+      safety.equal(await restoreByRestic('group=lab,of=store'), { 'plan.txt': 'plan' });
 
       const next = site.computer();
       const { steps } = await next.ok<OffsiteRestoreResult>('offsite', 'restore', site.recoveryFile, 'back');
