@@ -1,6 +1,7 @@
 // The flag --otp, which takes the code of an authenticator app or a recovery code.
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
+import { withAsciiDigits } from '../../codec/text/digits.ts';
 import { TYPED_CODE_LENGTH_MAX } from '../../codec/tracker/factor-rpc.ts';
 
 /** Apps show a code as `123 456`, and a recovery code has four groups. */
@@ -23,7 +24,7 @@ export function joinOtpWords(argv: readonly string[]): string[] {
   const first = argv[flagAt] === '--otp' ? flagAt + 1 : flagAt;
   for (const { count, pattern } of GROUPED) {
     const joined = argv.slice(first, first + count).join(' ');
-    if (pattern.test(joined.replace('--otp=', ''))) return argv.toSpliced(first, count, joined);
+    if (pattern.test(withAsciiDigits(joined).replace('--otp=', ''))) return argv.toSpliced(first, count, joined);
   }
   return [...argv];
 }

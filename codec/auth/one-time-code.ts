@@ -2,6 +2,7 @@
 // This file is stateless: the trackers' state machine refuses a code that was used before.
 import { createHash, randomInt } from 'node:crypto';
 import { HOTP, Secret, TOTP } from 'otpauth';
+import { withAsciiDigits } from '../text/digits.ts';
 
 const STEP_MS = 30_000;
 /** The accepted time steps. RFC 6238 §5.2 allows one step back for typing; one step ahead allows for a fast clock. */
@@ -66,8 +67,7 @@ export function isBlankCode(typed: string): boolean {
  * Normalises a code to lower case and ASCII digits, without spaces, dashes or the invisible characters of pasted text.
  */
 function withoutSeparators(typed: string): string {
-  return typed
-    .normalize('NFKC')
+  return withAsciiDigits(typed.normalize('NFKC'))
     .replaceAll(/[\s\p{Pd}\p{Cf}]/gu, '')
     .toLowerCase();
 }

@@ -12,6 +12,7 @@ test('a code that the shell has split is one word again, and a name behind a who
     ['--otp=123 456 ann', ['--otp=123 456', 'ann']],
     ['--otp 7kq2 m9xd 0t4w hc5e ann', ['--otp', '7kq2 m9xd 0t4w hc5e', 'ann']],
     ['--otp 123456 007', ['--otp', '123456', '007']],
+    ['ann --otp ۱۲۳ ۷۸۹', ['ann', '--otp', '۱۲۳ ۷۸۹']],
     ['ann --otp', ['ann', '--otp']],
   ];
   for (const [line, words] of cases) assert.equal(joinOtpWords(line.split(' ')), words);

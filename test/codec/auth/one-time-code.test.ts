@@ -24,6 +24,10 @@ test("an app's code counts for one step either way", () => {
 test('a code is read as people type and paste it', () => {
   for (const typed of ['081 804', '081-804', ' 081804\r\n', '081\u00a0804', '\u202a081804\u202c', '０８１８０４'])
     assert.is(stepOfCode(SECRET, typed, AT_MS), STEP, typed);
+  for (const numberingSystem of ['arab', 'arabext', 'deva', 'beng', 'thai']) {
+    const typed = Number(CODE).toLocaleString('en', { numberingSystem, minimumIntegerDigits: 6, useGrouping: false });
+    assert.is(stepOfCode(SECRET, typed, AT_MS), STEP, typed);
+  }
   for (const typed of ['', '81804', '0818040', '08180é']) assert.is(stepOfCode(SECRET, typed, AT_MS), null, typed);
 });
 
