@@ -23,6 +23,7 @@ export const ERROR_CAUSES = {
   proxy_unusable: titled<'why'>(({ why }) => `The proxy setting ${why}, so it cannot be used`, 'Correct the proxy settings', OUTAGE),
   proxy_unreachable: titled<'proxy'>(({ proxy }) => `The server and the proxy at ${proxy} cannot be reached`, 'Check your connection and the proxy settings', OUTAGE),
   proxy_login: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} needs a valid name and password`, 'Enter them in the proxy settings', OUTAGE),
+  proxy_scheme: titled<'proxy' | 'scheme'>(({ proxy, scheme }) => `The proxy at ${proxy} demands a login by ${scheme}, which is not supported`, 'Ask whoever runs your network', OUTAGE),
   proxy_refuses: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} does not connect to the server`, 'Ask whoever runs your network', OUTAGE),
   local_network: titled('The server cannot be reached', LOCAL_NETWORK, { ...OUTAGE, notice: ['The server cannot be reached', `${LOCAL_NETWORK}.`] }),
   upload_cut: advised(null),

@@ -3,7 +3,7 @@ import { unescape as percentDecode } from 'node:querystring';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { ProxyState, proxyApi } from '../../../codec/control/proxy-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { parseProxy } from '../../network/trackers/proxy.ts';
+import { parseProxy, type StoredProxy } from '../../network/trackers/proxy.ts';
 import type { ControlContext } from '../base/context.ts';
 
 export function proxyHandlers({ client }: ControlContext): Pick<Handlers<ControlApi>, keyof typeof proxyApi> {
@@ -12,10 +12,7 @@ export function proxyHandlers({ client }: ControlContext): Pick<Handlers<Control
     const proxy = parseProxy(stored.variables.HTTPS_PROXY);
     if (proxy === null || 'why' in proxy)
       return { proxy: null, user: null, problem: proxy && `The proxy setting ${proxy.why}, so it cannot be used` };
-    const problem = stored.isRefused
-      ? 'The proxy has refused the password. It is not sent until you set it again'
-      : null;
-    return { proxy: proxy.origin, user: percentDecode(proxy.username) || null, problem };
+    return { proxy: proxy.origin, user: percentDecode(proxy.username) || null, problem: refusalOf(stored) };
   };
   return {
     show_proxy: show,
@@ -30,4 +27,9 @@ export function proxyHandlers({ client }: ControlContext): Pick<Handlers<Control
       return show();
     },
   };
+}
+
+function refusalOf({ isRefused, demandedScheme }: StoredProxy): string | null {
+  if (demandedScheme) return `The proxy demands a login by ${demandedScheme}, which is not supported`;
+  return isRefused ? 'The proxy has refused the password. It is not sent until you set it again' : null;
 }

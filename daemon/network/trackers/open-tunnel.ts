@@ -12,7 +12,7 @@ import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { connectTcp } from '../../base/system/connect.ts';
 import { unlessAborted } from '../../base/system/unless-aborted.ts';
 import { streamOverWebSocket, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
-import { LOGIN_REFUSED, type StoredProxy } from './proxy.ts';
+import { LOGIN_REFUSED, type StoredProxy, unsupportedSchemeOf } from './proxy.ts';
 import { addressOf, type Tunnel } from './routes.ts';
 
 const PROXY_ADVICE = withCommand('Correct it with ', 'mt proxy HOST:PORT', ', or remove it with mt proxy off.');
@@ -21,6 +21,8 @@ const LOGIN_ADVICE = withCommand(
   'mt proxy HOST:PORT --user NAME',
   '.',
 );
+const SCHEME_ADVICE =
+  'Ask whoever runs your network to allow Basic authentication, or this server without a login. Then set the proxy again.';
 const PROXY_RESPONSE_MS_MAX = 60_000;
 /** Web application firewalls and some proxies refuse a request without a User-Agent. */
 const USER_AGENT = { 'User-Agent': 'mini-torrent' };
@@ -71,16 +73,21 @@ async function connectThroughProxy(tcp: Socket, proxy: URL, setting: StoredProxy
   const { request } = await import('node:http');
   const path = formatAddress(to);
   let socket: Duplex = tcp;
-  const status = await setting.request(proxy, async ({ username, password }) => {
+  const { status, scheme } = await setting.request(proxy, async ({ username, password }) => {
     const credentials = Buffer.from(percentDecode(`${username}:${password}`)).toString('base64');
     const headers = { Host: path, ...USER_AGENT, ...(username && { 'Proxy-Authorization': `Basic ${credentials}` }) };
     socket = secured(tcp, proxy, { rejectUnauthorized: true });
     const sent = request({ method: 'CONNECT', path, headers, createConnection: () => socket }).on('error', () => {});
     const [response] = await once(sent.end(), 'connect', { signal: AbortSignal.timeout(PROXY_RESPONSE_MS_MAX) });
-    return (response as IncomingMessage).statusCode!;
+    const { statusCode, headers: received } = response as IncomingMessage;
+    return { status: statusCode!, scheme: unsupportedSchemeOf(received['proxy-authenticate']) };
   });
   if (status === 200) return socket;
   const isLogin = status === LOGIN_REFUSED;
+  if (isLogin && scheme !== undefined) {
+    const message = `The proxy at ${proxy.host} demands a login by ${scheme}, which is not supported`;
+    throw new TunnelRefused(withCause(message, 'proxy_scheme', { proxy: proxy.host, scheme }), SCHEME_ADVICE);
+  }
   const what = isLogin ? 'needs a valid user name and password' : `does not connect to ${path}`;
   const cause = isLogin ? 'proxy_login' : 'proxy_refuses';
   throw new TunnelRefused(

@@ -9,10 +9,28 @@ import type { Setting, SettingsTable } from '../../storage/database/settings-tab
 export const LOGIN_REFUSED = 407;
 /** How long requests wait for the response to an earlier one. A proxy that takes longer is probably connecting. */
 const TRIAL_MS_MAX = 2_000;
+/** The most authentication schemes in a message, since the proxy chooses them. */
+const SCHEMES_NAMED_MAX = 3;
 
 /** The reason why a proxy setting cannot be used. It never quotes the setting, which may contain a password. */
 export interface UnusableProxy {
   readonly why: string;
+}
+
+/** A proxy's response to CONNECT. */
+interface ProxyResponse {
+  readonly status: number;
+  /** The authentication scheme that it demands, if it does not offer Basic. */
+  readonly scheme?: string | undefined;
+}
+
+/** Names the schemes of a Proxy-Authenticate header (RFC 9110 §11.7.1), unless Basic is among them. */
+export function unsupportedSchemeOf(header = ''): string | undefined {
+  // Commas separate both challenges and their parameters, and may be in a quoted value.
+  const items = header.replaceAll(/"(?:\\.|[^"\\])*"?/g, '""').split(',');
+  const schemes = items.flatMap((item) => /^([\w-]{1,32})(?:$| +[^ =])/.exec(item.trim())?.[1] ?? []);
+  const isUsable = schemes.length === 0 || schemes.some((scheme) => scheme.toLowerCase() === 'basic');
+  return isUsable ? undefined : schemes.slice(0, SCHEMES_NAMED_MAX).join(' or ');
 }
 
 /** Parses a proxy setting. As in curl, the scheme is optional. @returns null for an empty text. */
@@ -62,19 +80,25 @@ export class StoredProxy {
     return this.#stored.is_refused === true;
   }
 
+  /** The unsupported scheme that the proxy demanded when it refused the password. */
+  get demandedScheme(): string | undefined {
+    return this.#stored.scheme;
+  }
+
   /**
    * Sends a request to the proxy, unless it has refused the password: a few failed logins lock a domain account.
-   * @param send gets the proxy with its current credentials, and returns the HTTP status.
+   * @param send gets the proxy with its current credentials.
    */
-  async request(dialled: URL, send: (proxy: URL) => Promise<number>): Promise<number> {
+  async request(dialled: URL, send: (proxy: URL) => Promise<ProxyResponse>): Promise<ProxyResponse> {
     if (this.#trial) await this.#trial;
     const current = this.#url;
     const proxy = current?.origin === dialled.origin ? current : dialled;
     if (proxy.username === '') return send(proxy);
-    if (proxy === current ? this.isRefused : this.#refused.has(proxy.href)) return LOGIN_REFUSED;
-    const response = send(proxy).then((status) => {
-      if (status === LOGIN_REFUSED) this.onRefused(proxy.href);
-      return status;
+    if (proxy === current && this.isRefused) return { status: LOGIN_REFUSED, scheme: this.demandedScheme };
+    if (proxy !== current && this.#refused.has(proxy.href)) return { status: LOGIN_REFUSED };
+    const response = send(proxy).then((received) => {
+      if (received.status === LOGIN_REFUSED) this.onRefused(proxy.href, received.scheme);
+      return received;
     });
     this.#trial ??= Promise.race([response.catch(() => {}), sleep(TRIAL_MS_MAX, null, { ref: false })]).then(() => {
       this.#trial = null;
@@ -83,12 +107,13 @@ export class StoredProxy {
   }
 
   /** Records that the proxy has refused the password in this address. */
-  onRefused(address: string): void {
+  onRefused(address: string, scheme?: string): void {
     const proxy = parseProxy(address);
     if (!(proxy instanceof URL) || proxy.username === '') return;
     this.#refused.add(proxy.href);
     if (proxy.href !== this.#url?.href) return;
     this.#stored = { ...this.#stored, is_refused: true };
+    if (scheme !== undefined) this.#stored.scheme = scheme;
     orNull(() => this.#settings.set('proxy', this.#stored));
   }
 

@@ -63,13 +63,14 @@ export const SETTINGS = {
   tunnels: v.strictObject({ told: v.nullable(v.string()), used: v.nullable(v.string()) }),
   /**
    * The HTTP proxy and the hosts that it is not used for, or ''. `from_env`: both, as the environment last had them.
-   * `is_refused`: the proxy has refused the password in `url`.
+   * `is_refused`: the proxy has refused the password in `url`. `scheme`: what it demanded instead of Basic.
    */
   proxy: v.strictObject({
     url: v.string(),
     exceptions: v.string(),
     from_env: v.string(),
     is_refused: v.optional(v.literal(true)),
+    scheme: v.optional(v.string()),
   }),
   /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),

@@ -35,7 +35,7 @@ import { HEAD_START_MS, HeadStarts, RELAYED_MS } from '../../../../daemon/networ
 import { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 import { dialTracker } from '../../../../daemon/network/trackers/dial-tracker.ts';
 import { openTunnel } from '../../../../daemon/network/trackers/open-tunnel.ts';
-import { StoredProxy } from '../../../../daemon/network/trackers/proxy.ts';
+import { StoredProxy, unsupportedSchemeOf } from '../../../../daemon/network/trackers/proxy.ts';
 import { tunnelRoutesOf } from '../../../../daemon/network/trackers/routes.ts';
 import { ClusterTrust } from '../../../../daemon/network/trackers/trust.ts';
 import { SettingsTable } from '../../../../daemon/storage/database/settings-table.ts';
@@ -333,6 +333,31 @@ test('a refused password is sent once: by parallel dials, an abandoned dial, an 
   }
   assert.equal(sent, ['ann:old', 'ann:new', 'ann:new']);
   proxy.close();
+});
+
+test('a proxy that demands NTLM is reported as unsupported, also after a restart, and gets the password once', async () => {
+  let requestCount = 0;
+  await using server = createHttpServer().on('connect', (_request, socket: Duplex) => {
+    requestCount++;
+    socket.on('error', () => {}).resume();
+    socket.end('HTTP/1.1 407 No\r\nProxy-Authenticate: Negotiate\r\nProxy-Authenticate: NTLM\r\n\r\n');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const proxy = new URL(`http://ann:secret@${host}`);
+  const settings = emptySettings();
+
+  for (const start of ['first', 'second']) {
+    const setting = new StoredProxy(settings, { HTTPS_PROXY: proxy.href });
+    const outcome = await outcomeOf(openTunnel({ url: `http://${host}`, proxy, setting }, signal));
+    assert.match(outcome, 'a login by Negotiate or NTLM, which is not supported', `${start} start: ${outcome}`);
+  }
+  safety.is(requestCount, 1);
+});
+
+test("a proxy's schemes count as unsupported only if Basic is not among them", () => {
+  const headers = ['', 'NTLM, basic realm="a"', 'Digest realm="a, Basic b", qop = auth'];
+  assert.equal(headers.map(unsupportedSchemeOf), [undefined, undefined, 'Digest']);
 });
 
 test.run();
