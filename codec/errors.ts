@@ -237,3 +237,12 @@ export function noQuorum(): MtError {
     withCommand('Nothing was changed. See which trackers are missing with: ', 'mt tracker_status'),
   );
 }
+
+/** Like `noQuorum`, for a request that would have changed nothing anyway. */
+export function noQuorumToRead(): MtError {
+  return new MtError(
+    'NO_QUORUM',
+    'Too few trackers are running, so they cannot answer right now',
+    withCommand('See which trackers are missing with: ', 'mt tracker_status'),
+  );
+}

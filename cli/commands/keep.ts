@@ -76,7 +76,13 @@ Run the command again to change a limit. With another directory it moves the fol
     }
     const undo = kept.undo_days ? `, with undo for ${kept.undo_days} days` : '';
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
-    const text = `Keeping ${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}${undo}. See its status: mt show_kept`;
+    const what = `${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}${undo}`;
+    const isTwoWay = (await this.folders()).some(
+      ({ group_id, mode }) => group_id === kept.group_id && mode === 'two-way',
+    );
+    const text = isTwoWay
+      ? `Syncing ${what}. The folder stays two-way. See its status: mt sync ${kept.group_id}`
+      : `Keeping ${what}. See its status: mt show_kept`;
     this.done(kept, [text, ...replacedFolderLines(kept.ended)].join('\n'));
   }
 }

@@ -162,7 +162,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: '`mt doctor` finds out which it is. If the trackers are down, tell the person who runs them.',
   },
   NO_QUORUM: {
-    means: 'Too few trackers are running, so nothing can be changed.',
+    means: 'Too few trackers are running, so nothing can be listed or changed.',
     why: 'More than half of the trackers must be up and reach each other: two of three, or three of five. Your command changed nothing.',
     todo: '`mt tracker_status` shows which trackers are missing. Start them, then run the command again. If most of them are lost for good, see docs/operate/trackers.md.',
   },

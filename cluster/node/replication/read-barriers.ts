@@ -1,7 +1,7 @@
 // Read barriers, which ensure that a read sees everything acknowledged before it. All reads of one turn share one
 // ReadIndex request to the core, and each has its own deadline. This file knows neither the core nor the state: `take`
 // starts a request, which completes once its read index is known and applied.
-import { type MtError, noQuorum } from '../../../codec/errors.ts';
+import { type MtError, noQuorumToRead } from '../../../codec/errors.ts';
 import type { Index, Ref } from '../../raft/types.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 
@@ -85,7 +85,7 @@ export class ReadBarriers {
       for (const reader of readers) {
         if (reader.over || reader.deadlineMs > nowMs) continue;
         reader.over = true;
-        reader.reject(noQuorum());
+        reader.reject(noQuorumToRead());
       }
     }
     this.#waiting = this.#waiting.filter((reader) => !reader.over);

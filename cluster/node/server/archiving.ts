@@ -1,17 +1,24 @@
 // Logs the commands that archive and reopen a group. The names of files and computers are added here, which keeps them
 // out of the stored reply, and their search out of the state machine.
 
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import type { ArchivingReport } from '../../../codec/tracker/archiving-api.ts';
 import { archivingWarnings } from '../../../codec/tracker/archiving-text.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { findSession } from '../../state/access/guards.ts';
 import { isOperatorSession, seesPaths } from '../../state/access/operator.ts';
 import { isCoveredByCopy, reportArchiving, reportReopening } from '../../state/queries/archiving-report.ts';
+import { storeStatusOf } from '../../state/queries/store-queries.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler, ServerContext } from './context.ts';
 
 type Method = 'archive_group' | 'operator_archive_group';
+
+const NOT_STORED_ADVICE = withCommand(
+  "The server does not store this group, so its files depend on members' computers. To archive it anyway, add ",
+  '--yes',
+  '.',
+);
 
 function archiving(type: Method): Handler<Method> {
   return async (context, { fingerprint }, { request, session, ...payload }, { timeoutMs }) => {
@@ -30,7 +37,10 @@ function archiving(type: Method): Handler<Method> {
       await proposeAs(context.engine, requester, type, payload, { timeoutMs });
     } catch (error) {
       if (!isMtError(error, 'NEEDS_ATTENTION')) throw error;
-      throw new MtError(error.code, archivingWarnings(await report()).join('. ') || error.message, error.suggestion);
+      const message = archivingWarnings(await report()).join('. ') || error.message;
+      const group = context.state().groups.get(payload.group_id);
+      const isWorthWaiting = group === undefined || storeStatusOf(context.state(), group) === 'on';
+      throw new MtError(error.code, message, isWorthWaiting ? error.suggestion : NOT_STORED_ADVICE);
     }
     return await report();
   };

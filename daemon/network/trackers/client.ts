@@ -7,7 +7,7 @@
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsIdentity } from '../../../codec/auth/identity.ts';
-import { isMtError, MtError, noQuorum, notLoggedIn } from '../../../codec/errors.ts';
+import { isMtError, MtError, noQuorumToRead, notLoggedIn } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
@@ -430,7 +430,9 @@ export class TrackerClient {
       attempts.uncertain = false;
       return answer;
     }).catch((error: unknown) => {
-      throw isMtError(error, 'OUTCOME_UNKNOWN') ? noQuorum() : error;
+      // The errors of a deadline are worded for a change (attempts.ts).
+      const hasRunOut = isMtError(error, 'NO_QUORUM') && attempts.lastError !== null;
+      throw hasRunOut || isMtError(error, 'OUTCOME_UNKNOWN') ? noQuorumToRead() : error;
     });
   }
 

@@ -26,6 +26,7 @@ runSideBySide('archived groups', [
     async run(scene) {
       const [ann, bob] = await scene.pair(FILES);
       const refusal = await ann.member.fails('NEEDS_ATTENTION', 'archive_group', scene.group);
+      assert.match(refusal.suggestion!, 'does not store this group');
       assert.match(JSON.stringify(refusal), /lacks .*plan.*rules.*staff\/list/);
       const answer = await ann.ok('archive_group', '--yes');
       assert.equal([answer.archived, answer.lacking], [true, Object.keys(FILES)]);

@@ -13,7 +13,7 @@ import {
   makeDaemonIdentity,
   parseClusterKeyPem,
 } from '../../../../codec/auth/identity.ts';
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, noQuorum } from '../../../../codec/errors.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../../../codec/wire/rpc.ts';
@@ -494,6 +494,13 @@ test('a stream leaves a tracker that cannot serve it', async () => {
   const { client: made } = client(both.map(({ address }) => address));
   void made.watch('watch_session', {}, () => {}, new AbortController().signal);
   assert.is(await until('the other one serves it', () => servedBy), 3 - first);
+});
+
+test('a listing without a quorum does not speak of changes', async () => {
+  const { address } = await tracker(1, { list_groups: () => Promise.reject(noQuorum()) });
+  const { client: daemon } = client([address]);
+  const error = await failsWith('NO_QUORUM', daemon.listAll('list_groups', {}, { timeoutMs: 3_000 }));
+  assert.not.match(`${error.message} ${error.suggestion}`, 'changed');
 });
 
 test.run();
