@@ -6,6 +6,8 @@ import { orNull } from '../../or-null.ts';
 import { SYSTEM } from './kind.ts';
 
 const RUN_MS_MAX = 30_000;
+/** A list of all open files can exceed Node's default of 1 MiB. */
+const OUTPUT_BYTES_MAX = 64 * 2 ** 20;
 /** The directories, below %SystemRoot%, of the programs that are not in System32. */
 const WINDOWS_DIRECTORIES: Readonly<Record<string, string>> = {
   explorer: '',
@@ -49,8 +51,12 @@ export function findToolIn(directories: readonly string[], ...names: readonly st
 export function runTool(command: string, words: readonly string[]): Promise<{ isOk: boolean; output: string }> {
   return new Promise((resolve) => {
     const program = isAbsolute(command) ? command : systemProgram(command.replace(/\.exe$/, ''));
-    execFile(program, words, { timeout: RUN_MS_MAX, windowsHide: true }, (error, stdout, stderr) =>
-      resolve({ isOk: error === null, output: stdout + stderr || String(error?.code ?? '') }),
+    execFile(
+      program,
+      words,
+      { timeout: RUN_MS_MAX, maxBuffer: OUTPUT_BYTES_MAX, windowsHide: true },
+      (error, stdout, stderr) =>
+        resolve({ isOk: error === null, output: stdout + stderr || String(error?.code ?? '') }),
     );
   });
 }

@@ -1,9 +1,11 @@
-// Detects whether a program has a file open for writing. Only Linux shows that: by a lease, or else by the handles in
-// /proc.
+// Detects whether a program has a file open for writing. Linux shows that by a lease, or else by the handles in /proc.
+// macOS shows it only through lsof, which is too slow to ask for each file.
 
 import { constants, lstatSync, readlinkSync, statSync } from 'node:fs';
 import { constants as osConstants } from 'node:os';
 import { orNull } from '../../or-null.ts';
+import { SYSTEM } from '../base/kind.ts';
+import { runTool } from '../base/tools.ts';
 import { otherProcessFdPaths } from '../files/folders.ts';
 import { HAS_PROC_FD } from '../files/open-files.ts';
 import { loadLibc } from './libc.ts';
@@ -53,8 +55,7 @@ export function listWriters(): WriterSearch | null {
   const byName = Map.groupBy(otherProcessFdPaths(), lastNameOf);
   return (name, file) => {
     const isWriter = (fdPath: string): boolean => {
-      // proc_pid_fd(5): the symlink's own mode shows how the file was opened.
-      if ((lstatSync(fdPath).mode & constants.S_IWUSR) === 0) return false;
+      if (!isOpenForWriting(fdPath)) return false;
       const { dev, ino } = statSync(fdPath, { bigint: true });
       return dev === file.dev && ino === file.ino;
     };
@@ -65,4 +66,36 @@ export function listWriters(): WriterSearch | null {
 /** Reports whether a file belongs to another user, whose handles `listWriters` lacks. Linux only. */
 export function mayHaveHiddenWriter({ uid }: { readonly uid: bigint }): boolean {
   return Number(uid) !== process.geteuid!();
+}
+
+/**
+ * Returns the files below a directory that this user's other processes have open for writing. The paths are
+ * relative to it, and in NFC. The result is empty on Windows.
+ * @param root absolute, without symlinks.
+ */
+export async function filesWithWriters(root: string): Promise<Set<string>> {
+  const prefix = `${root.normalize()}/`;
+  const paths = SYSTEM === 'macos' ? await writtenPathsByLsof() : writtenPathsByProc();
+  const files = paths.filter((path) => path.normalize().startsWith(prefix) && orNull(() => lstatSync(path))?.isFile());
+  return new Set(files.map((path) => path.normalize().slice(prefix.length)));
+}
+
+function writtenPathsByProc(): string[] {
+  const fdPaths = HAS_PROC_FD ? otherProcessFdPaths() : [];
+  return fdPaths.flatMap((fdPath) => orNull(() => (isOpenForWriting(fdPath) ? readlinkSync(fdPath) : null)) ?? []);
+}
+
+async function writtenPathsByLsof(): Promise<string[]> {
+  // lsof(8): a line `a` has the access mode, where `u` is read and write, and the line `n` after it has the name.
+  // Leaving out the mapped files, which are mostly libraries, keeps the output short.
+  const { output } = await runTool('lsof', ['-nPw', '-a', `-p^${process.pid}`, '-d^txt,^mem,^cwd', '-Fan']);
+  const names = Array.from(output.matchAll(/^a[wu]\nn(.+)$/gm), ([, name]) => name!);
+  // Without a locale, as under launchd, each byte beyond ASCII is printed as `\xNN`.
+  const decode = (escaped: string): string => Buffer.from(escaped.replaceAll('\\x', ''), 'hex').toString();
+  return names.map((name) => name.replaceAll(/(?:\\x[0-9a-f]{2})+/g, decode));
+}
+
+/** proc_pid_fd(5): the symlink's own mode shows how the file was opened. */
+function isOpenForWriting(fdPath: string): boolean {
+  return (lstatSync(fdPath).mode & constants.S_IWUSR) !== 0;
 }

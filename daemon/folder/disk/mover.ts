@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
 import { join, parentOf } from '../../../codec/group-path.ts';
+import { filesWithWriters } from '../../../codec/system/process/writers.ts';
 import { mtimeMsOf } from '../core/entries.ts';
 import { errnoOf, hasStamp, type Stat } from '../ports/disk.ts';
 import type { RealDisk } from './real-disk.ts';
@@ -95,15 +96,20 @@ export class Mover {
   }
 
   /**
-   * Deletes the originals of the copied files. An original that was written to since it was copied stays. Deleting one
-   * name of a hard link changes the ctime of the others.
+   * Deletes the originals of the copied files. An original that was written to since it was copied stays. So does one
+   * that is open for writing, whose later bytes would be on neither disk.
    */
   async deleteCopied(): Promise<void> {
     const { source, signal } = this.#deps;
+    const written = this.#copied.size > 0 ? await filesWithWriters(source.root) : null;
     for (const [path, before] of this.#copied) {
       if (++this.#stepCount % STEPS_PER_TURN === 0) await nextTurn();
       signal.throwIfAborted();
+      // The second test is current, and sees other users' programs, but only Linux has it.
+      if (written?.has(path.normalize()) || source.hasWriter(path, true) === true) continue;
+
       const now = source.stat(path);
+      // Deleting one name of a hard link changes the ctime of the others.
       const expected = now && before.linkCount > 1 ? { ...before, ctime: now.ctime } : before;
       if (now?.kind === 'link' ? now.inode === before.inode : hasStamp(now, expected)) source.unlink(path);
     }

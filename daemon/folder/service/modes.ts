@@ -33,7 +33,7 @@ import { type FolderRecord, type MoveSource, moveSourcesOf, movingFromAll } from
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import { inheritanceSourceOf } from './inheritance-source.ts';
-import { requireMovable } from './move-check.ts';
+import { requireMovable, requireNoWriters } from './move-check.ts';
 
 /** The most active folders. Each has a database and a stream of notifications. */
 export const FOLDERS_MAX = 200;
@@ -154,6 +154,7 @@ export class Modes {
             ? 'two-way'
             : 'receive';
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
+      if (known && movingFrom?.path === known.record.path) await requireNoWriters(known, directory.path);
       const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);
       return { folder: await this.#insteadOf(arrived, place), isNew: !known, ended: arrived?.record.path };
     });

@@ -1,8 +1,9 @@
-// Decides whether `mt keep` may move a folder to another directory.
+// Decides whether `mt keep` or `mt top_folder --move` may move a folder to another directory.
 
-import { lstatSync, readdirSync } from 'node:fs';
+import { lstatSync, readdirSync, statSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { type Advice, MtError, withCommand } from '../../../codec/errors.ts';
+import { filesWithWriters } from '../../../codec/system/process/writers.ts';
 import type { Row } from '../core/entries.ts';
 import { pathWithin } from '../disk/root.ts';
 import type { FolderRecord } from '../rules/settings.ts';
@@ -34,6 +35,26 @@ export function requireMovable({ record, disk, view }: Folder, to: string, other
   const top = pathWithin(to, from)?.split('/')[0];
   if (top !== undefined && !isEmpty(joinPath(from, top)))
     refuse(`its own "${top}" would take the place of the folder`, 'Move it to another directory first.');
+}
+
+/**
+ * Checks that no program would go on writing to a file that the move copies. Within one disk a file is renamed, and its
+ * writer follows it.
+ * @param to an existing directory on the new disk.
+ * @throws MtError NEEDS_ATTENTION
+ */
+export async function requireNoWriters({ record, view }: Folder, to: string): Promise<void> {
+  if (statSync(record.path).dev === statSync(to).dev) return;
+  const isMoved = (path: string): boolean => record.mode === 'two-way' || view.rows.get(path).base !== null;
+  const [first, ...others] = [...(await filesWithWriters(record.path))].filter(isMoved).sort();
+  if (first === undefined) return;
+
+  const more = others.length > 0 ? ` and ${others.length} more` : '';
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `${record.path} cannot be moved to another disk: a program has ${first}${more} open for writing`,
+    'Nothing was moved. Close that program, and try again.',
+  );
 }
 
 /** Reports whether the path is an empty directory or does not exist. */

@@ -13,7 +13,7 @@ import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import { type MoveSource, moveSourcesOf } from '../rules/settings.ts';
 import { availableBytesAt, bytesAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
-import { requireMovable } from '../service/move-check.ts';
+import { requireMovable, requireNoWriters } from '../service/move-check.ts';
 import { makeGroupDirectory, SYNCED_MODE } from './directories.ts';
 import type { ProvisionerDeps } from './provisioner.ts';
 
@@ -27,13 +27,14 @@ export function leftBehind(folders: readonly Folder[], top: string): Folder[] {
   });
 }
 
-/** Checks that every folder can move, before any does. @throws MtError DISK_FULL, INVALID_ARGUMENT */
+/** Checks that every folder can move, before any does. @throws MtError DISK_FULL, INVALID_ARGUMENT, NEEDS_ATTENTION */
 export async function requireMovableTo(folders: readonly Folder[], top: string): Promise<void> {
   let neededBytes = 0;
   for (const folder of leftBehind(folders, top)) {
     const { path } = folder.record;
     const others = folders.flatMap((other) => (other === folder ? [] : other.record));
     requireMovable(folder, join(top, basename(path)), others);
+    await requireNoWriters(folder, top);
     if (statSync(path).dev === statSync(top).dev) continue;
     const copy = copyIn(top, folder);
     neededBytes += Math.max(0, (await bytesAt(path, {})) - (copy === null ? 0 : await bytesAt(copy, {})));
@@ -91,7 +92,7 @@ export async function finishMoves(folders: readonly Folder[], sources: readonly 
   if (remaining.length === 0) return;
   throw new MtError(
     'NEEDS_ATTENTION',
-    `The folders have moved, but files that changed meanwhile or could not be moved are still in ${remaining.join(', ')}`,
+    `The folders have moved, but files that were being written or could not be moved are still in ${remaining.join(', ')}`,
     'They no longer sync there. Move them to the new place yourself.',
   );
 }

@@ -1,16 +1,18 @@
 // `mt top_folder --move` between real file systems. The group must see no change.
 
 import { rejects } from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { finishMoves } from '../../../daemon/folder/top-folder/move.ts';
 import { Folder, manyFiles } from '../../harness/folders.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
 import { inWorld } from '../../harness/world.ts';
 
 const test = suite('moving a top folder');
@@ -61,6 +63,53 @@ testOrSkip(
     { trackerCount: 1 },
   ),
 );
+
+for (const asMacos of [false, true]) {
+  testOrSkip(
+    test,
+    `a file that is open for writing loses no line by a move to another disk${asMacos ? ', as on macOS' : ''}`,
+    mountRefusal() ?? (asMacos && !findTool('lsof') ? 'needs lsof' : null),
+    inWorld(
+      async (world) => {
+        await world.startTrackers();
+        const { ann } = await world.people('ann');
+        const folderIn = (top: string) => new Folder(ann, 'lab', ann.path(`${top}/lab`));
+        const name = 'Messung ä.log'.normalize('NFD');
+        await ann.ok('create_group', 'lab', '--team');
+        await ann.ok('top_folder', ann.path('First'));
+        folderIn('First').write({ ...FILES, [name]: '1' });
+        await folderIn('First').ok('wait');
+
+        // Within one disk, the writer follows its file.
+        const early = openSync(folderIn('First').path(name), 'a');
+        await ann.ok('top_folder', ann.path('Acme'), '--move');
+        const before = folderIn('Acme');
+
+        await withMount(ann.path('disk'), 'size=100m,nr_inodes=100', async () => {
+          const move = ['top_folder', ann.path('disk/Acme'), '--move'];
+          assert.match((await ann.fails('NEEDS_ATTENTION', ...move)).message, `${name.normalize()} open for writing`);
+          await ann.fails('NEEDS_ATTENTION', 'keep', 'lab', ann.path('disk/kept'));
+          writeSync(early, '2');
+          closeSync(early);
+          safety.is(before.read(name), '12');
+
+          // The full disk stops the move, so that the next writer comes after the check.
+          folderIn('disk').write(manyFiles('junk', 75));
+          await ann.fails('DISK_FULL', ...move);
+          const late = openSync(before.path(name), 'a');
+          const reader = openSync(before.path('data/0'), 'r');
+          folderIn('disk').remove('junk');
+          await until('the move ends', () => !existsSync(before.path('.mt-kept')));
+          writeSync(late, '3');
+          for (const fd of [late, reader]) closeSync(fd);
+          safety.equal(before.content(), { [name]: '123' });
+          safety.is(folderIn('disk/Acme').read(name), '12');
+        });
+      },
+      { trackerCount: 1, asMacos },
+    ),
+  );
+}
 
 test("a file that a synced folder's move has left behind is reported", async () => {
   const path = mkdtempSync(join(tmpdir(), 'mt-move-'));
