@@ -13,6 +13,7 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   purged: 'with purged content',
   meanwhile: 'created or edited while you were not a member or the group was archived',
   moved: "moved into another group's folder, which may not publish them",
+  moved_in: "moved here from another group's folder, perhaps by mistake",
 };
 
 /** Formats the result of `mt sync --guard`, `--confirm` or `--undo`. */
@@ -22,7 +23,10 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   const publishing = released ? [`Publishing the held changes (${formatHeldChanges(released)}).`] : [];
   if (action === 'on' || action === 'off') return [`The guard of ${where} is ${action}.`, ...publishing].join('\n');
   if (!released && answer.refetched)
-    return `Fetching ${plural(answer.refetched, 'moved path')} again. To wait for that: mt wait ${group_id}`;
+    return [
+      `Fetching ${plural(answer.refetched, 'moved path')} again. To wait for that: mt wait ${group_id}`,
+      "What you moved stays in the other group's folder as a copy. Delete it there.",
+    ].join('\n');
   if (!released && archived.length > 0)
     return [
       `Undoing your changes. To wait for the group's files: mt wait ${group_id}`,
@@ -68,7 +72,7 @@ export function confirmWarnings(
 
 function waitingLines(verb: string, waiting: readonly WaitingEntry[]): string[] {
   const describe = ({ cause, from }: WaitingEntry): string =>
-    from ? `kept private in the folder of ${escapeForTerminal(from)}` : CAUSES[cause];
+    from && cause === 'uncovered' ? `kept private in the folder of ${escapeForTerminal(from)}` : CAUSES[cause];
   return [...Map.groupBy(waiting, describe)].flatMap(([why, some]) => [
     `${verb} ${some[0]!.cause === 'moved' ? 'the deletion of ' : ''}${plural(some.length, 'path')} ${why}:`,
     ...some.map(({ path }) => `  ${escapeForTerminal(path)}`),

@@ -16,6 +16,7 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   purged: 'It may be a copy of a file that was deleted from the group for good.',
   meanwhile: 'It was created or edited while you were not a member of the group, or while it was archived.',
   moved: 'You moved it to another group, which cannot take it from you. Get it back, or delete it for everybody.',
+  moved_in: 'You moved it from another group while it could not be published, perhaps by mistake.',
 };
 
 interface Props {
@@ -50,7 +51,9 @@ export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
           <Icon name="lock" />
           <span class="name">
             <b>{one.path}</b>
-            <span class="quiet">{one.from ? `It was private in ${groupName(one.from)}.` : CAUSES[one.cause]}</span>
+            <span class="quiet">
+              {one.from && one.cause === 'uncovered' ? `It was private in ${groupName(one.from)}.` : CAUSES[one.cause]}
+            </span>
           </span>
           {one.cause === 'moved' ? (
             <>

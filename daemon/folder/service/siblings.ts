@@ -29,6 +29,8 @@ export class Siblings {
 /** Whether one folder also scans the other's directory, so that both see an entry that has not moved. */
 function covers(outer: Folder, inner: Folder): boolean {
   if (outer.record.path === inner.record.path) return true;
+  // The inner folder's marker keeps the outer one out. Once it is deleted, the inner one's private files must wait.
+  if (inner.record.mode !== 'send') return false;
   const path = pathWithin(outer.record.path, inner.record.path);
   return path !== null && !outer.view.settings.nested.includes(path);
 }

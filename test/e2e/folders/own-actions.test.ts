@@ -1,7 +1,7 @@
 // Only a member's own action is published: after a return to the group, after a move between two groups' folders, and
 // in a first sync. test/sim/folder/firm-stories.ts varies these cases.
 
-import { renameSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import {
   type Content,
@@ -202,6 +202,68 @@ runSideBySide('own actions', [
       await untilWaiting(cat, ...waiting);
       await cat.ok('sync', '--confirm');
       await expectEverywhere([cat, ann], { note: 'note' });
+    },
+  },
+  ...['dragged after mt unsync', 'synced inside the other, then ended'].map((way) => ({
+    name: `a private file in the root of a folder waits in another group's folder: ${way}`,
+    async run(scene: Scene) {
+      const { cat, annOther, catOther } = await twoGroups(scene, { plan: 'plan' });
+      await cat.ok('ignore', 'diary.txt', '*.key', '--local');
+      cat.write({ 'diary.txt': 'diary' });
+      await cat.ok('wait');
+      await cat.ok('unsync');
+      cat.write({ 'unseen.key': 'key' });
+      renameSync(cat.root, catOther.path('hall'));
+      if (way.startsWith('synced')) {
+        await cat.ok('sync', catOther.path('hall'), '--yes');
+        await cat.ok('wait');
+        await cat.ok('unsync');
+      }
+      await catOther.ok('wait');
+
+      catOther.remove('hall/.mt-kept');
+      await catOther.member.program.stop();
+      await catOther.member.start();
+      await annOther.untilHas('hall/plan', 'plan');
+      safety.equal(await annOther.listed(), ['hall/plan']);
+      await untilWaiting(catOther, 'uncovered hall/diary.txt', 'uncovered hall/unseen.key');
+      await catOther.ok('sync', '--confirm');
+      await annOther.untilHas('hall/diary.txt', 'diary');
+    },
+  })),
+  {
+    name: 'what a reader has moved in waits when she becomes a member, also after --undo, and her own file does not',
+    async run(scene) {
+      const files = { 'Salaries/2026': 'salaries', bonus: 'bonus' };
+      const { ann, cat, annOther, catOther } = await twoGroups(scene, files);
+      await annOther.ok('change_role', cat.member.name, 'reader');
+      await catOther.ok('wait');
+      renameSync(cat.path('Salaries'), catOther.path('Salaries'));
+      await untilWaiting(cat, 'moved Salaries/2026');
+      await cat.ok('sync', '--undo');
+      await expectEverywhere([cat, ann], files);
+      renameSync(cat.path('bonus'), catOther.path('bonus'));
+      catOther.write({ note: 'note' });
+      await untilWaiting(cat, 'moved bonus');
+
+      await annOther.ok('change_role', cat.member.name, 'member');
+      await annOther.untilHas('note', 'note');
+      safety.equal(await annOther.listed(), ['note']);
+      await untilWaiting(catOther, 'moved_in Salaries', 'moved_in Salaries/2026', 'moved_in bonus');
+      await catOther.untilTrouble('bonus', new RegExp(`from the folder of ${cat.group} `));
+      await catOther.ok('sync', '--confirm');
+      await expectEverywhere([catOther, annOther], { ...files, note: 'note' });
+      await until('the move is complete', async () => !(await ann.listed()).includes('bonus'));
+    },
+  },
+  {
+    name: "a NAS's thumbnails are deleted with their directory",
+    async run(scene) {
+      const [ann, bob] = await scene.pair({ 'photos/a.jpg': 'a', plan: 'plan' });
+      bob.write({ 'photos/@eaDir/a.jpg/SYNOFILE_THUMB_M.jpg': 'thumbnail' });
+      await bob.ok('wait');
+      ann.remove('photos');
+      await until('the directory is gone', () => !existsSync(bob.path('photos')));
     },
   },
   {

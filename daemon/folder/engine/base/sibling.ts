@@ -29,6 +29,10 @@ export interface Sibling {
   readonly version: string;
   /** False if `receptionOf` could only find published entries. */
   readonly hasUnpublished: boolean;
+  /** The identity keys of the entries whose move out of this folder the user has undone, with the Unix ms of that. */
+  readonly undoneMoves: ReadonlyMap<string, number>;
+  /** Whether the entry is in this folder, or has just left it. */
+  hasHad(entry: Local): boolean;
   /** Whether it has yet to scan a change from before this time of the monotonic clock. */
   isBehind(atMs: number): boolean;
   /** @returns null if the folder has no row for this file, directory or symlink. */

@@ -111,6 +111,7 @@ export const PROGRESS_FORMAT = storedFormat<Progress>({
   memberSince: 'memberSince',
   reopened: 'reopened',
   absence: 'absence',
+  wasReader: 'wasReader',
   ownJoinAfter: 'ownJoinAfter',
   revision: 'revision',
   revisionAtMs: 'revisionAtMs',

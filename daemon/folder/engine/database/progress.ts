@@ -24,7 +24,7 @@ export interface Progress
 interface RootState {
   /** Incremented by every transaction that changes the base, in the marker first. 0: no marker was written yet. */
   generation: number;
-  /** The inode and birth time of the root when it last had the marker. */
+  /** The inode and birth time of the root when it was last verified (private/crossings.ts). */
   root?: string;
   /** Set until the scan of a safe first sync finishes. `restored`: another program may still be copying files back. */
   firstScan: 'new' | 'restored' | null;
@@ -73,6 +73,8 @@ interface MembershipState {
   absence?: 'absent' | 'added' | 'joined';
   /** The user has asked to join, and the feed has not been read since. The value is `joined` before that request. */
   ownJoinAfter?: number;
+  /** The user only reads, or did so after the last full scan began. */
+  wasReader?: true;
 }
 
 /** What the folder has sent to the trackers. Owned by apply/committer.ts. */

@@ -4,6 +4,7 @@
 //   uncovered   it is a private file that has lost its rule. It stays ignored (private-files.ts)
 //   meanwhile   it was created or edited while the user was no member (round/membership.ts)
 //   moved       its deletion waits, because it is now in a folder that may not publish it (siblings/outgoing-moves.ts)
+//   moved_in    a reader moved it in from another folder, or its move was undone there (undone-moves.ts)
 //   unapplied   it is new, and a .gitignore above it cannot be applied whole
 //   purged      the owner has purged its content, and it was here before the folder learned of that. Or it may be an
 //               old copy, and is where a purged bundle was
@@ -142,6 +143,7 @@ export class Confirmations {
     const rows = this.#space.trees.withProblem().flatMap((row): WaitingEntry | [] => {
       if (isMovedAway(row)) return { path: row.path, cause: 'moved' };
       const cause = row.problem!.code === CODE && this.#reasonOf(row)?.cause;
+      if (cause === 'moved_in') return { path: row.path, cause, from: this.#entries.movedFrom(row)! };
       return cause ? { path: row.path, cause } : [];
     });
     return [...uncovered, ...rows];
@@ -176,8 +178,10 @@ export class Confirmations {
   undoMoves(): number {
     const { trees } = this.#space;
     const rows = trees.withProblem().filter(isMovedAway);
-    for (const { path, base, marks } of rows.flatMap((row) => this.#missingLevels(row)))
+    for (const { path, base, marks } of rows.flatMap((row) => this.#missingLevels(row))) {
+      this.#entries.undoneMoves.add(base!.local);
       trees.update(path, { base: unconfirmedBase(base!), marks: { ...marks, movedTo: undefined }, state: 'dirty' });
+    }
     return rows.length;
   }
 
@@ -207,7 +211,11 @@ export class Confirmations {
   }
 
   #reasonOf(row: Row): { cause: WaitingEntry['cause']; text: string } | null {
-    if (this.#isMeanwhile(row)) return { cause: 'meanwhile', text: MESSAGES.meanwhile };
+    if (this.#isMeanwhile(row)) {
+      const from = this.#entries.movedFrom(row);
+      if (from !== undefined) return { cause: 'moved_in', text: MESSAGES.movedInMeanwhile(from) };
+      return { cause: 'meanwhile', text: MESSAGES.meanwhile };
+    }
     const { unapplied, purge } = row.marks;
     const isNew = !row.remote && !isLostCopy(row);
     if (typeof unapplied === 'object' && isNew && this.#mayHaveUnapplied)

@@ -9,7 +9,7 @@ import type { FolderContext } from '../base/folder-context.ts';
 import type { Origin, PrivateEntry, Sibling } from '../base/sibling.ts';
 import { PathRecords } from '../database/path-records.ts';
 import type { GitignoreFiles } from './gitignore-files.ts';
-import { identityKey } from './identity.ts';
+import { identityKey, rootKey } from './identity.ts';
 import { coverAt, UNREAD } from './mark.ts';
 import { DIRECTORIES_PER_PATH_MAX } from './mark-table.ts';
 import type { PrivateFiles } from './private-files.ts';
@@ -30,6 +30,8 @@ export class Crossings {
   readonly #marked: PathRecords<Pick<Stat, 'birth'> & { readonly path: string }>;
   /** The entries that were marked at their arrival. The other folder's record must not outlast a confirmation here. */
   readonly #adopted: PathRecords<true>;
+  /** The directories that were this folder's root before its present one, by `rootKey`. */
+  readonly #formerRoots: PathRecords<true>;
 
   constructor(space: FolderContext, gitignores: GitignoreFiles, privateFiles: PrivateFiles) {
     this.#space = space;
@@ -39,10 +41,20 @@ export class Crossings {
     this.#arrived = new PathRecords(space.db, 'arrived-directory');
     this.#marked = new PathRecords(space.db, 'marked-directory');
     this.#adopted = new PathRecords(space.db, 'adopted');
+    this.#formerRoots = new PathRecords(space.db, 'former-root');
   }
 
   reload(): void {
-    for (const records of [this.#departed, this.#arrived, this.#marked, this.#adopted]) records.reload();
+    for (const records of [this.#departed, this.#arrived, this.#marked, this.#adopted, this.#formerRoots])
+      records.reload();
+  }
+
+  /** Records the identity of the verified root. It has no row, but the user can move it like any other directory. */
+  onRoot(root: Stat | null): void {
+    const { progress } = this.#space.db;
+    const key = rootKey(root);
+    if (progress.root !== undefined && progress.root !== key) this.#formerRoots.set(progress.root, true);
+    progress.root = key;
   }
 
   /** Records a departure. Call it before the row's local entry is replaced by `next`. */
@@ -121,7 +133,11 @@ export class Crossings {
   lastPlaceOf(directory: Local): Origin | undefined {
     const isIt = ({ local }: Row): boolean => local !== null && isSameFile(local, directory);
     const row = this.#space.trees.withInode(directory.inode).find(isIt);
-    return row ? this.originAt(row.path) : this.#departed.all.get(identityKey(directory));
+    if (row) return this.originAt(row.path);
+
+    const asRoot = rootKey({ inode: directory.inode, birth: directory.ctime });
+    const wasRoot = asRoot === this.#space.db.progress.root || this.#formerRoots.all.has(asRoot);
+    return this.#departed.all.get(identityKey(directory)) ?? (wasRoot ? this.originAt('') : undefined);
   }
 
   originAt(path: string): Origin {

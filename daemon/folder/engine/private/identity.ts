@@ -8,3 +8,8 @@ export function identityKey(entry: Local | Stat): string {
   const fallback = entry.kind === 'file' ? entry.mtime : '';
   return `/${entry.inode}/${birth === '' || birth === NO_BIRTH || entry.kind === 'link' ? fallback : birth}`;
 }
+
+/** The identity of a folder's root, as `progress.root` stores it. */
+export function rootKey(root: Pick<Stat, 'inode' | 'birth'> | null): string {
+  return `${root?.inode} ${root?.birth}`;
+}

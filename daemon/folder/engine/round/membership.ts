@@ -5,7 +5,8 @@
 //      └── a daemon that was off sees only another `member_since` ──┘
 //
 // The reopening of an archived group counts as `added`.
-// A suspended account stays a member, so its changes sync as usual, including deletions.
+// A suspended account stays a member, so its changes sync as usual, including deletions. So do those of a reader who
+// becomes a member, except for what the reader has moved in from another folder (private/waiting-entries.ts).
 import { hasCause } from '../../../../codec/causes/causes.ts';
 import { isMtError, type MtError } from '../../../../codec/errors.ts';
 import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
@@ -52,6 +53,22 @@ export function noteReopening(
   const isUndone = progress.settings?.archived && page.settings && !page.settings.archived;
   if (isReopened || isUndone) progress.absence = 'added';
   progress.reopened = page.reopened;
+}
+
+/** Records that the user only reads. Call it with each new policy. */
+export function noteRole({ db, policy }: Workspace): void {
+  if (policy.isReader && !policy.isArchived) db.progress.wasReader = true;
+}
+
+/** Whether a reader has become a member, and a full scan must still find what the user has moved in before that. */
+export function isPromoted({ db, policy, isActive }: Workspace): boolean {
+  return isActive && db.progress.wasReader === true && !policy.isReader;
+}
+
+/** Takes further moves for a member's. Call it after that scan. */
+export function endPromotion({ db, waitingEntries }: Workspace): void {
+  delete db.progress.wasReader;
+  waitingEntries.forgetMovedOut();
 }
 
 /** Whether `endAbsence` must precede the next step. */

@@ -42,6 +42,17 @@ export class SiblingView implements Sibling {
     return record.mode === 'receive' || [...PENDING, 'problem' as const, 'held' as const].some((one) => trees.has(one));
   }
 
+  get undoneMoves(): ReadonlyMap<string, number> {
+    return this.#space.waitingEntries.undoneMoves.own.all;
+  }
+
+  hasHad(entry: Local): boolean {
+    const { trees, exclusions } = this.#space;
+    const known = trees.withInode(entry.inode).flatMap(({ base, local }) => [base?.local, local]);
+    if (known.some((other) => other && isSameFile(other, entry))) return true;
+    return entry.kind === 'directory' && exclusions.crossings.lastPlaceOf(entry) !== undefined;
+  }
+
   isBehind(atMs: number): boolean {
     const { fullScan, fullScanCount } = this.#space;
     const isStarting = fullScanCount === 0 && !fullScan.isOfNewFolder;
@@ -78,7 +89,10 @@ export class SiblingView implements Sibling {
     const place = privateFiles.table.placeOf({ inode, birth });
     // Without a birth time, the directory might only reuse the inode of a deleted one.
     const origin = crossings.lastPlaceOf(directory) ?? (place && birth !== NO_BIRTH && crossings.originAt(place.path));
-    return origin ? { ...origin, entries: [...(place?.marks ?? [])].flatMap(privateEntriesOf) } : null;
+    if (!origin) return null;
+    // The root's marks are stored only by path, because it cannot move within its folder.
+    const marks = origin.path === '' ? privateFiles.table.marksIn('') : [...(place?.marks ?? [])];
+    return { ...origin, entries: marks.flatMap(privateEntriesOf) };
   }
 
   ruleIn({ path, gitignores }: Origin, name: string, isDirectory: boolean): string | null {

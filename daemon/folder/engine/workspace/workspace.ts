@@ -98,7 +98,7 @@ export class Workspace {
     this.flushes = new Flushes(this, this.archiveDirectory);
     this.inUse = new InUse(this);
     this.exclusions = new Exclusions(this);
-    this.waitingEntries = new WaitingEntries(this.db, this.exclusions.privateFiles.lookBack);
+    this.waitingEntries = new WaitingEntries(this, this.exclusions.privateFiles.lookBack);
     this.confirmations = new Confirmations(this, this.exclusions, this.waitingEntries);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
