@@ -1,13 +1,13 @@
 // The episodes of firm-stories.ts. Each begins with a synced directory `top` in the group `home`, which has the files
 // `a`, `b`, `site/c` and `site/sub/d`. It ends with Bob as a member of both groups.
 import { isDeepStrictEqual } from 'node:util';
-import { parentOf } from '../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { ok } from '../../cluster/state/world.ts';
 import type { Firm, Group } from './firm.ts';
 import { hashOf } from './ledger.ts';
 import { logIn, removePath, retire } from './people.ts';
-import { sh } from './shell.ts';
+import { exec, sh } from './shell.ts';
 
 export interface Stage {
   readonly firm: Firm;
@@ -15,8 +15,6 @@ export interface Stage {
   readonly other: Group;
   readonly top: string;
 }
-
-const BOB = { group_id: 'g', user_id: 'bob' };
 
 export function notify({ sim, bob }: Group): void {
   sim.trackers.world.finishJobs();
@@ -26,10 +24,7 @@ export function notify({ sim, bob }: Group): void {
 }
 
 function addBob(group: Group): void {
-  const { world } = group.sim.trackers;
-  const { groupsPerUser: groups_per_user, filesPerUser: files_per_user } = world.state.limits;
-  ok(world.runCluster('set_limits', { groups_per_user, files_per_user, by_invitation: true }));
-  ok(world.run('owner', 'add_member', { ...BOB, role: 'member' }));
+  group.sim.trackers.add('bob');
   notify(group);
 }
 
@@ -70,7 +65,7 @@ export async function handleWaitingFiles({ firm, top }: Stage, afterStep?: () =>
       'bob moves it': () => moveOut(path),
       'bob moves its directory': () => directory !== '' && directory !== top && moveOut(directory),
       'ann edits it': () => group.ann.computer.fs.find(path)?.kind === 'file' && firm.save(group.ann, path),
-      'ann moves its directory': () => isAtAnn && sh(group.ann, `mv ${directory} ${firm.newName()}`),
+      'ann moves its directory': () => isAtAnn && exec(group.ann, 'mv', directory, firm.newName()),
     });
     await firm.rest();
     afterStep?.();
@@ -139,7 +134,7 @@ async function regainAccess({ firm, home, top }: Stage): Promise<void> {
   firm.require(ann.content()[`${top}/a`] === text, "invariant 5: a member's edit does not sync");
 }
 
-async function maybeScanSourceFirst(firm: Firm, target: Group): Promise<void> {
+export async function maybeScanSourceFirst(firm: Firm, target: Group): Promise<void> {
   if (firm.prng.chance(0.5)) return;
   firm.tell('the source scans first');
   target.bob.computer.start();
@@ -147,12 +142,9 @@ async function maybeScanSourceFirst(firm: Firm, target: Group): Promise<void> {
   await target.sim.rest();
 }
 
-async function movePrivateFile(stage: Stage): Promise<void> {
-  const { firm, home, other, top } = stage;
-  const { sim, bob } = home;
-  const name = firm.newName();
-  const entry = `${top}/${firm.prng.pick(['site', 'site/sub'])}/${name}`;
-  const path = firm.prng.pick([entry, `${entry}/key`]);
+/** Covers an entry of Bob's folder by some kind of rule. @param directory where a .gitignore would be. */
+export function keepPrivate({ firm, home: { sim, bob }, other }: Stage, entry: string, directory: string): void {
+  const name = leafName(entry);
   const pattern = firm.prng.pick([name, entry]);
   firm.choose<unknown>({
     'a local rule': () => bob.computer.configure({ localRules: [...bob.computer.record.localRules, pattern] }),
@@ -161,9 +153,18 @@ async function movePrivateFile(stage: Stage): Promise<void> {
       sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
       // Otherwise the .gitignore moves along, and the entry is just ignored there instead of waiting.
       other.sim.trackers.setRules([], [GITIGNORE_DIRECTIVE]);
-      bob.write({ [`${top}/${firm.prng.pick(['', 'site/'])}.gitignore`]: name });
+      bob.write({ [join(directory, '.gitignore')]: name });
     },
   });
+}
+
+async function movePrivateFile(stage: Stage): Promise<void> {
+  const { firm, home, other, top } = stage;
+  const { sim, bob } = home;
+  const name = firm.newName();
+  const entry = `${top}/${firm.prng.pick(['site', 'site/sub'])}/${name}`;
+  const path = firm.prng.pick([entry, `${entry}/key`]);
+  keepPrivate(stage, entry, firm.prng.pick([top, `${top}/site`]));
   await firm.rest();
   const isSeen = firm.prng.chance(0.6);
   firm.tell(`${path} is ${isSeen ? 'seen' : 'new'}`);
@@ -214,6 +215,7 @@ async function moveToClosedFolder({ firm, home, other, top }: Stage): Promise<vo
   });
   notify(other);
   await firm.rest();
+  const { isReader } = trackers.world.state.groups.get('g')!.members.get('bob') ?? {};
   const before = home.ann.content();
   const from = `${top}/${firm.prng.pick(['a', 'site'])}`;
   firm.disturb();
@@ -229,6 +231,8 @@ async function moveToClosedFolder({ firm, home, other, top }: Stage): Promise<vo
   if (ending === 'move back') firm.move(other, to, home, from);
   else if (ending === 'confirm') home.bob.computer.command((engine) => engine.confirmWaiting());
   else reopen();
+  await firm.rest();
+  if (ending === 'reopen' && isReader) other.bob.computer.command((engine) => engine.confirmWaiting());
   await firm.rest();
   firm.require(from in home.ann.content() === (ending === 'move back'), `invariant 5: ${from} is out of sync`);
   if (ending !== 'reopen') reopen();

@@ -1,4 +1,4 @@
-// Two groups on one computer, and members who return. `npm run sim -- firm` plays more of the stories.
+// Two groups in one top folder, members who return, and guests. `npm run sim -- firm` plays more of the stories.
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,10 +8,11 @@ import { Firm } from './firm.ts';
 import { firmStoryOf } from './firm-stories.ts';
 import { type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
+import { takeDirectory } from './top-folder.ts';
 
 const test = suite('a firm');
 
-for (let seed = 0; seed < 21; seed++) test(`story ${seed}`, firmStoryOf(seed));
+for (let seed = 0; seed < 36; seed++) test(`story ${seed}`, firmStoryOf(seed));
 for (let seed = 0; seed < 10; seed++) test(`story ${seed} of an archived group`, archiveStoryOf(seed));
 
 /** Bob's daemon is off while he is removed, works in his directory, and is admitted again. */
@@ -119,24 +120,52 @@ for (const seed of [1, 2, 3, 4]) {
   );
 }
 
+for (const moved of ['directory', 'whole folder']) {
+  test(
+    `a moved ${moved} brings the mark of a file that no rule matches and whose inode is new`,
+    scripted({ 'd/f': 'f' }, async (script) => {
+      const firm = new Firm(script, 1);
+      using _ = { [Symbol.dispose]: () => firm.close() };
+      const [home, other] = firm.groups;
+      home.sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+      home.bob.write({ '.gitignore': 'key' });
+      await firm.rest();
+      const key = moved === 'directory' ? 'd/key' : 'key';
+      firm.barred.add(firm.save(home.bob, key));
+      await firm.rest();
+      sh(home.ann, 'rm .gitignore');
+      await firm.rest();
+      firm.barred.add(firm.save(home.bob, `${key}.tmp`));
+      sh(home.bob, `mv ${key}.tmp ${key}`);
+      if (moved === 'directory') firm.move(home, 'd', other, 'd');
+      else {
+        other.bob.computer.fs.add('hall', takeDirectory(home.bob.computer));
+        sh(other.bob, 'rm hall/.mt-kept');
+      }
+      await firm.rest();
+      assert.is(listing(other.ann), moved === 'directory' ? 'd/f' : 'hall/d/f');
+    }),
+  );
+}
+
 test(
-  'a directory brings the mark of a file that no rule matches and whose inode is new',
+  "a reader's move that was taken back does not wait when it is repeated by a member",
   scripted({ 'd/f': 'f' }, async (script) => {
     const firm = new Firm(script, 1);
     using _ = { [Symbol.dispose]: () => firm.close() };
     const [home, other] = firm.groups;
-    home.sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
-    home.bob.write({ '.gitignore': 'key' });
-    await firm.rest();
-    firm.barred.add(firm.save(home.bob, 'd/key'));
-    await firm.rest();
-    sh(home.ann, 'rm .gitignore');
-    await firm.rest();
-    firm.barred.add(firm.save(home.bob, 'd/key.tmp'));
-    sh(home.bob, 'mv d/key.tmp d/key');
-    firm.move(home, 'd', other, 'd');
-    await firm.rest();
-    assert.is(listing(other.ann), 'd/f');
+    const steps = [
+      () => other.sim.trackers.setRole('bob', 'reader'),
+      () => firm.move(home, 'd', other, 'd'),
+      () => firm.move(other, 'd', home, 'd'),
+      () => other.sim.trackers.setRole('bob', 'member'),
+      () => firm.move(home, 'd', other, 'd'),
+    ];
+    for (const step of steps) {
+      step();
+      await firm.rest();
+    }
+    assert.equal({ home: listing(home.ann), other: listing(other.ann) }, { home: '', other: 'd/f' });
   }),
 );
 

@@ -4,7 +4,7 @@ import { isBelow } from '../../../codec/group-path.ts';
 import { Prng } from '../cluster/prng.ts';
 import { hashOf } from './ledger.ts';
 import { Desk, type Script } from './script.ts';
-import { sh } from './shell.ts';
+import { exec } from './shell.ts';
 import { Sim } from './sim.ts';
 
 export type Group = Pick<Script, 'sim' | 'ann' | 'bob'>;
@@ -14,6 +14,8 @@ export class Firm {
   readonly groups: readonly [Group, Group];
   /** The texts that no group may receive until Bob confirms them. */
   readonly barred = new Set<string>();
+  /** The barred texts that one group may have. */
+  readonly #confined = new Map<string, Group>();
   readonly #told: string[] = [];
   #count = 0;
 
@@ -53,6 +55,12 @@ export class Firm {
     return choices[name]!();
   }
 
+  /** Bars a text from every group but this one. */
+  confine(text: string, group: Group): void {
+    this.barred.add(text);
+    this.#confined.set(text, group);
+  }
+
   newName(): string {
     return `n${++this.#count}`;
   }
@@ -61,9 +69,9 @@ export class Firm {
   save(desk: Desk, path: string): string {
     const text = `${path} ${++this.#count}`;
     const written = this.prng.chance(0.5) ? path : `${path}.tmp`;
-    sh(desk, `put ${written}`);
+    exec(desk, 'put', written);
     desk.write({ [written]: text });
-    if (written !== path) sh(desk, `mv ${written} ${path}`);
+    if (written !== path) exec(desk, 'mv', written, path);
     return text;
   }
 
@@ -102,7 +110,8 @@ export class Firm {
     } while (!bob.computer.engine);
     for (const group of this.groups) group.bob.computer.diesIn = 0;
     for (const text of this.barred) {
-      const isPublished = this.groups.some((group) => group.sim.trackers.received.has(hashOf(text)));
+      const closed = this.groups.filter((group) => group !== this.#confined.get(text));
+      const isPublished = closed.some((group) => group.sim.trackers.received.has(hashOf(text)));
       this.require(!isPublished, `invariants 2 and 10: "${text}" is published, and Bob has not decided that`);
     }
   }
@@ -111,7 +120,7 @@ export class Firm {
   barredFiles(): { group: Group; path: string; text: string }[] {
     return this.groups.flatMap((group) =>
       Object.entries(group.bob.content()).flatMap(([path, text]) =>
-        this.barred.has(text) ? { group, path, text } : [],
+        this.barred.has(text) && this.#confined.get(text) !== group ? { group, path, text } : [],
       ),
     );
   }

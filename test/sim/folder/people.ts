@@ -157,6 +157,10 @@ export class Purges {
     if (JSON.stringify([versionsOf(sim), sim.trackers.tree()]) !== `[${JSON.stringify(others)},${tree}]`)
       sim.fail(`purging ${path} left one of its versions, or changed another path`);
     for (const version of before) if (!others.includes(version)) this.versions.add(`${version.hash} ${version.path}`);
+    sim.guests.onPurged(
+      path,
+      before.flatMap((version) => (others.includes(version) ? [] : version.path)),
+    );
     const isPurged = (hash: string) =>
       before.some((version) => version.hash === hash) && !others.some((version) => version.hash === hash);
     for (const { hash } of before.filter((version) => !others.includes(version))) {

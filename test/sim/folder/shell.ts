@@ -5,20 +5,22 @@ import { IGNORED_NAME } from './users.ts';
 
 /** Runs shell-like commands: `mv a b`, `mkdir a`, `rm a`, and `put a`, whose text is its path. Parents are created. */
 export function sh(desk: Desk, commands: string): void {
+  for (const command of commands.split('; ')) exec(desk, ...(command.split(' ') as [string, string, string?]));
+}
+
+/** Runs one command of `sh`. Its paths may have spaces, as those of conflict copies do. */
+export function exec(desk: Desk, verb: string, path: string, to?: string): void {
   const { fs } = desk.computer;
-  const mkdir = (path: string) => {
-    if (path === '' || fs.find(path)) return;
-    mkdir(parentOf(path));
-    fs.add(path, fs.newNode('directory', ''));
+  const mkdir = (directory: string) => {
+    if (directory === '' || fs.find(directory)) return;
+    mkdir(parentOf(directory));
+    fs.add(directory, fs.newNode('directory', ''));
   };
-  for (const command of commands.split('; ')) {
-    const [verb, path, to] = command.split(' ') as [string, string, string?];
-    mkdir(parentOf(to ?? path));
-    if (verb === 'mv') fs.rename(path, to!);
-    else if (verb === 'mkdir') mkdir(path);
-    else if (verb === 'rm') fs.remove(path);
-    else desk.write({ [path]: `${desk.computer.name} ${path}` });
-  }
+  mkdir(parentOf(to ?? path));
+  if (verb === 'mv') fs.rename(path, to!);
+  else if (verb === 'mkdir') mkdir(path);
+  else if (verb === 'rm') fs.remove(path);
+  else desk.write({ [path]: `${desk.computer.name} ${path}` });
   fs.flushNames();
 }
 

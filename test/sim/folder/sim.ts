@@ -7,6 +7,7 @@ import type { Bundle } from './bundles.ts';
 import { Computer, STORE } from './computer.ts';
 import { Deletions } from './deletions.ts';
 import { Gitignores } from './gitignores.ts';
+import { Guests } from './guests.ts';
 import { LastCopies } from './last-copies.ts';
 import { Ledger } from './ledger.ts';
 import { Links } from './links.ts';
@@ -33,6 +34,7 @@ export class Sim {
   readonly ledger = new Ledger(this);
   readonly deletions = new Deletions(this);
   readonly purges = new Purges(this);
+  readonly guests = new Guests(this);
   readonly lastCopies = new LastCopies(this);
   readonly privacy = new Privacy(this);
   readonly gitignores = new Gitignores(this);

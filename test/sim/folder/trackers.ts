@@ -105,6 +105,17 @@ export class Trackers {
     this.onChanged();
   }
 
+  /** As `mt add_member`, which needs a server that admits people by invitation. */
+  add(user_id: string): void {
+    const { groupsPerUser: groups_per_user, filesPerUser: files_per_user } = this.world.state.limits;
+    ok(this.world.runCluster('set_limits', { groups_per_user, files_per_user, by_invitation: true }));
+    ok(this.#run(this.#owner, 'add_member', { ...G, user_id, role: 'member' }));
+  }
+
+  setGuest(user_id: string, on: boolean): void {
+    ok(this.world.runCluster('set_guest', { user_id, on }));
+  }
+
   remove(user_id: string): void {
     this.#sim.privacy.beforeLoss();
     ok(this.world.run(this.#owner, 'remove_member', { ...G, user_id }));
@@ -335,8 +346,10 @@ export class Trackers {
     }
   }
 
-  #page({ name }: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
-    return { ...this.#changes(name, position, PAGE_ROWS), epoch: tokenOf(`epoch ${this.#epoch}`) };
+  #page(computer: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
+    const page = this.#changes(computer.name, position, PAGE_ROWS);
+    this.#sim.guests.onPage(computer, page);
+    return { ...page, epoch: tokenOf(`epoch ${this.#epoch}`) };
   }
 
   #commit(computer: Computer, commit: Commit): CommitResult {
@@ -445,6 +458,7 @@ export class Trackers {
     this.#tree = null;
     this.trees.set(this.revision, this.tree());
     this.#sim.purges.onChanged();
+    this.#sim.guests.onTreeChanged();
     this.#sim.deletions.onTreeChanged();
     for (const { running } of this.#sim.computers) {
       if (running) running.notice = { sources: sources || (running.notice?.sources ?? false) };
