@@ -81,8 +81,10 @@ testOrSkip(
 
     await click(/^Retire /);
     await see('lab: thesis/draft.txt (version 1)');
+    await page.getByLabel('It was stolen').check();
+    await see('the invitations that you have made or used');
     await inspect(page, 'forget');
-    await click('Retire');
+    await Promise.all([page.waitForResponse('**/forget_stolen_computer'), click('Retire')]);
     await page.getByRole('dialog', { name: 'Suspended links' }).getByText('lab: thesis').waitFor();
     await inspect(page, 'suspended');
     await laptop.fails('NOT_LOGGED_IN', 'list_members', 'lab');
