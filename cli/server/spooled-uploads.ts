@@ -10,7 +10,7 @@ import { runMt } from './run-mt.ts';
 
 const LISTED_MAX = 10;
 
-/** Returns the uploads as GROUP/PATH, or null if they cannot be read, and the lines that tell how to take them along. */
+/** Returns the uploads as GROUP/PATH, or null if they cannot be read, and the lines that report them. */
 export async function spooledUploads(signal: AbortSignal): Promise<{ paths: string[] | null; lines: string[] }> {
   const directory = readDocument('last-start')?.gateway_dir ?? defaultGatewayDir();
   if (!existsSync(directory)) return { paths: [], lines: [] };

@@ -68,10 +68,10 @@ export class Computer {
   #sibling: Computer | null = null;
   #joinRequest: { readonly joinedBefore: number | undefined } | null = null;
   readonly #sim: Sim;
-  /** A dead process keeps its own connection, so that it cannot disturb its successor. */
   /** The length of the engine's time slices; null for random ones. */
   stepsPerSlice: number | null = null;
   #stepCount = 0;
+  /** A dead process keeps its own connection, so that it cannot disturb its successor. */
   readonly #databases = [new Database(EMPTY_DATABASE)];
 
   constructor(
