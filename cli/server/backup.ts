@@ -216,7 +216,7 @@ function remainingSteps(
       : [
           `Resume the links that show later content or take uploads (${suspended_links} suspended), if they are still wanted: mt link <group_id> lists them, and --resume <link_id> resumes one.`,
         ]),
-    'Uploads that no other computer had fetched are only on the old server. If it has survived, run mt gateway --spooled --copy-to uploads there, and put those files into their groups again.',
+    'Uploads that no other computer had fetched are only on the old server. If it has survived, run mt gateway --spooled --copy-to uploads there, and put those files into their groups again. Review them first: some may have been deleted or replaced since.',
     'Browsers log in again, and WebDAV apps need new app passwords.',
     ...access_steps,
     'Repeat what else has withdrawn access since the backup: removals from groups, roles, passwords, revoked links and invitations, purges.',
