@@ -1,7 +1,7 @@
 // Known ways to publish what no user meant to. The random stories of *-stories.ts must catch each.
 import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
-type Bug = readonly [name: string, start: number, file: string, find: string, replace: string];
+type Bug = readonly [name: string, start: number, file: string, find: string, replace: string, also?: Mutant['also']];
 
 const BUGS: readonly Bug[] = [
   ['git checkout counts as an edit', 30, 'gitignore-files', 'if (this.#mayBeAccident(path))', 'if (false)'],
@@ -31,27 +31,27 @@ const FIRM_BUGS: readonly Bug[] = [
   ['a deletion from an absence is published', 12, `${ENGINE}/round/membership`, 'if (change) trees', 'if (false) trees'],
   ['a new file from an absence is published', 12, `${ENGINE}/round/membership`, 'mayBeChanged(row) ||', ''],
   ['a daemon that was off misses an absence', 12, `${ENGINE}/round/membership`, 'isNew ||', ''],
-  ['a restore ends an absence unnoticed', 12, `${ENGINE}/round/loop`, 'noteRefusal(this.space, error);', ''],
+  ['a restore ends an absence unnoticed', 24, `${ENGINE}/round/loop`, 'noteRefusal(this.space, error);', ''],
   ['a retirement counts as an absence', 1, 'cluster/state/queries/tree-queries', 'member_since: memberSince,', ''],
   ['a folder commits before it learns of an absence', 12, 'cluster/state/rules/files/commit', 'throw forgottenFolder()', ''],
-  ["an unseen file escapes its former folder's rules", 2, `${ENGINE}/private/crossings`, 'if (!arrivals) return', 'return'],
-  ['a folder that scans first forgets a moved directory', 2, `${ENGINE}/private/crossings`, 'this.#departed.set', 'void '],
-  ['a waiting file is published by another folder', 2, `${ENGINE}/private/crossings`, '= sibling.ruleOf(stat)', '= null'],
+  ["an unseen file escapes its former folder's rules", 15, `${ENGINE}/private/crossings`, 'if (!arrivals) return', 'return'],
+  ['a folder that scans first forgets a moved directory', 50, `${ENGINE}/private/crossings`, 'this.#departed.set', 'void '],
+  ['a waiting file is published by another folder', 6, `${ENGINE}/private/crossings`, '= sibling.ruleOf(stat)', '= null'],
   ['a move into a closed folder is a deletion', 3, `${ENGINE}/round/batch`, 'this.#deps.outgoingMoves.review(row)', "'publish'"],
-  ["a deletion overtakes the other folder's scan", 3, `${ENGINE}/siblings/outgoing-moves`, 'return behind', 'return false'],
-  ['a move into an ignored directory is a deletion', 3, `${ENGINE}/siblings/outgoing-moves`, '!holder ||', 'true ||'],
-  ['what leaves a waiting directory is published', 4, `${ENGINE}/private/private-files`, '(mustRead ?', '(false ?'],
+  ["a deletion overtakes the other folder's scan", 15, `${ENGINE}/siblings/outgoing-moves`, 'return behind', 'return false'],
+  ['a move into an ignored directory is a deletion', 5, `${ENGINE}/siblings/outgoing-moves`, '!holder ||', 'true ||'],
+  ['what leaves a waiting directory is published', 32, `${ENGINE}/private/private-files`, '(mustRead ?', '(false ?'],
   ['a first sync destroys a purged original', 5, `${ENGINE}/round/old-copies`, ' || originals.has(path)', ''],
   ["other products' deleted files are published", 6, `${ENGINE}/private/exclusions`, 'leftover !== null', 'false'],
-  ["a new default stops the group's files", 6, `${ENGINE}/private/exclusions`, ' && !this.#isInGroup(path)', ''],
-  ["a moved folder's root has no private files", 7, `${ENGINE}/private/crossings`, 'asRoot === this.#space.db.progress.root ||', ''],
+  ["a new default stops the group's files", 7, `${ENGINE}/private/exclusions`, ' && !this.#isInGroup(path)', ''],
+  ["a moved folder's root has no private files", 12, `${ENGINE}/private/crossings`, 'asRoot === this.#space.db.progress.root ||', ''],
   ['a folder forgets its former root', 7, `${ENGINE}/private/crossings`, '|| this.#formerRoots.all.has(asRoot)', ''],
   ['what a reader has moved in is published', 8, `${ENGINE}/private/waiting-entries`, 'sibling.hasHad(found)', 'false'],
   ["a reader's move is scanned as a member's", 44, `${ENGINE}/private/waiting-entries`, 'db.progress.wasReader', 'this.#space.policy.isReader'],
   ['the copy of an undone move is published', 9, `${ENGINE}/private/confirmations`, 'this.#entries.undoneMoves.add(base!.local);', ''],
-  ['a new file in such a copy is published', 45, `${ENGINE}/private/undone-moves`, '[row, ...directories]', '[row]'],
+  ['a new file in such a copy is published', 57, `${ENGINE}/private/undone-moves`, '[row, ...directories]', '[row]'],
   ["a later guest's feed has purged paths", 10, 'cluster/state/queries/tree-queries', '{ ...request, hiddenUntil }', '{ ...request, hiddenUntil: 0 }'],
-  ["a guest's computer confirms a copy", 11, 'cluster/state/tree/confirmers', 'if (daemon.user.isGuest) return false;', ''],
+  ["a guest's computer confirms a copy", 11, 'cluster/state/tree/confirmers', 'if (daemon.user.isGuest) return false;', '', { file: 'cluster/state/tree/holding.ts', find: 'isGuestComputer(holder) ||', replace: '' }],
 ];
 
 // biome-ignore format: one row for each bug
@@ -66,8 +66,9 @@ const ARCHIVE_BUGS: readonly Bug[] = [
 ];
 
 function hunt(bugs: readonly Bug[], directory: string, stories: string): Promise<boolean> {
-  const mutants = bugs.map(([name, start, file, find, replace]): Mutant => {
-    return { name, start, file: `${directory}${file}.ts`, find, replace };
+  const mutants = bugs.map(([name, start, file, find, replace, also]): Mutant => {
+    const mutant = { name, start, file: `${directory}${file}.ts`, find, replace };
+    return also ? { ...mutant, also } : mutant;
   });
   return huntAll(mutants, {
     copied: [
