@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../codec/auth/identity.ts';
 import { STORE_PORT_DEFAULT } from '../codec/control/supervision.ts';
+import { MtError } from '../codec/errors.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
 import { serverSecretPaths } from '../codec/system/files/key-backups.ts';
 import { MINUTE_MS } from '../codec/time.ts';
@@ -21,6 +22,7 @@ import { startDataPlane } from './data-plane.ts';
 import { FolderScrub } from './folder/scrub/folder-scrub.ts';
 import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
+import { inspect } from './folder/subtree/inspect.ts';
 import { TreeDownloads } from './folder/subtree/tree-downloads.ts';
 import { TopFolder } from './folder/top-folder/top-folder.ts';
 import type { DataPlane, IdentityPort } from './network/flow/ports.ts';
@@ -32,6 +34,7 @@ import { ClusterTrust } from './network/trackers/trust.ts';
 import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
 import { hasNoUserData, openDaemonDatabase, type Sqlite } from './storage/database/database.ts';
+import { DestinationTable } from './storage/database/destination-table.ts';
 import { OutboxTable } from './storage/database/outbox-table.ts';
 import { SettingsTable } from './storage/database/settings-table.ts';
 import { ShareTable } from './storage/database/share-table.ts';
@@ -130,7 +133,13 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       storeUndoDays: settings.get('store_undo_days'),
     });
     shares.folders = folders;
-    const trees = new TreeDownloads(() => shares.session?.userId ?? null);
+    const trees = new TreeDownloads({
+      records: new DestinationTable(db),
+      daemonId: identity.fingerprint,
+      userId: () => shares.session?.userId ?? null,
+    });
+    const stopping = new AbortController();
+    const hashing = { hasher: new FileHasher(pool), signal: stopping.signal };
     const copies = new LocalCopies([shareHolder(shares), folders.contents, trees]);
 
     const { dataPlane, listenPort, fetching } = await startDataPlane({
@@ -138,6 +147,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
         trackers: makeTrackerPort(client, log, (): boolean => place.portCheck.isOpen === true),
         shares,
         folders: folders.contents,
+        hashCopy: async (path, expected) => (await inspect(path, hashing, (hash) => expected.includes(hash))).content,
         copies,
         sha1States,
         identity: identityPort(identity, trust, client, () => session),
@@ -155,7 +165,11 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
         throw error;
       },
     });
-    closers.push(() => dataPlane.close());
+    closers.push(() => {
+      const closed = dataPlane.close();
+      stopping.abort(new MtError('CANCELLED', 'The daemon is stopping'));
+      return closed;
+    });
     closers.push(() => folders.close());
     const sweeper = every(MINUTE_MS, () => void sha1States.sweep((content) => copies.has(content, 'own')));
     closers.push(() => sweeper.stop());

@@ -28,6 +28,7 @@ import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
 import { PeerServer } from './network/peer/serve/peer-server.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
 import type { Sqlite } from './storage/database/database.ts';
+import { DestinationTable } from './storage/database/destination-table.ts';
 import { DownloadTable } from './storage/database/download-table.ts';
 import type { PieceFile } from './storage/disk/piece-file.ts';
 import type { CopyClaim } from './storage/local-content/holder.ts';
@@ -116,6 +117,7 @@ class PeerDataPlane implements DataPlane {
     this.#downloading = {
       ports: { ...ports, shares: withFolders(ports) },
       table: new DownloadTable(db),
+      destinations: new DestinationTable(db),
       resources: this.#resources,
       serving: this.#serving,
       dialler: this.fetching.dialler,

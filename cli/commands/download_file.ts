@@ -4,10 +4,12 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { downloadInPlace } from '../common/download-in-place.ts';
+import { refuseStdout, savedOf, umaskFor, warningsOf } from '../common/downloads.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { pathBelow } from '../input/group-paths.ts';
@@ -21,13 +23,13 @@ export default class DownloadFile extends BaseCommand {
 
 A progress bar shows how far it is. The download belongs to the daemon: it continues when you press Ctrl-C, when nobody has the file online for 30 s, or when the disk was full and has room again.
 
-If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy, in a folder's subdirectory too.
+If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy.
 
 A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory; one that you have an earlier version of is replaced as a whole, and with --force also one that you changed: that stays beside it as <name>.old.
 
 Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection.
 
-Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; nothing is deleted.`;
+Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; files that the group has deleted stay. Files that you changed are refused, and --force moves them to <directory>.old. In a script, add -T, so that the destination itself is always the copy.`;
   static override examples = [
     'mt download_file lab node.tar',
     {
@@ -36,6 +38,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     },
     { description: 'An earlier version:', command: 'mt download_file lab report.pdf old.pdf --version 3' },
     { description: 'A subdirectory of a synced folder:', command: 'mt download_file lab photos/2026/' },
+    {
+      description: 'Keep the directory out up to date, in a script:',
+      command: 'mt download_file lab set/ out -T --update',
+    },
     { description: 'In the background:', command: 'mt download_file lab node.tar --detach' },
   ];
   static override aliases = ['get'];
@@ -50,6 +56,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
   static override flags = {
     force: Flags.boolean({ description: 'Replace a file that is already there' }),
     update: Flags.boolean({ description: 'Succeed if the destination is up to date already' }),
+    'no-target-directory': Flags.boolean({
+      char: 'T',
+      description: 'Make the destination itself the copy, even if it is a directory',
+    }),
     detach: Flags.boolean({ description: 'Start the download and return at once' }),
     version: Flags.string({ description: 'An earlier version, if somebody still has it', helpValue: 'NUMBER' }),
     peer: Flags.string({ description: 'Fetch only from this member', helpValue: 'USER_ID' }),
@@ -79,6 +89,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const { args, flags } = await this.parseLine(DownloadFile);
     const group_id = requireId('group', args.group_id);
     const peer = flags.peer === undefined ? null : requireId('user', flags.peer);
+    const isExact = flags['no-target-directory'];
+    const isNamed = args.destination_path !== undefined;
+    if (isExact && !isNamed) throw new MtError('USAGE', '-T needs a destination', 'Name one, or leave -T out.');
+    refuseStdout(args.destination_path, `${group_id} ${fileArgument(args.file_name)}`);
     const destination = this.absolutePath(args.destination_path ?? '.');
     const version = flags.version === undefined ? null : parseVersion(flags.version);
     const typed = await this.readPath(group_id, args.file_name, { includeRemoved: version !== null });
@@ -99,31 +113,35 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     }
     const bar = new ProgressBar(path, json || quiet || detach);
     const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
-    const request = { group_id, path, destination, force, detach, peer, ...(update && { update }) };
+    const common: Omit<Params<ControlApi, 'download_file'>, 'file_name' | 'version'> = {
+      group_id,
+      destination,
+      force,
+      detach,
+      peer,
+      ...umaskFor(await this.client(), isExact ? '-T' : null),
+    };
+    if (update) common.update = true;
+    if (isExact) common.no_target_directory = true;
+    const request: Params<ControlApi, 'download_subdirectory'> = { ...common, path };
+    if ((await this.client()).protocolVersion >= PROTOCOL_SINCE.downloadRecords) request.is_named = isNamed;
     const outcome =
       typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, onEvent) : 'none';
     if (outcome === 'fetched') return;
     try {
-      const params = {
-        group_id,
-        file_name,
-        destination,
-        force,
-        detach,
-        peer,
-        ...(version !== null && { version }),
-        ...(update && { update }),
-      };
+      const params = version === null ? { ...common, file_name } : { ...common, file_name, version };
       const result = await this.rpc('download_file', params, { unbounded: true, onEvent });
       bar.stop();
       if (isInFolder && pathBelow([root], result.destination) !== path) {
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
       }
       if (result.warning !== null) this.warning(escapeForTerminal(result.warning));
-      const sentence =
-        result.state === 'complete'
-          ? `Fetched ${escapeForTerminal(result.destination)} (${formatSize(result.size)}${savedOf(result)}, SHA-1 ${shortHash(result.sha1)}).`
-          : 'The download runs in the background. Watch it with: mt show_downloads --watch';
+      const place = escapeForTerminal(result.destination);
+      const sha1 = `SHA-1 ${shortHash(result.sha1)}`;
+      let sentence = `Fetched ${place} (${formatSize(result.size)}${savedOf(result)}, ${sha1}).`;
+      if (result.up_to_date) sentence = `${place} is up to date (${formatSize(result.size)}, ${sha1}).`;
+      if (result.state !== 'complete')
+        sentence = 'The download runs in the background. Watch it with: mt show_downloads --watch';
       this.done(result, sentence);
     } catch (error) {
       bar.stop();
@@ -147,20 +165,17 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent });
     const answer = await unlessTooOld(fetching).finally(() => bar.stop());
     if (!answer?.fetched) return answer ? 'none' : 'old daemon';
-    const { state, destination, files, size, warning } = answer.fetched;
-    if (warning) this.warning(escapeForTerminal(warning));
-    const sentence =
-      state === 'complete'
-        ? `Fetched ${escapeForTerminal(destination)} (${plural(files, 'file')}, ${formatSize(size)}${savedOf(answer.fetched)}).`
-        : 'The downloads run in the background. Watch them with: mt show_downloads --watch';
+    const { state, destination, files, size, up_to_date } = answer.fetched;
+    for (const warning of warningsOf(answer.fetched)) this.warning(warning);
+    const place = escapeForTerminal(destination);
+    const contents = `${plural(files, 'file')}, ${formatSize(size)}`;
+    let sentence = `Fetched ${place} (${contents}${savedOf(answer.fetched)}).`;
+    if (up_to_date) sentence = `${place} is up to date (${contents}).`;
+    if (state !== 'complete')
+      sentence = 'The downloads run in the background. Watch them with: mt show_downloads --watch';
     this.done(answer.fetched, sentence);
     return 'fetched';
   }
-}
-
-/** Describes how much was reused from a local copy. */
-function savedOf({ size, bytes_fetched = size }: { size: number; bytes_fetched?: number | undefined }): string {
-  return bytes_fetched < size ? `, of which ${formatSize(bytes_fetched)} were fetched` : '';
 }
 
 function stillRunningError(group: string, file: string): MtError {

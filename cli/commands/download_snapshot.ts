@@ -1,8 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import type { Params } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { refuseStdout, savedOf, umaskFor, warningsOf } from '../common/downloads.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { requireSnapshotName } from '../input/moment.ts';
@@ -16,7 +19,7 @@ export default class DownloadSnapshot extends BaseCommand {
 
 The files appear when all of them have arrived. After an interruption, the same command continues with what was fetched.
 
-With --update, a directory that holds a snapshot of the group becomes equal to this one, and only what differs is fetched. If you changed or added files there, nothing is touched; --force moves them to <directory>.old.`;
+With --update, a directory that holds a snapshot of the group becomes equal to this one, and only what differs is fetched. If you changed or added files there, nothing is touched; --force moves them to <directory>.old. Files such as .DS_Store are not compared.`;
   static override examples = [
     'mt download_snapshot lab submitted paper-data',
     { description: 'Move on to a later snapshot:', command: 'mt download_snapshot lab revised paper-data --update' },
@@ -31,6 +34,12 @@ With --update, a directory that holds a snapshot of the group becomes equal to t
     check: Flags.boolean({ description: 'Only compare the directory with the snapshot' }),
     update: Flags.boolean({ description: 'Also accept a directory that holds a snapshot of this group' }),
     force: Flags.boolean({ description: 'With --update: move changed and added files to <directory>.old' }),
+    exclude: Flags.string({
+      description: 'Do not fetch, compare or touch these paths, in .gitignore syntax. Repeatable',
+      helpValue: 'PATTERN',
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
     progress: Flags.boolean({
       description:
         'Print progress also without a terminal: as lines on stderr, or as one JSON document per line with --json',
@@ -55,22 +64,34 @@ With --update, a directory that holds a snapshot of the group becomes equal to t
     const { args, flags } = await this.parseLine(DownloadSnapshot);
     const group_id = requireId('group', args.group_id);
     const name = requireSnapshotName(args.name);
+    refuseStdout(args.directory, `${group_id} <path>`);
     const directory = this.absolutePath(args.directory);
-    const { check, update, force, json, quiet, progress } = flags;
+    const { check, update, force, json, quiet, progress, exclude } = flags;
     if (force && !update) throw new MtError('USAGE', '--force needs --update', 'Add --update, or leave --force out.');
     if (check && update)
       throw new MtError('USAGE', '--check and --update exclude each other', 'Leave one of them out.');
-    const params = { group_id, name, directory, check, timeout_ms: this.timeoutMs, ...(update && { update, force }) };
+
+    const params: Params<ControlApi, 'download_snapshot'> = {
+      group_id,
+      name,
+      directory,
+      check,
+      timeout_ms: this.timeoutMs,
+      ...umaskFor(await this.client(), exclude ? '--exclude' : null),
+    };
+    if (update) Object.assign(params, { update, force });
+    if (exclude) params.exclude = exclude;
     const bar = new ProgressBar(name, json || quiet);
     const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
     const result = await this.rpc('download_snapshot', params, { unbounded: true, onEvent }).finally(() => bar.stop());
-    const { files, size, bytes_fetched = size, kept_in } = result;
-    if (kept_in) this.warning(`Your changed and added files were moved to ${escapeForTerminal(kept_in)}.`);
-    const fetched = !check && bytes_fetched < size ? `, of which ${formatSize(bytes_fetched)} were fetched` : '';
-    const contents = `${plural(files, 'file')}, ${formatSize(size)}${fetched}`;
-    const text = check
-      ? `${escapeForTerminal(directory)} equals the snapshot ${name}`
-      : `Wrote ${name} to ${escapeForTerminal(directory)}`;
-    this.done({ group_id, name, directory, ...result }, `${text}: ${contents}.`);
+
+    for (const warning of warningsOf(result)) this.warning(warning);
+    const place = escapeForTerminal(directory);
+    const contents = `${plural(result.files, 'file')}, ${formatSize(result.size)}`;
+    let text = `Wrote ${name} to ${place}: ${contents}${savedOf(result)}.`;
+    if (update && result.up_to_date) text = `${place} is up to date with the snapshot ${name}: ${contents}.`;
+    if (check) text = `${place} equals the snapshot ${name}: ${contents}.`;
+    if (result.excluded) text += ` Excluded: ${plural(result.excluded, 'path')}.`;
+    this.done({ group_id, name, directory, ...result }, text);
   }
 }

@@ -29,6 +29,7 @@ import type { Api } from '../wire/rpc.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
 import { kindFields, versionMethods } from './control-versions.ts';
+import { placementFields, upToDateField } from './download-fields.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
 import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
@@ -337,6 +338,7 @@ export const controlApi = {
         detach: v.boolean(),
         /** Fetch only from this user's daemons. */
         peer: v.nullable(idSchema),
+        ...placementFields,
         /** A destination that is up to date is no error. */
         update: v.optional(v.boolean()),
         /** An earlier version; null or absent for the newest. */
@@ -351,6 +353,7 @@ export const controlApi = {
         size: countSchema,
         sha1: v.string(),
         state: downloadStateSchema,
+        ...upToDateField,
         /** A problem that did not fail the download, such as a share that is not recorded yet. */
         warning: v.nullable(v.string()),
       }),

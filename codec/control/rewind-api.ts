@@ -8,6 +8,7 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
+import { treeOutcomeFields, umaskField } from './download-fields.ts';
 import { treeProgressSchema } from './tree-progress.ts';
 
 const pathsSchema = v.array(v.string());
@@ -97,13 +98,17 @@ export const rewindApi = {
         check: v.boolean(),
         update: v.optional(v.boolean()),
         force: v.optional(v.boolean()),
+        /** Patterns in .gitignore syntax. */
+        exclude: v.optional(v.array(pathTextSchema)),
+        ...umaskField,
       },
       v.strictObject({
         files: countSchema,
         size: countSchema,
         bytes_fetched: v.optional(countSchema),
-        /** The directory into which `force` has moved the user's changes. */
-        kept_in: v.optional(v.string()),
+        excluded: v.optional(countSchema),
+        warning: v.optional(v.nullable(v.string())),
+        ...treeOutcomeFields,
       }),
     ),
     event: treeProgressSchema,

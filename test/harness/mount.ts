@@ -38,9 +38,14 @@ export async function withMount(
  * While `body` runs, `dir` is a FUSE file system that refuses shared memory maps, as sshfs and SMB do with some
  * options.
  */
-export async function withUnmappableDisk(dir: string, body: () => Promise<void>): Promise<void> {
+export function withUnmappableDisk(dir: string, body: () => Promise<void>): Promise<void> {
+  return withBindfs(dir, ['-o', 'direct_io'], body);
+}
+
+/** While `body` runs, `dir` is a bindfs mount with these options. */
+export async function withBindfs(dir: string, options: readonly string[], body: () => Promise<void>): Promise<void> {
   for (const folder of [dir, `${dir}.content`]) mkdirSync(folder, { recursive: true });
-  execFileSync('bindfs', ['-o', 'direct_io', `${dir}.content`, dir], { stdio: 'pipe' });
+  execFileSync('bindfs', [...options, `${dir}.content`, dir], { stdio: 'pipe' });
   try {
     await body();
   } finally {

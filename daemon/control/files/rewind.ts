@@ -1,5 +1,6 @@
 // Control methods about rewinds and named snapshots. They need no folder on this computer.
 
+import { realpath } from 'node:fs/promises';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { rewindApi } from '../../../codec/control/rewind-api.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
@@ -8,25 +9,18 @@ import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { type Deleted, restoreDirectory } from '../../folder/rewind/restore.ts';
 import { rewind } from '../../folder/rewind/rewind.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
+import { excluding } from '../../folder/subtree/compare-snapshot.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../folder/subtree/download-snapshot.ts';
 import { treeError } from '../../folder/subtree/fetch-contents.ts';
-import { totalSize } from '../../folder/subtree/write-subtree.ts';
+import { joinWarnings, totalSize } from '../../folder/subtree/write-subtree.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
+import { downloadPortsOf, publicationWarning } from '../base/downloads.ts';
 import { publishForSnapshot } from '../base/local-changes.ts';
 
 /** Returns the control handlers for rewinds, restores from the trash and named snapshots. */
-export function rewindHandlers({
-  client,
-  copies,
-  folders,
-  modes,
-  dataPlane,
-  shares,
-  hasher,
-  trees,
-  about,
-}: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
+export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
+  const { client, folders, modes } = context;
   const entriesOf = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotEntry[]> => {
     let page = await client.read('list_snapshot_entries', { group_id, name, after: null }, wait);
     const { revision, entries } = page;
@@ -70,28 +64,35 @@ export function rewindHandlers({
     list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
       client.read('list_snapshot_names', { group_id }, callOptions(rest, signal)),
     download_snapshot: async (params, { signal, emit }) => {
-      const { group_id, name, directory, check, update = false, force = false } = params;
-      const entries = await entriesOf(group_id, name, callOptions(params, signal));
+      const { group_id, name, directory, check, umask, update = false, force = false, exclude = [] } = params;
+      const wait = callOptions(params, signal);
+      const { entries, exclusion } = excluding(await entriesOf(group_id, name, wait), exclude);
       const ports: SnapshotPorts = {
-        groupId: group_id,
-        transfers: dataPlane,
-        copies,
-        shares,
-        hasher,
-        trees,
-        dataDir: about.dataDir,
-        folderRoots: (await folders.active()).map(({ record }) => record.path),
-        signal,
+        ...(await downloadPortsOf(context, params, signal)),
         onProgress: emit,
+        async *completeSnapshots() {
+          const { names } = await client.read('list_snapshot_names', { group_id }, wait);
+          for (const other of names.toReversed()) {
+            const listing = await entriesOf(group_id, other, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));
+            if (listing?.every(({ hash, size, source }) => !hash || size === 0 || source !== null)) yield listing;
+          }
+        },
       };
-      const work = check
-        ? checkSnapshot(entries, directory, ports).then(() => ({ bytesFetched: 0, keptIn: null }))
-        : writeSnapshot(entries, { name, directory, update, force }, ports);
-      const { bytesFetched, keptIn } = await work.catch((error: unknown) => {
+
+      const request = { name, directory, update, force, exclusion, umask };
+      const outcome = await (check ? checkSnapshot : writeSnapshot)(entries, request, ports).catch((error: unknown) => {
         throw treeError(error, directory);
       });
-      const files = entries.filter(({ hash }) => hash !== null).length;
-      return { files, size: totalSize(entries), bytes_fetched: bytesFetched, ...(keptIn && { kept_in: keptIn }) };
+      const published = check ? null : await publicationWarning(context, await realpath(directory));
+      return {
+        files: entries.filter(({ hash }) => hash !== null).length,
+        size: totalSize(entries),
+        bytes_fetched: outcome.bytesFetched,
+        excluded: exclusion.counted.size,
+        up_to_date: outcome.wasUpToDate,
+        warning: joinWarnings(published, outcome.warning),
+        ...outcome.changes?.report(),
+      };
     },
   };
 }

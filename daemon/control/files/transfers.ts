@@ -2,9 +2,12 @@
 // the next start, where flags and the configuration file take precedence.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { downloadSingle } from '../../folder/subtree/download-single.ts';
+import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import type { TransferLimits } from '../../network/flow/ports.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
+import { downloadPortsOf, publicationWarning } from '../base/downloads.ts';
 
 type Methods =
   | 'download_file'
@@ -34,9 +37,16 @@ function remember(settings: SettingsTable, { up, down }: LimitChange): void {
 }
 
 /** Returns the control handlers for downloads and rate limits. */
-export function transferHandlers({ dataPlane, settings }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+export function transferHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  const { dataPlane, settings } = context;
   return {
-    download_file: (params, { signal, emit }) => dataPlane.download(params, { signal, onProgress: emit }),
+    download_file: async (params, { signal, emit }) => {
+      const ports = await downloadPortsOf(context, params, signal);
+      const result = await downloadSingle(params, { ...ports, onProgress: emit });
+      // The command itself warns about a copy in the group's own folder.
+      const published = await publicationWarning(context, result.destination, (groupId) => groupId === params.group_id);
+      return { ...result, warning: joinWarnings(published, result.warning) };
+    },
     show_downloads: () => ({ downloads: dataPlane.list() }),
     show_pieces: (params) => dataPlane.pieces(fileRefOf(params)),
     pause_download: async (params) => {

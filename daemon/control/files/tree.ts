@@ -5,11 +5,12 @@ import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { downloadSubdirectory, type SubdirectoryPorts } from '../../folder/subtree/download-subdirectory.ts';
+import { downloadSubdirectory } from '../../folder/subtree/download-subdirectory.ts';
 import { treeError } from '../../folder/subtree/fetch-contents.ts';
 import { listTree } from '../../folder/subtree/list-tree.ts';
+import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
-import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
+import { downloadPortsOf, publicationWarning } from '../base/downloads.ts';
 import { browseHandlers } from './browse.ts';
 
 /** Returns the control handlers that list, browse and download a group's directories. */
@@ -39,22 +40,13 @@ export function treeHandlers(
         },
       );
       if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
-      const ports: SubdirectoryPorts = {
-        transfers: context.dataPlane,
-        client: context.client,
-        shares: context.shares,
-        trees: context.trees,
-        signal,
-        copyOf: (fileName) => ({
-          path: pathOfCopy(context, { groupId, fileName }),
-          isOutdated: isCopyOutdated(context, { groupId, fileName }),
-        }),
-        onProgress: emit,
-      };
+      const ports = { ...(await downloadPortsOf(context, request, signal)), onProgress: emit };
       const fetched = await downloadSubdirectory(below, request, ports).catch((error: unknown) => {
         throw treeError(error, request.destination);
       });
-      return { fetched };
+      const isOwnPlace = (group: string, place: string): boolean => group === groupId && place === path;
+      const published = await publicationWarning(context, fetched.destination, isOwnPlace);
+      return { fetched: { ...fetched, warning: joinWarnings(published, fetched.warning) } };
     },
   };
 }

@@ -4,6 +4,7 @@ import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { isBelow, leafName } from '../../../codec/group-path.ts';
 import { OS_METADATA_DIRECTORIES, OS_METADATA_FILES } from '../../../codec/os-metadata.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
+import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { MESSAGES } from '../core/messages.ts';
 import type { Mode } from '../core/steps.ts';
 import { type GitignoreLookup, gitignoreRuleOf } from './gitignore.ts';
@@ -21,6 +22,7 @@ export const TEMPORARY_PREFIX = '.mt-tmp-';
 const FIXED = [
   '.git',
   PRIVATE_DIRECTORY,
+  SET_ASIDE_DIRECTORY,
   `${TEMPORARY_PREFIX}*`,
   MESSAGES.dataRule,
   MESSAGES.outsideSymlinkRule,
@@ -30,7 +32,8 @@ const FIXED = [
  * Matches the fixed names under every spelling that some disk takes for them: other case, trailing dots, NTFS short
  * names.
  */
-const FIXED_NAME = /(?:^|\/)(?:(\.git|git~\d)|(\.mt-kept|mt-kep~\d)|\.mt-tmp-[^/]*)[. ]*(?::[^/]*)?(?:\/|$)/iu;
+const FIXED_NAME =
+  /(?:^|\/)(?:(\.git|git~\d)|(\.mt-kept|mt-kep~\d)|(\.mt-old|mt-old~\d)|\.mt-tmp-[^/]*)[. ]*(?::[^/]*)?(?:\/|$)/iu;
 /** HFS+ skips these code points when it compares names. */
 const INVISIBLE = /[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]/g;
 
@@ -295,6 +298,24 @@ export function isJunkName(name: string, isDirectory: boolean): boolean {
   return Boolean(junkMatcher.match(name, isDirectory));
 }
 
+/** What file managers and file servers store about a directory's files, and what a file server adds to a share. */
+const metadataMatcher = new Matcher([...OS_METADATA, '.directory', '@eaDir', '.@__thumb', '.AppleDouble']);
+const volumeMatcher = new Matcher([
+  ...VOLUMES,
+  '\\#recycle',
+  '\\#snapshot',
+  '@Recycle',
+  '@Recently-Snapshot',
+  '.snapshot/',
+  '.zfs/',
+]);
+
+/** Classifies a name that systems create by themselves, so that a download does not take it for the user's. */
+export function systemEntryOf(name: string, isDirectory: boolean): 'metadata' | 'volume' | null {
+  if (metadataMatcher.match(name, isDirectory)) return 'metadata';
+  return volumeMatcher.match(name, isDirectory) ? 'volume' : null;
+}
+
 /** Reports whether this default rule is for files that a program keeps while it works. */
 export function isTemporaryRule(rule: string): boolean {
   return [UNFINISHED, EDITORS, SIDECARS].some((list) => list.includes(rule));
@@ -329,7 +350,10 @@ function expressionOf(pattern: string): string {
 /** Returns the fixed rule that excludes the path or one of its ancestors. */
 export function fixedRuleOf(path: string): string | null {
   const fixed = FIXED_NAME.exec(path.replaceAll(INVISIBLE, ''));
-  return fixed && (fixed[1] ? '.git' : fixed[2] ? PRIVATE_DIRECTORY : `${TEMPORARY_PREFIX}*`);
+  if (!fixed) return null;
+  if (fixed[1]) return '.git';
+  if (fixed[2]) return PRIVATE_DIRECTORY;
+  return fixed[3] ? SET_ASIDE_DIRECTORY : `${TEMPORARY_PREFIX}*`;
 }
 
 /**

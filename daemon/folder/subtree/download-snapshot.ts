@@ -1,38 +1,36 @@
 // Makes a directory equal to a named snapshot, or compares the two. A first download is an update of an empty
-// directory: scan, stage what is missing, then install. The files are not shared afterwards.
+// directory: plan, stage what is missing, then install. The files are not shared afterwards.
 
-import { mkdir, readdir, rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import { prefixReason } from '../../../codec/causes/causes.ts';
+import { existsSync, mkdirSync } from 'node:fs';
+import { readdir, realpath, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
-import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
-import type { FolderTransfers } from '../../network/flow/folder-ports.ts';
-import type { LocalCopies } from '../../storage/local-content/copies.ts';
-import type { Shares } from '../../transfers/shares/registry.ts';
+import { newModesIn } from '../../storage/disk/permissions.ts';
+import type { Plan } from '../core/download-plan.ts';
 import { diskPathWithin } from '../disk/root.ts';
-import { treeError } from './fetch-contents.ts';
-import { installSnapshot, LocalChanges } from './install-snapshot.ts';
-import { type Found, type Hashing, type Signature, scanTree, signatureOf, statOrNull } from './scan-tree.ts';
-import { SnapshotRecord } from './snapshot-record.ts';
-import { STAGING, stageSnapshot } from './stage-snapshot.ts';
-import type { Offers, TreeDownloads } from './tree-downloads.ts';
+import { compare, compareIfEqual, type Exclusion, excluding, holdsNothing } from './compare-snapshot.ts';
+import { Destination } from './destination.ts';
+import { LOCK_NAME, STAGING } from './directory-lock.ts';
+import { flush } from './fetch-contents.ts';
+import { signaturesOf, statOrNull } from './inspect.ts';
+import { Installer } from './installer.ts';
+import { LocalChanges } from './local-changes.ts';
+import type { DownloadPorts } from './ports.ts';
+import type { Found } from './scan-tree.ts';
+import { STAGED_TREE, stageSnapshot } from './stage-snapshot.ts';
+import type { Turn } from './tree-downloads.ts';
 import { TreeProgress } from './tree-progress.ts';
-import { listed, screenEntries, totalSize } from './write-subtree.ts';
+import { applyNewModes, listed, screenEntries, storableEntries, totalSize } from './write-subtree.ts';
 
 /** The dependencies for downloading a named snapshot, or comparing a directory with it. */
-export interface SnapshotPorts extends Hashing {
-  readonly groupId: string;
-  readonly transfers: FolderTransfers;
-  readonly copies: LocalCopies;
-  readonly shares: Pick<Shares, 'retractPartials'>;
-  readonly trees: TreeDownloads;
-  readonly dataDir: string;
-  /** The roots of this computer's folders, of all groups. */
-  readonly folderRoots: readonly string[];
+export interface SnapshotPorts extends DownloadPorts {
+  /** Yields the entries of each snapshot of which the group has every file. */
+  completeSnapshots(): AsyncIterable<readonly SnapshotEntry[]>;
   onProgress(event: TreeProgressEvent): void;
 }
 
@@ -41,119 +39,203 @@ interface Request {
   readonly directory: string;
   readonly update: boolean;
   readonly force: boolean;
+  readonly exclusion: Exclusion;
+  readonly umask: number | undefined;
 }
 
-interface Written {
+export interface SnapshotOutcome {
   readonly bytesFetched: number;
-  /** Where the user's changes were moved to, if there were any. */
-  readonly keptIn: string | null;
+  readonly wasUpToDate: boolean;
+  readonly changes: LocalChanges | null;
+  readonly warning: string | null;
 }
+
+interface Run extends SnapshotPorts, Turn {
+  readonly request: Request;
+  readonly directory: DirectoryHandle;
+  readonly changes: LocalChanges;
+  readonly progress: TreeProgress;
+  onAnnounced(fileName: string, manifestHash: Uint8Array): void;
+}
+
+const UP_TO_DATE: SnapshotOutcome = { bytesFetched: 0, wasUpToDate: true, changes: null, warning: null };
 
 /**
  * Writes a snapshot into a directory. After a failure, the same request continues with what was fetched.
- * @param entries sorted by path.
+ * @param entries sorted by path, without the excluded ones.
  */
 export async function writeSnapshot(
   entries: readonly SnapshotEntry[],
   request: Request,
   ports: SnapshotPorts,
-): Promise<Written> {
+): Promise<SnapshotOutcome> {
   const [refusal] = screenEntries(entries).refusals;
   if (refusal) {
-    const advice = withCommand('Nothing was written. Fetch the files that you need with ', 'mt download_file', '.');
+    const advice = withCommand('Nothing was written. Leave that path out with ', '--exclude', '.');
     throw new MtError(refusal.code, `The snapshot contains "${refusal.path}", and ${refusal.reason}`, advice);
   }
   const stats = await stat(request.directory).catch(() => null);
   if (stats && !stats.isDirectory()) throw notEmpty(request.directory);
   if (!stats) {
     requireSources(entries, ports);
-    await mkdir(request.directory, { recursive: true });
+    makeWithParents(request.directory, request.umask);
   }
+
   await using directory = await DirectoryHandle.openUserPath(request.directory);
+  using progress = new TreeProgress(totalSize(entries), ports.onProgress);
+  const root = directory.path;
+  if (ports.folderRoots.some((folder) => folder === root || diskPathWithin(root, folder) !== null))
+    throw new MtError('DESTINATION_EXISTS', `${root} is or contains a synced folder`, 'Name a new directory.');
+  const changes = new LocalChanges(root, { ...ports, force: request.force, refusesInFolder: true });
   const announced: { file: FileRef; manifestHash: Uint8Array }[] = [];
   const onAnnounced = (fileName: string, manifestHash: Uint8Array): void => {
     announced.push({ file: { groupId: ports.groupId, fileName }, manifestHash });
   };
-  return await ports.trees.run(ports.groupId, directory.path, (offers) =>
-    synchronize(entries, request, { ...ports, directory, offers, onAnnounced }).finally(() =>
-      ports.shares.retractPartials(announced),
+  return await ports.trees.run({ ...ports, directory, progress }, async (turn) => {
+    try {
+      return await synchronize(entries, { ...ports, ...turn, request, directory, changes, progress, onAnnounced });
+    } catch (error) {
+      throw changes.explain(error);
+    } finally {
+      await ports.shares.retractPartials(announced);
+    }
+  });
+}
+
+/** Compares a directory with a snapshot. @throws MtError INTEGRITY, naming the differences. */
+export async function checkSnapshot(
+  entries: readonly SnapshotEntry[],
+  { directory, exclusion }: Request,
+  ports: SnapshotPorts,
+): Promise<SnapshotOutcome> {
+  const destination = await Destination.open({ path: await realpath(directory), kind: 'snapshot', source: '' }, ports);
+  const { differences, warning } = await compare(destination, entries, exclusion);
+  if (differences.length === 0) return { ...UP_TO_DATE, warning };
+  throw new MtError(
+    'INTEGRITY',
+    `${directory} differs from the snapshot: ${listed(differences)}`,
+    withCommand(
+      'For an exact copy, download into a new directory, or replace --check with ',
+      '--update',
+      '. Changed or added files also need --force.',
     ),
   );
 }
 
-interface Run extends SnapshotPorts {
-  readonly directory: DirectoryHandle;
-  readonly offers: Offers;
-  onAnnounced(fileName: string, manifestHash: Uint8Array): void;
-}
-
-async function synchronize(entries: readonly SnapshotEntry[], request: Request, run: Run): Promise<Written> {
+async function synchronize(all: readonly SnapshotEntry[], run: Run): Promise<SnapshotOutcome> {
+  const { request, changes, progress } = run;
+  const { update, exclusion } = request;
   const root = run.directory.path;
-  const record = new SnapshotRecord({ ...run, root });
-  const wanted = signaturesOf(entries);
-  const found = await scanDestination(wanted, request, record, run);
-  const isInFolder = run.folderRoots.some((folder) => diskPathWithin(folder, root) !== null);
-  const changes = new LocalChanges(root, { force: request.force, isInFolder });
-  changes.requireMovable(found.flatMap(({ path, signature }) => (signature === null ? path : [])));
+  const destination = await Destination.open({ path: root, kind: 'snapshot', source: '' }, run);
 
-  const isRight = ({ path, signature }: Found): boolean => signature === wanted.get(path);
-  const right = new Set(found.filter(isRight).map(({ path }) => path));
-  const obsolete = found.filter((one) => !isRight(one));
-  const missing = entries.filter(({ path }) => !right.has(path));
-  const bases = new Map(obsolete.flatMap(({ path, content }) => (content ? [[path, content.hash]] : [])));
-  for (const { content } of found) if (content) run.offers.own.set(content.hash, content);
-  requireSources(missing, run);
-  requireNoTwins(missing, right, root);
-
-  using progress = new TreeProgress(totalSize(entries), run.onProgress);
-  for (const entry of entries) if (entry.hash && right.has(entry.path)) progress.complete(entry);
-  // A directory that is up to date may be read-only.
-  if (missing.length + obsolete.length === 0 && !statOrNull(join(root, STAGING))) {
-    record.write({ unfinished: null, entries: [...wanted] });
-    return { bytesFetched: 0, keptIn: null };
+  // Taking the lock would change the directory's mtime, on which `make` may rely.
+  const copy = update && !statOrNull(join(root, STAGING)) && (await compareIfEqual(destination, all, exclusion));
+  if (copy && !statOrNull(join(root, STAGING))) {
+    for (const entry of all) if (entry.hash) progress.complete(entry);
+    recordFinished(destination, all, exclusion);
+    return { ...UP_TO_DATE, warning: copy.warning };
   }
-  await stageSnapshot(withAncestors(missing, entries), { ...run, root, progress, bases, peer: null });
 
-  const old = obsolete.flatMap(({ path, signature }): [string, Signature][] => (signature ? [[path, signature]] : []));
-  record.write({ unfinished: request.name, entries: [...old, ...wanted] });
-  await installSnapshot({ ...run, obsolete, missing, changes }).catch((cause: unknown) => {
-    const error = treeError(cause, root);
-    if (changes.keptIn === null || !isMtError(error)) throw error;
-    throw new MtError(
-      error.code,
-      prefixReason(`Your changes were moved to ${changes.keptIn}. `, error.reason),
-      error.advice,
-    );
-  });
-  await run.transfers.discardStaging(join(root, STAGING), new Set());
-  await rm(run.directory.at(STAGING), { recursive: true, force: true });
-  record.write({ unfinished: null, entries: [...wanted] });
-  return { bytesFetched: progress.bytesFetched, keptIn: changes.keptIn };
+  using lock = await run.lock();
+  await requireUsable(destination, all, run);
+  const features = destination.features();
+  const { entries, warning } = storableEntries(all, features);
+  const wanted = signaturesOf(entries);
+  const comparesModes = features?.hasModes ?? true;
+  const plan = await destination.plan({ wanted, update, comparesModes, isExcluded: exclusion.isExcluded });
+  if (plan.changed.length > 0 && !changes.mayMove) throw changes.refusal(plan.changed);
+
+  const missing = entries.filter(({ path }) => !plan.current.has(path));
+  const obsolete = [...plan.removals.values()].flat().map(({ entry }) => entry);
+  const bases = new Map(obsolete.flatMap(({ path, content }) => (content ? [[path, content.hash]] : [])));
+  for (const { content } of [...obsolete, ...plan.current.values()])
+    if (content) run.offers.own.set(content.hash, content);
+  for (const entry of entries) if (entry.hash && plan.current.has(entry.path)) progress.complete(entry);
+  requireSources(missing, run);
+  requireNoTwins(plan, root);
+
+  const wasUpToDate = missing.length + obsolete.length === 0;
+  if (!wasUpToDate) {
+    lock.check();
+    const modes = newModesIn(root, request.umask);
+    await stageSnapshot(withAncestors(missing, entries), { ...run, root, bases, modes, lock, peer: null });
+    for (const entry of missing.filter(({ kind }) => kind === 'bundle'))
+      await destination.noteBundle(entry, join(root, STAGED_TREE, entry.path));
+
+    destination.allow(wanted);
+    destination.save({ unfinished: request.name }, { isDurable: true });
+    using installer = new Installer({ ...run, lock, wanted, removals: plan.removals, staging: STAGING });
+    await install(missing, plan, installer, run);
+    lock.check();
+  }
+  if (lock.isHeld) await clearStaging(run);
+  recordFinished(destination, entries, exclusion);
+  return { bytesFetched: progress.bytesFetched, wasUpToDate, changes, warning };
 }
 
-/** Lists what the directory has. @throws MtError DESTINATION_EXISTS if this request may not write there. */
-async function scanDestination(
-  wanted: ReadonlyMap<string, Signature>,
-  { name, directory, update }: Request,
-  record: SnapshotRecord,
-  run: Run,
-): Promise<Found[]> {
-  const root = run.directory.path;
-  if ((await readdir(root)).every((entry) => entry === STAGING)) return [];
-  const written = await record.read();
-  if (!update && written?.unfinished !== name) throw notEmpty(directory);
-  if (run.folderRoots.some((folder) => folder === root || diskPathWithin(root, folder) !== null))
-    throw new MtError('DESTINATION_EXISTS', `${directory} is or contains a synced folder`, 'Name a new directory.');
-  const known = Map.groupBy([...(written?.entries ?? []), ...wanted], ([path]) => path);
-  const expectedAt = (path: string): Signature[] => known.get(path)?.map(([, signature]) => signature) ?? [];
-  const found = (await scanTree(root, expectedAt, run)).filter(({ path }) => path !== STAGING);
-  // An exact copy needs no record. It may have been moved here, or written before there were records.
-  if (written || (found.length === wanted.size && found.every(({ signature }) => signature !== null))) return found;
+/** @throws MtError DESTINATION_EXISTS if this request may not write to the directory. */
+async function requireUsable(destination: Destination, entries: readonly SnapshotEntry[], run: Run): Promise<void> {
+  const { name, directory, update, force, exclusion } = run.request;
+  if (destination.written && (update || destination.written.unfinished === name)) return;
+  if (await holdsNothing(destination, exclusion)) return;
+  if (!update) throw notEmpty(directory);
+
+  // An exact copy needs no record. It may have been moved here, or written by another daemon.
+  if (await compareIfEqual(destination, entries, exclusion)) return;
+  for await (const snapshot of force ? run.completeSnapshots() : []) {
+    const other = excluding(snapshot, exclusion.patterns);
+    if (await compareIfEqual(destination, other.entries, other.exclusion))
+      return destination.allow(signaturesOf(other.entries));
+  }
   throw new MtError(
     'DESTINATION_EXISTS',
     `${directory} is not known to hold a snapshot of ${run.groupId}`,
-    'Name a new directory. If this one is an exact copy of a snapshot, update it to that snapshot first.',
+    force
+      ? 'It equals no snapshot of which the group has every file. Name a new directory.'
+      : withCommand('Name a new directory. If this one is an exact copy of another snapshot, add ', '--force', '.'),
   );
+}
+
+/** Removes and replaces first, because on a disk that ignores case an old name may block a new one. */
+async function install(
+  missing: readonly SnapshotEntry[],
+  { removals }: Plan<Found>,
+  installer: Installer,
+  { directory, changes }: Run,
+): Promise<void> {
+  const staged = new Map(missing.map((entry) => [entry.path, entry]));
+  // A new directory moves with its descendants.
+  const outermost = [...staged.keys()].filter((path) => !staged.has(parentOf(path)));
+  const paths = [...new Set([...removals.keys()].reverse().concat(outermost))];
+  for (const path of paths) {
+    const entry = staged.get(path);
+    const isDone = entry ? await installer.install(entry, `${STAGED_TREE}/${path}`) : await installer.vacate(path);
+    if (!isDone) throw changes.refusal([...installer.refused]);
+  }
+  const parents = [...new Set(paths.map(parentOf))].map((path) => join(directory.path, path));
+  await flush(directory.path, [], parents.filter(existsSync));
+}
+
+async function clearStaging({ directory, transfers }: Run): Promise<void> {
+  await transfers.discardStaging(join(directory.path, STAGING), new Set());
+  await using staging = await directory.enter(STAGING);
+  for (const name of await readdir(staging.root))
+    if (name !== LOCK_NAME) await rm(staging.at(name), { recursive: true, force: true });
+}
+
+/** Records the snapshot. Excluded paths were not touched, so what was written there earlier stays known. */
+function recordFinished(destination: Destination, entries: readonly SnapshotEntry[], exclusion: Exclusion): void {
+  for (const [path, signatures] of destination.recorded)
+    if (!exclusion.matches(path, !/^(file|executable|link) /.test(signatures[0]!))) destination.recorded.delete(path);
+  destination.allow(signaturesOf(entries));
+  destination.save({ unfinished: null });
+}
+
+function makeWithParents(path: string, umask: number | undefined): void {
+  if (existsSync(path) || path === dirname(path)) return;
+  makeWithParents(dirname(path), umask);
+  // `recursive` accepts a directory that another run has just made.
+  if (mkdirSync(path, { recursive: true })) applyNewModes(path, newModesIn(path, umask));
 }
 
 function requireSources(entries: readonly SnapshotEntry[], { copies, groupId }: SnapshotPorts): void {
@@ -167,9 +249,9 @@ function requireSources(entries: readonly SnapshotEntry[], { copies, groupId }: 
 }
 
 /** Refuses a new name that this disk takes for one that stays, such as `README` beside `readme`. */
-function requireNoTwins(missing: readonly SnapshotEntry[], staying: ReadonlySet<string>, root: string): void {
-  const byFolded = new Map([...staying].map((path) => [path.toLowerCase(), path]));
-  for (const { path } of missing) {
+function requireNoTwins({ missing, current }: Plan<Found>, root: string): void {
+  const byFolded = new Map([...current.keys()].map((path) => [path.toLowerCase(), path]));
+  for (const path of missing) {
     const twin = byFolded.get(path.toLowerCase());
     if (twin && statOrNull(join(root, path))?.ino === statOrNull(join(root, twin))?.ino)
       throw new MtError('FILE_EXISTS', `This disk confuses "${path}" with "${twin}"`);
@@ -182,41 +264,10 @@ function withAncestors(some: readonly SnapshotEntry[], all: readonly SnapshotEnt
   return all.filter(({ path }) => paths.has(path));
 }
 
-function signaturesOf(entries: readonly SnapshotEntry[]): Map<string, Signature> {
-  return new Map(entries.map((entry) => [entry.path, signatureOf(entry)]));
-}
-
 function notEmpty(directory: string): MtError {
   return new MtError(
     'DESTINATION_EXISTS',
     `${directory} is not an empty directory`,
     withCommand('Name a new one. If it holds a snapshot, add ', '--update', ', or --check to compare.'),
-  );
-}
-
-/** Compares a directory with a snapshot. @throws MtError INTEGRITY, naming the differences. */
-export async function checkSnapshot(
-  entries: readonly SnapshotEntry[],
-  directory: string,
-  hashing: Hashing,
-): Promise<void> {
-  const unseen = signaturesOf(entries);
-  const expectedAt = (path: string): Signature[] => (unseen.has(path) ? [unseen.get(path)!] : []);
-  const differences: string[] = [];
-  for (const { path, signature } of await scanTree(directory, expectedAt, hashing)) {
-    const isExpected = unseen.delete(path);
-    if (signature === null && path !== '.mt-kept') differences.push(`${path} (${isExpected ? 'differs' : 'extra'})`);
-  }
-  for (const path of unseen.keys()) differences.push(`${path} (missing)`);
-  if (differences.length === 0) return;
-  const message = `${directory} differs from the snapshot: ${listed(differences)}`;
-  throw new MtError(
-    'INTEGRITY',
-    message,
-    withCommand(
-      'For an exact copy, download into a new directory, or replace --check with ',
-      '--update',
-      '. Changed or added files also need --force.',
-    ),
   );
 }

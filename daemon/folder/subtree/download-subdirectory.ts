@@ -1,257 +1,282 @@
-// `mt download_file <group_id> <path>/`: fetches a subdirectory of a group's tree once. Small files travel in batches,
-// and the others are ordinary downloads. All become shares, so a second run fetches only what is missing or newer, and
-// never replaces an edited file without --force.
+// `mt download_file <group_id> <path>/`: fetches a subdirectory of a group's tree once. Each file is installed as it
+// arrives, and becomes a share. Files that the group lacks stay, and the user's changes are refused last.
 
-import { hash as digest } from 'node:crypto';
-import { mkdir, realpath, rm, stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
-import * as fastq from 'fastq';
+import { type BigIntStats, symlinkSync, unlinkSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { prefixReason } from '../../../codec/causes/causes.ts';
-import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { fileNameOfPath, join as joinNames, parentOf } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
-import type { Params, Result } from '../../../codec/wire/rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import { allSettled } from '../../base/system/concurrently.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
-import { sameBytes } from '../../base/system/same-bytes.ts';
-import type { DataPlane } from '../../network/flow/ports.ts';
-import type { TrackerClient } from '../../network/trackers/client.ts';
-import { shareDownloaded } from '../../transfers/shares/bulk-shares.ts';
-import type { Shares } from '../../transfers/shares/registry.ts';
-import { fixedRuleOf } from '../rules/ignore.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
+import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
+import { isUntouched } from '../../transfers/download/newer-version.ts';
+import { isSameSignature, type Plan, type Signature } from '../core/download-plan.ts';
+import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
+import { chooseRoot, runningDownloads, type SubdirectoryRequest, stagingName } from './choose-root.ts';
+import { Destination } from './destination.ts';
+import { shareFor } from './download-single.ts';
 import { isSmall } from './fetch-contents.ts';
-import { statOrNull } from './scan-tree.ts';
-import { type NamedFile, SmallFiles } from './small-files.ts';
-import type { TreeDownloads } from './tree-downloads.ts';
+import { kindOf, signatureOf, signaturesOf, statOrNull } from './inspect.ts';
+import { Installer } from './installer.ts';
+import { LocalChanges } from './local-changes.ts';
+import { downloadEach, isObstructed } from './ordinary-downloads.ts';
+import type { DownloadPorts } from './ports.ts';
+import type { Found } from './scan-tree.ts';
+import { StagedFiles } from './staged-files.ts';
+import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
+import type { Turn } from './tree-downloads.ts';
 import { TreeProgress } from './tree-progress.ts';
 import {
-  destinationExistsError,
+  applyNewModes,
+  joinWarnings,
+  listed,
   makeDirectory,
-  makeExecutable,
+  type NamedEntry,
   type SubtreeEntry,
   screenEntries,
+  storableEntries,
   totalSize,
-  writeSubtree,
 } from './write-subtree.ts';
 
-type Request = Params<ControlApi, 'download_subdirectory'>;
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
-type Outcome = { -readonly [K in 'state' | 'warning']: Fetched[K] };
+type Outcome = Pick<Fetched, 'state' | 'warning' | 'up_to_date'>;
 
-/** Each download waits for the trackers, which commit concurrent commands together. */
-const DOWNLOADS_AT_ONCE = 8;
+/** The resolution of times on FAT. exFAT's is 10 ms at best, by which such disks are recognised. */
+const COARSE_TIME_MS = 2_000;
 
-/** The dependencies for a one-time download of a group's directory. */
-export interface SubdirectoryPorts {
-  readonly transfers: DataPlane;
-  readonly client: TrackerClient;
-  readonly shares: Shares;
-  readonly trees: TreeDownloads;
-  readonly signal: AbortSignal;
-  /** Returns where this daemon has some version of the group's file. */
-  copyOf(fileName: string): { path: string | undefined; isOutdated: boolean };
-  onProgress(event: TreeProgressEvent): void;
-}
-
-interface Run extends SubdirectoryPorts {
-  readonly request: Request;
-  readonly root: DirectoryHandle;
+interface Start extends DownloadPorts, Turn {
+  readonly request: SubdirectoryRequest;
+  readonly directory: DirectoryHandle;
+  readonly changes: LocalChanges;
   readonly progress: TreeProgress;
-  readonly outcome: Outcome;
-  /** Errors that concern one file only. */
-  readonly failures: MtError[];
 }
 
 /**
  * Downloads a subdirectory's files.
  * @param below the directory's descendants, sorted, with their paths in the group.
- * @throws MtError with the code of the first file that failed, after the other files were fetched;
+ * @throws MtError for the user's changes or the first file that failed, after the other files were fetched;
  * NodeJS.ErrnoException
  */
 export async function downloadSubdirectory(
   below: readonly SubtreeEntry[],
-  request: Request,
-  ports: SubdirectoryPorts,
+  request: SubdirectoryRequest,
+  ports: DownloadPorts & { onProgress(event: TreeProgressEvent): void },
 ): Promise<Fetched> {
-  const { group_id, path } = request;
-  const { allowed, refusals } = screenEntries(
+  const { group_id, path, force } = request;
+  const { allowed: entries, refusals } = screenEntries(
     below.map((entry) => ({ ...entry, fileName: fileNameOfPath(entry.path), path: entry.path.slice(path.length + 1) })),
   );
-  const files = allowed.filter(({ kind }) => kind === 'file' || kind === 'bundle');
-  const destination = await makeRoot(request, (directory) => isEarlierCopy(directory, files, request, ports));
-  await using root = await DirectoryHandle.reopen({ path: destination, inode: null });
-  const size = totalSize(files);
+  const { root, warning } = await chooseRoot({ ...ports, request, entries });
+
+  await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
+  const size = totalSize(entries);
   using progress = new TreeProgress(size, ports.onProgress);
-  const outcome: Outcome = { state: 'complete', warning: null };
-  const failures: MtError[] = [];
-  await ports.trees.run(group_id, destination, async () => {
-    // A destination that is up to date may be read-only. Otherwise `fetchFiles` reports the error.
-    await makeStaging(destination, request).catch(() => {});
-    const fetch = (): Promise<void> => fetchFiles(files, { ...ports, request, root, progress, outcome, failures });
-    await writeSubtree(allowed, { root: destination, isNew: false, fetch });
-    await rm(root.at(stagingName(request)), { recursive: true, force: true });
-  });
-  const [failure] = failures;
-  if (failure) {
-    const lead = `${failures.length} of ${files.length} files could not be fetched: `;
-    throw new MtError(failure.code, prefixReason(lead, failure.reason), failure.advice);
-  }
+  const changes = new LocalChanges(directory.path, { ...ports, force, refusesInFolder: false });
+  const outcome = await ports.trees.run({ ...ports, directory, progress }, (turn) =>
+    synchronize(entries, { ...ports, ...turn, request, directory, changes, progress }).catch((error: unknown) => {
+      throw changes.explain(error);
+    }),
+  );
+
   const [refusal] = refusals;
   const count = refusals.length === 1 ? '1 path' : `${refusals.length} paths`;
-  if (refusal) outcome.warning = `Left out ${count}, such as ${path}/${refusal.path}: ${refusal.reason}`;
-  const totals = { files: files.length, size, bytes_fetched: progress.bytesFetched };
-  return { group_id, file_name: fileNameOfPath(path), path, destination, ...totals, ...outcome };
-}
-
-async function fetchFiles(files: readonly NamedFile[], run: Run): Promise<void> {
-  const { request, outcome } = run;
-  const running = runningDownloads(request, run);
-  const batched: NamedFile[] = [];
-  const single: NamedFile[] = [];
-  for (const file of files) {
-    if (await timeSliced(() => isCurrent(file, run))) complete(file, run);
-    // Only an ordinary download goes on without its command.
-    else if (isSmall(file) && file.hash && !request.detach && !running.has(file.fileName)) batched.push(file);
-    else single.push(file);
-  }
-  if (batched.length + single.length === 0) return;
-  await makeStaging(run.root.path, request);
-  await using staging = await run.root.enter(stagingName(request));
-  using small = new SmallFiles({
-    ...run,
-    staging,
-    groupId: request.group_id,
-    peer: request.peer,
-    share: async (downloaded) => {
-      const warning = await shareDownloaded(run, request.group_id, downloaded);
-      outcome.warning ??= warning;
-    },
-  });
-  // Concurrently, so that a small file without a source does not hold up the large ones.
-  await allSettled([small.fetch(batched).then((declined) => downloadEach(declined, run)), downloadEach(single, run)]);
-}
-
-/** Reports whether the destination has the listed version, as far as the daemon's records and a stat show. */
-function isCurrent({ path, fileName, hash }: NamedFile, { request, root, shares, copyOf }: Run): boolean {
-  const destination = join(root.path, path);
-  const copy = copyOf(fileName);
-  const fetchesAgain = request.force && !request.update;
-  const stats = !fetchesAgain && copy.path === destination && !copy.isOutdated && statOrNull(destination);
-  if (!stats) return false;
-  const record = shares.record({ groupId: request.group_id, fileName });
-  if (record?.path !== destination) return true; // a folder has it
-  if (record.corrupt) return false;
-  // A stat shows no change inside a bundle, so its download decides.
-  if (record.tree && request.force) return false;
-  // The event about a newer version, or the periodic check for edits, may still be to come.
-  return (
-    (!hash || sameBytes(record.manifestHash, hash)) && (Boolean(record.tree) || sameFile(identityOf(stats), record))
-  );
-}
-
-/** Sets a file's mode, also if an earlier run fetched it: its download may have finished without the command. */
-function complete(file: NamedFile, { root, progress }: Run): void {
-  if (file.kind === 'file' && file.executable) makeExecutable(join(root.path, file.path));
-  progress.complete(file);
-}
-
-async function downloadEach(files: readonly NamedFile[], run: Run): Promise<void> {
-  const queue: fastq.queueAsPromised<NamedFile, void> = fastq.promise(async (file: NamedFile): Promise<void> => {
-    try {
-      await downloadOne(file, run);
-    } catch (error) {
-      if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED', 'NO_SUCH_FILE', 'INTEGRITY')) {
-        // Any other error would repeat for every file.
-        queue.kill();
-        throw error;
-      }
-      run.failures.push(error);
-    } finally {
-      run.progress.downloads.delete(file.path);
-    }
-  }, DOWNLOADS_AT_ONCE);
-  await Promise.all(files.map((file) => queue.push(file)));
-}
-
-async function downloadOne(file: NamedFile, run: Run): Promise<void> {
-  const { request, progress, outcome, signal } = run;
-  const { group_id, detach, peer, update } = request;
-  signal.throwIfAborted();
-  // A download of an earlier run may have finished meanwhile.
-  if (isCurrent(file, run)) return complete(file, run);
-  const destination = join(run.root.path, file.path);
-  const found = statOrNull(destination);
-  // A download would put the file inside a directory, or inside the target of a symlink.
-  if (found && (file.kind === 'file' ? !found.isFile() : found.isSymbolicLink()))
-    throw destinationExistsError(destination);
-  const copy = run.copyOf(file.fileName);
-  // Without `force` a download refuses a file that the daemon has in another place.
-  const force = request.force || (!found && !copy.isOutdated && copy.path !== undefined);
-  const onProgress = (row: DownloadRow): void => {
-    progress.advance(file.path, Math.min(row.bytes_done, file.size));
-    progress.downloads.set(file.path, row);
+  const leftOut = refusal ? `Left out ${count}, such as ${path}/${refusal.path}: ${refusal.reason}.` : null;
+  return {
+    group_id,
+    file_name: fileNameOfPath(path),
+    path,
+    destination: root,
+    files: entries.filter(({ hash }) => hash).length,
+    size,
+    bytes_fetched: progress.bytesFetched,
+    ...outcome,
+    ...changes.report(),
+    warning: joinWarnings(warning, leftOut, outcome.warning),
   };
-  const params = { group_id, file_name: file.fileName, destination, force, detach, peer, update };
-  const bytesBefore = progress.bytesDone;
-  const result = await run.transfers.download(params, { signal, onProgress }).catch((error: unknown) => {
-    // While the tree advances, this file's source may only be busy with the other files.
-    if (isMtError(error, 'NO_SEEDERS') && progress.bytesDone > bytesBefore) return null;
-    throw error;
+}
+
+async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Outcome> {
+  const { request, directory, changes } = start;
+  using lock = await start.lock();
+  const destination = await Destination.open(
+    { path: directory.path, kind: 'subdirectory', source: request.path },
+    start,
+  );
+  const { entries, warning } = storableEntries(all, destination.features());
+  const wanted = signaturesOf(entries);
+  const plan = await planSubdirectory(destination, wanted, start);
+  const { removals } = plan;
+  for (const [removal] of removals.values()) {
+    const { content } = removal!.entry;
+    if (content) start.offers.own.set(content.hash, content);
+  }
+
+  const staging = stagingName(request);
+  using installer = new Installer({ ...start, lock, staging, wanted, removals });
+  const run: SubdirectoryRun = {
+    ...start,
+    staging,
+    destination,
+    removals,
+    installer,
+    lock,
+    modes: newModesIn(directory.path, request.umask),
+    peer: request.peer,
+    failures: [],
+    state: 'complete',
+    warning: null,
+  };
+  await keepCurrent(entries, plan, run);
+
+  const missing = entries.filter(({ path }) => !plan.current.has(path));
+  if (!changes.mayMove) for (const path of plan.changed) installer.refused.add(path);
+  if (missing.length > 0) {
+    lock.check();
+    makeDirectory(join(directory.path, staging), { mode: 0o700 });
+    destination.allow(wanted);
+    destination.save({}, { isDurable: true });
+    await writeEntries(missing, run);
+    // A replaced file may have been the copy of a removed one, on which others must no longer count.
+    if (removals.size > 0) start.shares.versions.check(0).catch(() => {});
+    lock.check();
+  }
+
+  const failure = failureOf(entries, changes, run);
+  destination.save(failure || run.state !== 'complete' ? {} : { verifiedAtMs: Date.now() });
+  if (lock.isHeld) await rm(directory.at(staging), { recursive: true, force: true });
+  if (failure) throw failure;
+  return { state: run.state, warning: joinWarnings(warning, run.warning), up_to_date: missing.length === 0 };
+}
+
+async function planSubdirectory(
+  destination: Destination,
+  wanted: ReadonlyMap<string, Signature>,
+  { request, shares, groupId }: Start,
+): Promise<Plan<Found>> {
+  const update = request.update ?? false;
+  const fetchesAgain = request.force && !update;
+
+  // A share of the wanted version is not read again, if a stat shows that nothing has touched it.
+  const trusted = async (path: string, stats: BigIntStats): Promise<Signature | null> => {
+    const record = shares.record({ groupId, fileName: fileNameOfPath(`${request.path}/${path}`) });
+    if (fetchesAgain || record?.path !== join(destination.root, path) || record.corrupt) return null;
+    const signature = `${kindOf(stats)} ${hexOf(record.manifestHash)}`;
+    if (!isSameSignature(signature, wanted.get(path))) return null;
+    if (record.tree) return (await isUntouched(record)) ? signature : null;
+
+    const marginMs = stats.ctimeNs % 10_000_000n === 0n ? COARSE_TIME_MS : 0;
+    const isOlder = Number(stats.ctimeMs) + marginMs < (destination.written?.verifiedAtMs ?? 0);
+    return isOlder && stats.isFile() && sameFile(identityOf(stats), record) ? signature : null;
+  };
+  return await destination.plan({ wanted, update, trusted, fetchesAgain, skipsExtras: true, comparesModes: false });
+}
+
+/** Gives the files that have the wanted content their executable bit and their share, where those are missing. */
+async function keepCurrent(
+  entries: readonly NamedEntry[],
+  { current }: Plan<Found>,
+  run: SubdirectoryRun,
+): Promise<void> {
+  const { destination } = run;
+  const unshared: ServableShare[] = [];
+  for (const entry of entries) {
+    const found = current.get(entry.path);
+    if (!found) continue;
+    await timeSliced(() => {
+      // A bit that the user has set stays.
+      const followsGroup = entry.executable || destination.recorded.get(entry.path)?.includes(found.signature!);
+      if (found.signature !== signatureOf(entry) && followsGroup && destination.features()?.hasModes && run.lock.isHeld)
+        setPermissions(run.installer.at(entry.path), { bits: null, executable: entry.executable });
+      const added = found.content && shareFor(entry.fileName, entry.hash!, found.content, run);
+      if (added) unshared.push(added);
+      complete(entry, run);
+    });
+  }
+  await share(unshared, run);
+}
+
+/** Writes directories, then files, then symlinks, so that nothing is written through a symlink. */
+async function writeEntries(missing: readonly NamedEntry[], run: SubdirectoryRun): Promise<void> {
+  const { installer, removals } = run;
+  const blocked = new Set<string>();
+  for (const entry of missing) {
+    const { path, kind } = entry;
+    const isRefused = removals.get(path)?.some((removal) => installer.refused.has(removal.entry.path));
+    if (isRefused || blocked.has(parentOf(path))) blocked.add(path);
+    else if (kind === 'directory' && !(await writeDirectory(entry, run))) blocked.add(path);
+  }
+
+  const writable = missing.filter(({ path }) => !blocked.has(path));
+  await using staging = await run.directory.enter(run.staging);
+  const files = writable.filter(({ hash }) => hash);
+  await fetchFiles(files, staging, run);
+
+  for (const entry of writable.filter(({ kind }) => kind === 'link')) {
+    // It is made beside its place: that may be on another disk, and Windows needs to see what kind its target is.
+    const temporary = joinNames(parentOf(entry.path), `${TEMPORARY_PREFIX}link`);
+    const discard = (): void => {
+      if (statOrNull(installer.at(temporary))) unlinkSync(installer.at(temporary));
+    };
+    discard();
+    symlinkSync(entry.target.normalize(), installer.at(temporary));
+    if (await installer.install(entry, temporary).finally(discard)) complete(entry, run);
+  }
+}
+
+async function writeDirectory(entry: NamedEntry, run: SubdirectoryRun): Promise<boolean> {
+  const { installer, removals } = run;
+  const isThere = !removals.has(entry.path) && statOrNull(installer.at(entry.path))?.isDirectory();
+  if (!isThere && !(await installer.vacate(entry.path))) return false;
+  if (makeDirectory(installer.at(entry.path))) applyNewModes(installer.at(entry.path), run.modes);
+  complete(entry, run);
+  return true;
+}
+
+async function fetchFiles(files: readonly NamedEntry[], staging: DirectoryHandle, run: SubdirectoryRun): Promise<void> {
+  const running = runningDownloads(run);
+  const { staged = [], ordinary = [] } = Object.groupBy(files, (file) => {
+    // A file has one ordinary download at a time, and only that goes on without its command.
+    const busyAt = running.get(file.fileName);
+    if (busyAt) return busyAt === join(run.directory.path, file.path) ? 'ordinary' : 'staged';
+    if (run.request.detach) return 'ordinary';
+    // What is in the way stays until its successor has arrived.
+    return isSmall(file) || isObstructed(file, run) ? 'staged' : 'ordinary';
   });
-  if (!result) return downloadOne(file, run);
-  progress.bytesFetched += result.bytes_fetched ?? 0;
-  outcome.warning ??= result.warning;
-  if (result.state === 'complete') complete(file, run);
-  else outcome.state = 'downloading';
+  const stage = async (some: readonly NamedEntry[]): Promise<void> => {
+    const declined = some.length === 0 ? [] : await new StagedFiles(run, staging).fetch(some);
+    await downloadEach(declined, run, (_, error) => run.failures.push(error));
+  };
+
+  // Concurrently, so that a small file without a source does not hold up the large ones.
+  const busy: NamedEntry[] = [];
+  await allSettled([stage(staged), downloadEach(ordinary, run, (file) => busy.push(file))]);
+  await stage(busy);
 }
 
-/** Returns the destinations of the group's unfinished downloads, by file name. */
-function runningDownloads({ group_id }: Request, { transfers }: SubdirectoryPorts): Map<string, string> {
-  const rows = transfers
-    .list()
-    .filter((row) => row.group_id === group_id && ['downloading', 'paused'].includes(row.state));
-  return new Map(rows.map((row) => [row.file_name, row.destination]));
-}
+/** Returns the error for the files that are not as wanted at the end of a run. */
+function failureOf(entries: readonly NamedEntry[], changes: LocalChanges, run: SubdirectoryRun): MtError | null {
+  const { installer, failures, shares, groupId, directory } = run;
+  const refused = [...installer.refused].sort();
+  const isCorrupt = (path: string): boolean => {
+    const record = shares.record({ groupId, fileName: fileNameOfPath(`${run.request.path}/${path}`) });
+    return record?.path === join(directory.path, path) && Boolean(record.corrupt);
+  };
+  if (!refused.every(isCorrupt)) return changes.refusal(refused);
+  if (refused.length > 0) {
+    const advice = withCommand('The daemon repairs them once a source is online. Or add ', '--force', '.');
+    return new MtError('ALREADY_DOWNLOADED', `Files in ${directory.path} are corrupt: ${listed(refused)}`, advice);
+  }
 
-/** Returns the name of the staging directory, which also marks the destination of an interrupted run. */
-function stagingName({ group_id, path }: Request): string {
-  return `.mt-tmp-${digest('sha256', `${group_id}/${path}`).slice(0, 16)}`;
-}
-
-function makeStaging(root: string, request: Request): Promise<void> {
-  return makeDirectory(join(root, stagingName(request)), { mode: 0o700 });
-}
-
-function isEarlierCopy(
-  directory: string,
-  files: readonly NamedFile[],
-  request: Request,
-  ports: SubdirectoryPorts,
-): boolean {
-  if (statOrNull(join(directory, stagingName(request)))) return true;
-  const running = runningDownloads(request, ports);
-  return files.some(({ fileName, path }) => {
-    const record = ports.shares.record({ groupId: request.group_id, fileName });
-    return [ports.copyOf(fileName).path, record?.path, running.get(fileName)].includes(join(directory, path));
-  });
-}
-
-/**
- * Creates the destination directory, and returns its path. An existing directory, or one with a closing slash, receives
- * the subdirectory under its own name, unless it is an earlier copy of it.
- */
-async function makeRoot({ destination, path }: Request, isEarlier: (directory: string) => boolean): Promise<string> {
-  if (destination.endsWith('/') && !(await stat(destination).catch(() => null))) await mkdir(destination);
-  const isDirectory = (await stat(destination).catch(() => null))?.isDirectory();
-  const isParent = isDirectory && !isEarlier(await realpath(destination));
-  const rule = isParent ? fixedRuleOf(basename(path)) : null;
-  if (rule !== null)
-    throw new MtError('INVALID_NAME', `${rule} is never written from a group`, 'Name a new directory for it.');
-  const named = isParent ? join(destination, basename(path)) : destination;
-  const root = join(await realpath(dirname(named)), basename(named));
-  await makeDirectory(root);
-  return root;
+  const [first] = failures;
+  if (!first) return null;
+  const lead = `${failures.length} of ${entries.filter(({ hash }) => hash).length} files could not be fetched: `;
+  return new MtError(first.code, prefixReason(lead, first.reason), first.advice);
 }

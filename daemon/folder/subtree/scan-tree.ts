@@ -1,122 +1,151 @@
-// Reads a directory for a comparison with snapshots. It follows no symlink, and reads only the paths that are expected.
+// Lists a download's destination for the planner. It follows no symlink, and reads only the paths that are expected.
 
-import { type BigIntStats, constants, lstatSync, readFileSync, readlinkSync } from 'node:fs';
+import type { BigIntStats } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { encodeManifest } from '../../../codec/content/manifest.ts';
-import { nullOn } from '../../../codec/errors.ts';
-import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
-import { HAS_MODES } from '../../../codec/system/base/users.ts';
-import { portableTarget } from '../../../codec/system/files/symlinks.ts';
+import { join as joinNames, leafName } from '../../../codec/group-path.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
-import { attributesOf } from '../../base/system/attributes.ts';
-import { identityOf } from '../../base/system/file-identity.ts';
-import { hexOf } from '../../base/system/hex.ts';
-import type { FileHasher } from '../../storage/disk/hash.ts';
-import { type HashedManifest, hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
-import type { HashedFile } from '../../storage/local-content/holder.ts';
-import { openUpload } from '../../transfers/shares/upload-source.ts';
-import type { SubtreeEntry } from './write-subtree.ts';
+import { hasDatabaseLog, SIDECAR_ENDINGS } from '../../storage/disk/sqlite-logs.ts';
+import type { Scanned, Signature } from '../core/download-plan.ts';
+import { type Hashing, type Inspected, ignoredAs, inspect, isUntouched, statOrNull, UNREAD } from './inspect.ts';
 
-/** What a path holds: `directory`, `link TARGET`, `file HASH`, `executable HASH` or `bundle HASH`. It is stored. */
-export type Signature = string;
+const DIRECTORY: Inspected = { signature: 'directory', content: null };
 
-export interface Hashing {
-  readonly hasher: FileHasher;
-  readonly signal: AbortSignal;
-}
-
-export type HashedCopy = HashedFile & HashedManifest;
-
-interface Inspected {
-  /** null: it is none of the expected ones. */
-  readonly signature: Signature | null;
-  readonly content: HashedCopy | null;
-}
-
-export interface Found extends Inspected {
-  /** Relative, in NFC. */
-  readonly path: string;
-  /** Relative, as this disk spells it. */
+export interface Found extends Scanned, Inspected {
+  /** Relative, as this disk spells it. `path` is as the group does. */
   readonly diskPath: string;
+  /** It is a database with a log. Its sidecar files are not listed. */
+  readonly hasLog: boolean;
 }
 
-const UNEXPECTED: Inspected = { signature: null, content: null };
-
-export function signatureOf({ kind, hash, executable, target }: SubtreeEntry): Signature {
-  if (kind === 'directory') return kind;
-  if (kind === 'link') return `link ${target.normalize()}`;
-  return `${kind === 'file' && executable && HAS_MODES ? 'executable' : kind} ${hexOf(hash!)}`;
+export interface ScanOptions {
+  readonly wanted: ReadonlyMap<string, Signature>;
+  readonly recorded?: ReadonlyMap<string, readonly Signature[]>;
+  /** Leaves out the entries that are not wanted, unless they are in the way of one that is. */
+  readonly skipsExtras?: boolean;
+  isExcluded?(path: string, isDirectory: boolean): boolean;
+  /** Returns the signature of an entry that need not be read. */
+  trusted?(path: string, stats: BigIntStats): Promise<Signature | null>;
+  /** Ends the scan after this entry. A wrong directory may be huge. */
+  stopsAt?(entry: Found): boolean | Promise<boolean>;
 }
 
-/** Lists what is below `root`, parents first. An unexpected directory is listed without its descendants. */
-export async function scanTree(
-  root: string,
-  expectedAt: (path: string) => readonly Signature[],
-  hashing: Hashing,
-): Promise<Found[]> {
-  const all: Found[] = [];
-  const visit = async (prefix: string): Promise<void> => {
-    const names = new Set((await readdir(join(root, prefix))).sort());
-    for (const name of names) {
-      const diskPath = prefix + name;
-      const path = diskPath.normalize();
-      const isSecondSpelling = name !== name.normalize() && names.has(name.normalize());
-      const inspected = await inspect(join(root, diskPath), isSecondSpelling ? [] : expectedAt(path), hashing);
-      all.push({ path, diskPath, ...inspected });
-      if (inspected.signature === 'directory') await visit(`${diskPath}/`);
-    }
-  };
-  await visit('');
-  return all;
+type Place = Pick<Found, 'path' | 'diskPath'>;
+
+interface Scan extends ScanOptions {
+  readonly found: Found[];
+  byFolded?: Map<string, string>;
+  isStopped: boolean;
 }
 
-/** Finds out which of the expected signatures a path has. It reads the content: an edit can keep size and mtime. */
-export async function inspect(path: string, expected: readonly Signature[], hashing: Hashing): Promise<Inspected> {
-  hashing.signal.throwIfAborted();
-  if (expected.length === 0) return UNEXPECTED;
-  const match = (signature: Signature, content: HashedCopy | null = null): Inspected =>
-    expected.includes(signature) ? { signature, content } : UNEXPECTED;
-  const stats = await timeSliced(() => lstatSync(path, { bigint: true }));
-  if (stats.isSymbolicLink()) return match(`link ${portableTarget(readlinkSync(path)).normalize()}`);
-  if (stats.isFile()) {
-    const content =
-      stats.size <= SMALL_FILE_BYTES_MAX
-        ? { path, ...identityOf(stats), ...hashSmallFile(path) }
-        : await hashCopy(path, hashing);
-    const kind = attributesOf(stats).isExecutable ? 'executable' : 'file';
-    return content ? match(`${kind} ${content.hash}`, content) : UNEXPECTED;
+/** Scans one directory during one run. A file is read once, however many scans the run needs. */
+export class TreeScanner {
+  /** A bundle's hash in the group, by its hash on a disk that has lost its executable bits. */
+  readonly aliases = new Map<string, string>();
+  readonly #root: string;
+  readonly #hashing: Hashing;
+  readonly #cache = new Map<string, { stats: BigIntStats; inspected: Inspected }>();
+
+  constructor(root: string, hashing: Hashing) {
+    this.#root = root;
+    this.#hashing = hashing;
   }
-  if (!stats.isDirectory()) return UNEXPECTED;
-  const content = expected.some((one) => one.startsWith('bundle ')) ? await hashCopy(path, hashing) : null;
-  const bundle = content && match(`bundle ${content.hash}`, content);
-  return bundle?.signature ? bundle : match('directory');
-}
 
-export function hashSmallFile(path: string): HashedManifest {
-  // O_NONBLOCK: a named pipe may have taken the file's place.
-  using file = openDescriptor(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-  return hashBytes(readFileSync(file.fd));
-}
+  /** Lists what is below the root, parents first. */
+  async scan(options: ScanOptions): Promise<Found[]> {
+    const scan: Scan = { ...options, found: [], isStopped: false };
+    await this.#visit({ path: '', diskPath: '' }, await readdir(this.#root), scan);
+    return scan.found;
+  }
 
-/** Hashes a file or a bundle. @returns null if it changes meanwhile, or has entries that no bundle can have. */
-export function hashCopy(path: string, { hasher, signal }: Hashing): Promise<HashedCopy | null> {
-  const hash = async (): Promise<HashedCopy | null> => {
-    const source = await openUpload(path, signal);
-    try {
-      const { content, identity, tree, treeSize } = source;
-      const read = await hasher.hash({ handle: content, sizeBytes: identity.sizeBytes, signal, onProgress: () => {} });
-      await source.requireUnchanged();
-      const manifest = encodeManifest(treeSize === undefined ? read : { ...read, treeSize });
-      return { path, ...identity, tree, ...withManifestHash(manifest) };
-    } finally {
-      await source.close();
+  /** Reads a file, a symlink or a bundle. */
+  async read(
+    diskPath: string,
+    expected: readonly Signature[] = [],
+    stats = statOrNull(join(this.#root, diskPath)),
+  ): Promise<Inspected> {
+    if (!stats) return UNREAD;
+    const cached = this.#cache.get(diskPath);
+    if (cached && isUntouched(cached.stats, stats)) return cached.inspected;
+
+    const inspected = await inspect(join(this.#root, diskPath), this.#hashing, (hash) =>
+      expected.includes(`bundle ${this.aliases.get(hash) ?? hash}`),
+    );
+    if (stats.isFile()) this.#cache.set(diskPath, { stats, inspected });
+    const alias = inspected.content && this.aliases.get(inspected.content.hash);
+    return alias ? { ...inspected, signature: `bundle ${alias}` } : inspected;
+  }
+
+  async #visit(parent: Place, listing: string[], scan: Scan): Promise<void> {
+    const names = new Set(listing.sort());
+    const skipsExtras = scan.skipsExtras && (parent.path === '' || scan.wanted.get(parent.path) === 'directory');
+    for (const name of names) {
+      if (scan.isStopped) return;
+      this.#hashing.signal.throwIfAborted();
+      const path = this.#pathOf(parent, name, names, scan);
+      if (skipsExtras && !scan.wanted.has(path)) continue;
+      const entry = await this.#examine({ path, diskPath: joinNames(parent.diskPath, name) }, names, scan);
+      if (!entry) continue;
+
+      // A database sorts before its sidecars.
+      if (entry.hasLog) for (const ending of SIDECAR_ENDINGS) names.delete(name + ending);
+      scan.found.push(entry);
+      if (await scan.stopsAt?.(entry)) scan.isStopped = true;
+      else if (entry.signature === 'directory') await this.#visit(entry, await this.#list(entry, scan), scan);
     }
-  };
-  return hash().catch(nullOn('INVALID_ARGUMENT', 'INVALID_NAME'));
+  }
+
+  /** Lists a directory. One that the user has added is a change, whether or not it can be read. */
+  #list({ path, diskPath }: Place, { wanted }: Scan): Promise<string[]> {
+    return readdir(join(this.#root, diskPath)).catch((error: unknown) => {
+      if (errnoOf(error) === 'ENOENT' || (errnoOf(error) === 'EACCES' && !wanted.has(path))) return [];
+      throw error;
+    });
+  }
+
+  /** Returns the path in the group for which a name on the disk stands. */
+  #pathOf(parent: Place, name: string, names: ReadonlySet<string>, scan: Scan): string {
+    const literal = joinNames(parent.path, name);
+    if (scan.wanted.has(literal)) return literal;
+    if (!scan.skipsExtras) return names.has(name.normalize()) ? literal : literal.normalize();
+
+    // Where extras stay, the old spelling of a renamed file would block the new one on a disk that ignores case.
+    scan.byFolded ??= new Map([...scan.wanted.keys()].map((path) => [path.toLowerCase(), path]));
+    const twin = scan.byFolded.get(literal.normalize().toLowerCase());
+    const isSameEntry = twin && !names.has(leafName(twin)) && statOrNull(join(this.#root, twin));
+    return isSameEntry ? twin : literal;
+  }
+
+  async #examine(place: Place, siblings: ReadonlySet<string>, scan: Scan): Promise<Found | null> {
+    const { path, diskPath } = place;
+    const absolute = join(this.#root, diskPath);
+    const stats = await timeSliced(() => statOrNull(absolute));
+    if (!stats) return null;
+
+    const unread: Found = { ...place, ...UNREAD, ignored: null, hasLog: false };
+    const expected = expectedAt(path, scan);
+    if (!scan.wanted.has(path) && scan.isExcluded?.(path, stats.isDirectory()))
+      return { ...unread, ignored: 'excluded' };
+    if (expected.length === 0) {
+      const ignored = ignoredAs(path, absolute, stats.isDirectory());
+      if (ignored) return { ...unread, ignored };
+    }
+    const isOwnLog = (ending: string): boolean =>
+      siblings.has(leafName(diskPath) + ending) && expectedAt(path + ending, scan).length === 0;
+    if (hasDatabaseLog(absolute, isOwnLog)) return { ...unread, hasLog: true };
+
+    const mayBeBundle = expected.some((signature) => signature.startsWith('bundle '));
+    if (stats.isDirectory() && !mayBeBundle) return { ...unread, ...DIRECTORY };
+    if (expected.length === 0) return unread;
+    const signature = await scan.trusted?.(path, stats);
+    const inspected = signature ? { signature } : await this.read(diskPath, expected, stats);
+    const isPlain = stats.isDirectory() && expected.includes('directory') && !expected.includes(inspected.signature!);
+    return { ...unread, ...(isPlain ? DIRECTORY : inspected) };
+  }
 }
 
-export function statOrNull(path: string): BigIntStats | null {
-  return lstatSync(path, { bigint: true, throwIfNoEntry: false }) ?? null;
+function expectedAt(path: string, { wanted, recorded }: ScanOptions): readonly Signature[] {
+  const written = recorded?.get(path) ?? [];
+  return wanted.has(path) ? [wanted.get(path)!, ...written] : written;
 }

@@ -2,25 +2,29 @@
 //
 //   .mt-tmp-snapshot/tree/<path>       finished entries, which the next run hashes again
 //   .mt-tmp-snapshot/<hash>.mt-part    a large content in transfer (transfers/fetch/staged/)
-//   .mt-tmp-snapshot/scratch           a bundle that is being deleted
+//   .mt-tmp-snapshot/scratch-<id>      a bundle that is being deleted
+//   .mt-tmp-snapshot/lock              see directory-lock.ts
 
-import { chmodSync, constants, lstatSync, utimesSync, writeFileSync } from 'node:fs';
-import { cp, readdir, rename, rm } from 'node:fs/promises';
+import { constants, lstatSync, utimesSync, writeFileSync } from 'node:fs';
+import { cp, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { StagedContent } from '../../network/flow/folder-ports.ts';
+import { ifSupported, type NewModes } from '../../storage/disk/permissions.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
+import { isSameSignature } from '../core/download-plan.ts';
+import { type DirectoryLock, STAGING } from './directory-lock.ts';
 import { batchJobs, type Content, contentsOf, flush, isSmall, runJobs, type Transfer } from './fetch-contents.ts';
-import { type Hashing, hashCopy, scanTree, signatureOf, statOrNull } from './scan-tree.ts';
+import { type Hashing, hashCopy, signaturesOf, statOrNull } from './inspect.ts';
+import { TreeScanner } from './scan-tree.ts';
 import type { Offers } from './tree-downloads.ts';
-import { makeDirectory, makeExecutable, writeSubtree } from './write-subtree.ts';
+import { applyNewModes, destinationExistsError, makeDirectory, resetModes } from './write-subtree.ts';
 
-/** The staging directory. A fixed ignore rule matches it, so no snapshot of a folder has it. */
-export const STAGING = '.mt-tmp-snapshot';
 export const STAGED_TREE = `${STAGING}/tree`;
 
 const COPY_OPTIONS = { recursive: true, verbatimSymlinks: true, mode: constants.COPYFILE_FICLONE };
@@ -29,6 +33,8 @@ interface Staging extends Transfer, Hashing {
   readonly root: string;
   readonly copies: LocalCopies;
   readonly offers: Offers;
+  readonly modes: NewModes;
+  readonly lock: DirectoryLock;
   /** By path, the hash of the content that the directory has now. */
   readonly bases: ReadonlyMap<string, string>;
   /** Called for each content of which the trackers may list this daemon as a partial source. */
@@ -41,12 +47,13 @@ interface Staging extends Transfer, Hashing {
  * @param entries sorted by path, with all their ancestors.
  */
 export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: Staging): Promise<void> {
-  const { root, progress, transfers } = staging;
+  const { root, progress, transfers, modes, lock } = staging;
   const tree = join(root, STAGED_TREE);
-  await makeDirectory(join(root, STAGING), { mode: 0o700 });
-  await makeDirectory(tree);
+  makeDirectory(tree);
   const write = (file: SnapshotEntry, bytes: Uint8Array): void => {
+    lock.checkBeforeCreating();
     writeFileSync(join(tree, file.path), bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
+    applyNewModes(join(tree, file.path), modes);
     setTime(join(tree, file.path), file);
     progress.complete(file);
   };
@@ -58,7 +65,18 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
     const swarms = large.map((content) => () => stageLarge(content, staging));
     await runJobs([...batchJobs(small, staging, { write }), ...swarms], staging);
   };
-  await writeSubtree(await resume(entries, staging), { root: tree, isNew: true, fetch });
+
+  const missing = await resume(entries, staging);
+  for (const { path } of missing.filter(({ kind }) => kind === 'directory')) {
+    if (!(await timeSliced(() => makeDirectory(join(tree, path))))) throw destinationExistsError(join(tree, path));
+    applyNewModes(join(tree, path), modes);
+  }
+  await fetch(missing.filter(({ hash }) => hash));
+  // Symlinks come last, so nothing is written through one. A target is as its author's disk spelled it.
+  lock.check();
+  for (const { path, kind, target } of missing)
+    if (kind === 'link') await symlink(target.normalize(), join(tree, path));
+
   const pathsOf = (kind: SnapshotEntry['kind']): string[] =>
     entries.flatMap((entry) => (entry.kind === kind ? join(tree, entry.path) : []));
   const files = pathsOf('file');
@@ -74,18 +92,16 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
 async function resume(entries: readonly SnapshotEntry[], staging: Staging): Promise<SnapshotEntry[]> {
   const tree = join(staging.root, STAGED_TREE);
   const missing = new Map(entries.map((entry) => [entry.path, entry]));
-  const expectedAt = (path: string): string[] => {
-    const entry = missing.get(path);
-    // Symlinks are made again after the files, so that nothing is written through one.
-    return entry && entry.kind !== 'link' ? [signatureOf(entry)] : [];
-  };
-  for (const { path, diskPath, signature, content } of await scanTree(tree, expectedAt, staging)) {
-    if (signature === null) {
-      await rm(join(tree, diskPath), { recursive: true });
+  // Symlinks are made again after the files.
+  const wanted = signaturesOf(entries.filter(({ kind }) => kind !== 'link'));
+  for (const { path, diskPath, signature, content } of await new TreeScanner(tree, staging).scan({ wanted })) {
+    if (!isSameSignature(signature, wanted.get(path))) {
+      await rm(join(tree, diskPath), { recursive: true, force: true });
       continue;
     }
     const entry = missing.get(path)!;
     missing.delete(path);
+    await resetModes(join(tree, diskPath), entry, staging.modes);
     if (!content) continue;
     setTime(content.path, entry);
     staging.progress.complete(entry);
@@ -112,16 +128,13 @@ async function stageLarge(content: Content<SnapshotEntry>, staging: Staging): Pr
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(first.path, bytesDone),
     }));
+  staging.lock.check();
   // The first file comes last, because it takes the staged content itself.
   for (const file of content.files.toReversed()) {
     const path = join(root, STAGED_TREE, file.path);
     if (statOrNull(path)) throw new MtError('FILE_EXISTS', `This disk confuses "${file.path}" with another name`);
     await (file === first ? rename(destination, path) : cp(destination, path, COPY_OPTIONS));
-    if (file.kind === 'file') {
-      // A local copy has its source's mode.
-      chmodSync(path, (lstatSync(path).mode & ~0o111) | 0o200);
-      if (file.executable) makeExecutable(path);
-    }
+    await resetModes(path, file, staging.modes);
     setTime(path, file);
     progress.complete(file);
   }
@@ -158,5 +171,5 @@ function sourceOf({ source, path }: SnapshotEntry): string {
 }
 
 function setTime(path: string, { kind, mtime_ms }: SnapshotEntry): void {
-  if (kind === 'file' && mtime_ms !== null) utimesSync(path, new Date(mtime_ms), new Date(mtime_ms));
+  if (kind === 'file' && mtime_ms !== null) ifSupported(() => utimesSync(path, new Date(mtime_ms), new Date(mtime_ms)));
 }

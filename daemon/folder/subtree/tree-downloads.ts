@@ -1,12 +1,37 @@
 // The running downloads of trees. It gives each directory to one run at a time, and is the holder of the contents that
 // those runs offer. It confirms no copy, because an offer ends with its run.
 
+import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import type { DestinationTable } from '../../storage/database/destination-table.ts';
 import type { ContentKey, CopyPurpose, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
-import type { HashedCopy } from './scan-tree.ts';
+import { DirectoryLock } from './directory-lock.ts';
+import type { HashedCopy } from './inspect.ts';
+import type { TreeProgress } from './tree-progress.ts';
 
 /** A run's contents by hash. Those in `own` are in the user's directory, and no peer gets them. */
 export type Offers = Readonly<Record<CopyPurpose, Map<string, HashedCopy>>>;
+
+/** What a run gets once the daemon's earlier runs in its directory have ended. */
+export interface Turn {
+  readonly offers: Offers;
+  /** Waits for other daemons' runs too. */
+  lock(): Promise<DirectoryLock>;
+}
+
+interface Request {
+  readonly groupId: string;
+  readonly directory: DirectoryHandle;
+  readonly progress: TreeProgress;
+  readonly signal: AbortSignal;
+}
+
+interface Deps {
+  readonly records: DestinationTable;
+  readonly daemonId: string;
+  /** Returns who is logged in. */
+  userId(): string | null;
+}
 
 interface Run {
   readonly groupId: string;
@@ -16,23 +41,49 @@ interface Run {
 }
 
 export class TreeDownloads implements Holder {
+  readonly records: DestinationTable;
+  readonly #daemonId: string;
   readonly #userId: () => string | null;
   /** By directory. */
   readonly #runs = new Map<string, Run>();
+  #sweep: Promise<void> | null = null;
 
-  /** @param userId returns who is logged in. */
-  constructor(userId: () => string | null) {
+  constructor({ records, daemonId, userId }: Deps) {
+    this.records = records;
+    this.#daemonId = daemonId;
     this.#userId = userId;
   }
 
+  /** Drops old records in the background. A disk may hang, and the next sweep repeats a failed one. */
+  sweepRecords(): void {
+    this.#sweep ??= this.records
+      .sweep(Date.now())
+      .catch(() => {})
+      .finally(() => {
+        this.#sweep = null;
+      });
+  }
+
   /** Runs `work` after the earlier runs in this directory have ended. */
-  async run<T>(groupId: string, directory: string, work: (offers: Offers) => Promise<T>): Promise<T> {
+  async run<T>(request: Request, work: (turn: Turn) => Promise<T>): Promise<T> {
+    const { groupId, signal, progress } = request;
+    const directory = request.directory.path;
+    this.sweepRecords();
     while (this.#runs.has(directory)) await this.#runs.get(directory)!.ended;
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     const offers: Offers = { own: new Map(), peer: new Map() };
     this.#runs.set(directory, { groupId, userId: this.#userId(), offers, ended });
     try {
-      return await work(offers);
+      signal.throwIfAborted();
+      const onWait = (reason: string): void => {
+        progress.waitsFor = reason;
+      };
+      const lock = async (): Promise<DirectoryLock> => {
+        const held = await DirectoryLock.acquire(request.directory, { daemonId: this.#daemonId, signal, onWait });
+        progress.waitsFor = null;
+        return held;
+      };
+      return await work({ offers, lock });
     } finally {
       this.#runs.delete(directory);
       resolve();

@@ -8,6 +8,8 @@ const REPORT_MS = 200;
 export class TreeProgress implements Disposable {
   /** The bytes that came from peers in this run. */
   bytesFetched = 0;
+  /** Why the run cannot begin yet. */
+  waitsFor: string | null = null;
   /** The latest reports of the ordinary downloads that run for this tree, by path. */
   readonly downloads = new Map<string, { readonly rate: number; readonly reason: string | null }>();
   readonly #size: number;
@@ -62,7 +64,7 @@ export class TreeProgress implements Disposable {
   #report(): void {
     const downloads = [...this.downloads.values()];
     const rate = downloads.reduce((sum, download) => sum + download.rate, this.#meter.rate());
-    const reason = rate > 0 ? null : (this.#stall?.reason ?? downloads[0]?.reason ?? null);
+    const reason = rate > 0 ? null : (this.waitsFor ?? this.#stall?.reason ?? downloads[0]?.reason ?? null);
     this.#emit({ bytes_done: this.#bytesDone, size: this.#size, rate, reason });
   }
 }

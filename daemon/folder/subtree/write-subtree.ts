@@ -1,16 +1,17 @@
 // Writes a part of a group's tree into a directory that does not sync. Other members chose its names and symlinks, so
-// this file decides what may be written, and in which order. Its callers only supply the files' contents.
+// this file decides what may be written, and with which permissions.
 
-import { chmodSync, lstatSync } from 'node:fs';
-import { lstat, mkdir, readlink, symlink } from 'node:fs/promises';
-import { join } from 'node:path';
+import { lstatSync, mkdirSync } from 'node:fs';
 import { MtError } from '../../../codec/errors.ts';
 import { isInsideSymlink, parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
-import { portableTarget } from '../../../codec/system/files/symlinks.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import type { DiskFeatures } from '../../storage/database/destination-table.ts';
+import { type NewModes, setBundlePermissions, setPermissions } from '../../storage/disk/permissions.ts';
 import { fixedRuleOf } from '../rules/ignore.ts';
 
-const LISTED_MAX = 20;
+/** The most paths in a message. */
+export const LISTED_MAX = 20;
 
 export interface SubtreeEntry {
   /** Relative to the destination directory. */
@@ -21,6 +22,11 @@ export interface SubtreeEntry {
   readonly hash: Uint8Array | null;
   readonly executable: boolean;
   readonly target: string;
+}
+
+export interface NamedEntry extends SubtreeEntry {
+  /** Its name in the group. */
+  readonly fileName: string;
 }
 
 /** An entry that a directory download does not write, and why. */
@@ -56,61 +62,47 @@ function refusalOf(
   return kind === 'link' && !isInsideSymlink(path, target) ? invalid('the link leaves the directory') : null;
 }
 
-/** The destination of a directory download, and the function that fetches its files. */
-export interface SubtreeWriter<T> {
-  readonly root: string;
-  /**
-   * The root was empty, so a name that exists is a twin on a disk that ignores case. Otherwise it is left from an
-   * earlier run.
-   */
-  readonly isNew: boolean;
-  /** Puts the files and bundles at their paths, with their modes, and follows no symlink there. */
-  fetch(files: readonly T[]): Promise<void>;
+/** Leaves out the symlinks if the disk has none, with a warning. */
+export function storableEntries<T extends SubtreeEntry>(
+  all: readonly T[],
+  features: DiskFeatures | null,
+): { entries: readonly T[]; warning: string | null } {
+  const links = features?.hasSymlinks === false ? all.filter(({ kind }) => kind === 'link') : [];
+  if (links.length === 0) return { entries: all, warning: null };
+  const warning = `This disk cannot store symbolic links, so these are left out: ${listed(links.map(({ path }) => path))}.`;
+  return { entries: all.filter(({ kind }) => kind !== 'link'), warning };
 }
 
-/**
- * Writes the entries below a root. Symlinks come last, so nothing is written through one.
- * @param entries that `screenEntries` has allowed.
- * @throws MtError, NodeJS.ErrnoException
- */
-export async function writeSubtree<T extends SubtreeEntry>(
-  entries: readonly T[],
-  { root, isNew, fetch }: SubtreeWriter<T>,
-): Promise<void> {
-  for (const { path, kind } of entries) if (kind === 'directory') await makeDirectory(join(root, path), { isNew });
-  await fetch(entries.filter(({ kind }) => kind === 'file' || kind === 'bundle'));
-  for (const { path, kind, target } of entries) {
-    // The group's names are NFC, and a target is as its author's disk spelled it.
-    if (kind === 'link') await makeSymlink(join(root, path), target.normalize());
+/** Creates a directory. @returns false if it exists. @throws MtError DESTINATION_EXISTS for another kind of entry. */
+export function makeDirectory(path: string, { mode = 0o777 } = {}): boolean {
+  try {
+    mkdirSync(path, { mode });
+    return true;
+  } catch (error) {
+    const found = lstatSync(path, { throwIfNoEntry: false });
+    if (found?.isDirectory()) return false;
+    throw found ? destinationExistsError(path) : error;
   }
-}
-
-/** Creates a directory, accepting an existing one unless `isNew`. @throws MtError DESTINATION_EXISTS */
-export async function makeDirectory(path: string, { isNew = false, mode = 0o777 } = {}): Promise<void> {
-  const found = await lstat(path).catch(() => null);
-  if (!found) await mkdir(path, { mode });
-  else if (isNew || !found.isDirectory()) throw destinationExistsError(path);
-}
-
-async function hasTarget(link: string, target: string): Promise<boolean> {
-  const found = await readlink(link).catch(() => null);
-  return found !== null && portableTarget(found).normalize() === target.normalize();
 }
 
 export function destinationExistsError(path: string): MtError {
   return new MtError('DESTINATION_EXISTS', `"${path}" already exists`, 'Move it away, or choose another destination.');
 }
 
-async function makeSymlink(path: string, target: string): Promise<void> {
-  if (await hasTarget(path, target)) return;
-  if (await lstat(path).catch(() => null)) throw destinationExistsError(path);
-  await symlink(target, path);
+/** Gives an entry that the daemon has just created the caller's umask. That is free if their umasks are equal. */
+export function applyNewModes(path: string, { bits, isDefault }: NewModes): void {
+  if (!isDefault) setPermissions(path, { bits, executable: null });
 }
 
-/** Adds an execute bit for each read bit. */
-export function makeExecutable(path: string): void {
-  const stats = lstatSync(path);
-  if (stats.isFile() && (stats.mode & 0o100) === 0) chmodSync(path, stats.mode | ((stats.mode & 0o444) >> 2));
+/** Gives a staged entry the permissions of a new one, whichever it has from its source or from an earlier run. */
+export async function resetModes(path: string, { kind, executable }: SubtreeEntry, { bits }: NewModes): Promise<void> {
+  if (kind !== 'bundle') return setPermissions(path, { bits, executable });
+  await using bundle = await DirectoryHandle.reopen({ path, inode: null });
+  await setBundlePermissions(bundle, { bits, replaced: null });
+}
+
+export function joinWarnings(...warnings: (string | null)[]): string | null {
+  return warnings.filter(Boolean).join(' ') || null;
 }
 
 export function totalSize(entries: readonly SubtreeEntry[]): number {

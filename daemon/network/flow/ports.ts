@@ -11,10 +11,13 @@ import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { BanReason } from '../../pieces/types.ts';
+import type { Placement } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
+import type { HashedManifest } from '../../storage/disk/hash-bytes.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { Sha1StateCache } from '../../storage/disk/sha1-state-cache.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
+import type { HashedFile } from '../../storage/local-content/holder.ts';
 import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';
 
 export type DownloadRequest = Params<ControlApi, 'download_file'>;
@@ -29,6 +32,8 @@ export interface DownloadCallOptions {
   readonly signal: AbortSignal;
   /** Called at once, and then a few times a second. */
   readonly onProgress: (row: DownloadRow) => void;
+  /** Given by a caller that has examined the destination itself. */
+  readonly placement?: Placement;
 }
 
 /** Transfer limits in bytes a second; 0 = none. */
@@ -254,4 +259,6 @@ export interface PeerPorts {
 export interface DataPlanePorts extends PeerPorts {
   readonly shares: SharePort;
   readonly folders: NamedFolderFiles;
+  /** Hashes a file or bundle; null for anything else. Only downloads with a `placement` need it. */
+  hashCopy?(path: string, expectedHashes: readonly string[]): Promise<(HashedFile & HashedManifest) | null>;
 }

@@ -13,7 +13,7 @@ import { shrinkWhenIdle } from '../../../codec/system/process/idle-memory.ts';
 export type Sqlite = Database.Database;
 
 /** The schema version after schema.sql and all migrations. */
-const SCHEMA_VERSION = 15;
+const SCHEMA_VERSION = 16;
 /** The value that SQLite reports for PRAGMA synchronous = FULL. */
 const SYNCHRONOUS_FULL = 2;
 
@@ -159,6 +159,19 @@ const MIGRATIONS: readonly string[] = [
    DROP TABLE ended_shares;
    DROP TABLE watches;
    DROP TABLE keeps;`,
+  // What downloads have written where. downloads.placement: JSON, see download-table.ts.
+  `ALTER TABLE downloads ADD COLUMN placement TEXT NOT NULL DEFAULT '{}';
+   CREATE TABLE destinations (
+     path       TEXT NOT NULL,    -- absolute, symlinks resolved
+     kind       TEXT NOT NULL,    -- snapshot, subdirectory or file
+     source     TEXT NOT NULL,    -- the subdirectory's path or the file's name; '' for a snapshot
+     group_id   TEXT NOT NULL,    -- of which group
+     checked_at INTEGER NOT NULL, -- Unix ms: when the path was last written or looked for
+     misses     INTEGER NOT NULL, -- checks in a row that did not find the path
+     written    TEXT NOT NULL,    -- JSON: destination-table.ts
+     PRIMARY KEY (path, kind, source, group_id)
+   ) STRICT;
+   CREATE INDEX destinations_by_check ON destinations (checked_at);`,
 ];
 
 /**

@@ -12,6 +12,16 @@ import { type Sqlite, syncDatabase, withoutFsync } from './database.ts';
  */
 export type DownloadPhase = 'downloading' | 'paused' | 'finishing' | 'complete' | 'failed';
 
+/** How the finished file takes its place. It is stored, because a download outlives its command. */
+export interface Placement {
+  /** The caller's. */
+  readonly umask?: number | undefined;
+  /** Absent: as the replaced file was. */
+  readonly executable?: boolean;
+  /** The manifest hashes, in hex, that are no change of the user's. Absent: the daemon's share of the file decides. */
+  readonly replaces?: readonly string[];
+}
+
 export interface DownloadRecord extends FileRef {
   readonly id: number;
   readonly userId: string;
@@ -19,6 +29,7 @@ export interface DownloadRecord extends FileRef {
   readonly destination: string;
   readonly partPath: string;
   readonly force: boolean;
+  readonly placement: Placement;
   readonly peer: string | null;
   readonly publisher: string;
   readonly manifestHash: Uint8Array;
@@ -51,7 +62,10 @@ export type NewDownload = Omit<
 /** The fields of a download's record that change when it switches to another version. */
 export type NewContent = Pick<DownloadRecord, 'publisher' | 'manifestHash' | 'manifest' | 'sizeBytes' | 'version'>;
 export type DownloadChange = Partial<
-  Pick<DownloadRecord, 'phase' | 'reasonCode' | 'reason' | 'inode' | 'settled' | 'bootId' | 'force' | 'bytesFetched'>
+  Pick<
+    DownloadRecord,
+    'phase' | 'reasonCode' | 'reason' | 'inode' | 'settled' | 'bootId' | 'force' | 'placement' | 'bytesFetched'
+  >
 >;
 
 interface Row {
@@ -62,6 +76,7 @@ interface Row {
   destination: string;
   part_path: string;
   force: number;
+  placement: string;
   peer: string | null;
   publisher: string;
   manifest_hash: Buffer;
@@ -96,13 +111,13 @@ export class DownloadTable {
     this.#db = db;
     this.#insert = db.prepare(
       `INSERT INTO downloads (user_id, group_id, file_name, destination, part_path, force, peer, publisher,
-         manifest_hash, manifest, size_bytes, version, is_earlier, is_kept, created_at, state, settled)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'downloading', 0)`,
+         manifest_hash, manifest, size_bytes, version, is_earlier, is_kept, created_at, placement, state, settled)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'downloading', 0)`,
     );
     this.#all = db.prepare('SELECT * FROM downloads WHERE is_kept = ? ORDER BY id');
     this.#update = db.prepare(
       `UPDATE downloads SET state = ?, reason_code = ?, reason = ?, inode = ?, settled = ?, boot_id = ?, force = ?,
-         bytes_fetched = ?, manifest = iif(? = 1, x'', manifest)
+         bytes_fetched = ?, placement = ?, manifest = iif(? = 1, x'', manifest)
        WHERE id = ?`,
     );
     this.#replace = db.prepare(
@@ -132,6 +147,7 @@ export class DownloadTable {
       destination: row.destination,
       partPath: row.part_path,
       force: row.force === 1,
+      placement: JSON.parse(row.placement),
       peer: row.peer,
       publisher: row.publisher,
       manifestHash: row.manifest_hash,
@@ -172,6 +188,7 @@ export class DownloadTable {
       download.isRemoved ? REMOVED : Number(download.isEarlier),
       Number(download.isKept),
       download.createdAt,
+      JSON.stringify(download.placement),
     );
     const blank = { reasonCode: null, reason: null, inode: null, settled: false, bootId: null, bytesFetched: 0 };
     return { ...download, ...blank, phase: 'downloading', id: Number(lastInsertRowid) };
@@ -190,6 +207,7 @@ export class DownloadTable {
       next.bootId,
       Number(next.force),
       next.bytesFetched,
+      JSON.stringify(next.placement),
       Number(next.settled),
       next.id,
     );

@@ -8,6 +8,7 @@ import type { ServableShare } from '../../storage/database/share-table.ts';
 import { callOptions, type LocatedContent, locate } from '../fetch/locating.ts';
 import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
+import { hasOwnLog } from './placement.ts';
 
 /** The version that a download fetches, and the local copy that it may replace. */
 export interface VersionChoice {
@@ -43,7 +44,11 @@ export async function chooseVersion(
   const isHere = !wanted || shares.find(file, wanted.located.file.manifest_hash) !== null;
   const isUpdate = copy !== null && !isEarlier && (await isVersionOf(copy, newest!.located, wasVersion!));
   const earlier = isUpdate
-    ? { path: copy.path, isEdited: !(await isAnyUntouched(ports, shares.copiesAt(file, copy.path))) }
+    ? {
+        path: copy.path,
+        isEdited:
+          hasOwnLog(file, copy.path, shares) || !(await isAnyUntouched(ports, shares.copiesAt(file, copy.path))),
+      }
     : null;
   return { wanted, standing: { isEarlier, isRemoved }, isHere, earlier };
 }

@@ -9,6 +9,8 @@ import { pathOfFileName } from '../../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../../codec/limits.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { fileError, rethrowAsFileError } from '../../base/system/disk-error.ts';
+import type { DownloadRequest } from '../../network/flow/ports.ts';
+import { newModesIn, setPermissions, setPermissionsOfOpen } from '../../storage/disk/permissions.ts';
 
 /** Where the finished file goes. */
 export interface Destination {
@@ -17,6 +19,8 @@ export interface Destination {
   readonly name: string;
   readonly path: string;
 }
+
+type Named = Pick<DownloadRequest, 'destination' | 'no_target_directory' | 'umask'>;
 
 /** A local copy of an earlier version, and whether it was edited since. */
 export interface EarlierCopy {
@@ -28,25 +32,31 @@ export interface EarlierCopy {
  * Resolves the destination that a user typed: an existing directory, in which the file gets its base name, or a file's
  * path. A trailing slash means a directory, which is created if needed. Symlinks in the path to the directory are
  * followed once, unless other users could have planted them.
- * @param earlier a copy that may be replaced.
+ * @param earlier a copy that may be replaced. `examined`: the caller has allowed to replace what is there.
  * @returns a destination whose directory handle the caller closes.
  * @throws MtError PATH_NOT_FOUND, DESTINATION_EXISTS, PERMISSION, INVALID_ARGUMENT
  */
 export async function resolveDestination(
-  typed: string,
+  { destination: typed, no_target_directory: isExact, umask }: Named,
   fileName: string,
   force: boolean,
-  earlier: EarlierCopy | null = null,
+  earlier: EarlierCopy | 'examined' | null = null,
 ): Promise<Destination> {
-  if (/[/\\]$/.test(typed)) await makeDirectory(typed);
+  if (/[/\\]$/.test(typed) && !isExact) await makeDirectory(typed, umask);
   const found = await statOrNull(typed, stat);
   // If the typed path names the earlier copy of a directory, it is the destination itself, not its parent.
-  const isNamed = earlier !== null && found !== null && (await realpath(typed)) === earlier.path;
+  const isNamed =
+    isExact ||
+    (earlier !== null && earlier !== 'examined' && found !== null && (await realpath(typed)) === earlier.path);
   const path = found?.isDirectory() && !isNamed ? join(typed, lastNameOf(fileName)) : typed;
   const directory = await DirectoryHandle.openUserPath(dirname(path)).catch(rethrowAsFileError(path));
   const destination = { directory, name: basename(path), path: join(directory.path, basename(path)) };
   try {
-    await requireUsable(destination, force, earlier);
+    await requireUsable(
+      destination,
+      force,
+      earlier === 'examined' ? { path: destination.path, isEdited: false } : earlier,
+    );
     return destination;
   } catch (error) {
     await directory.close();
@@ -56,7 +66,7 @@ export async function resolveDestination(
 
 /** Reports whether the path that the user typed leads to this destination, which may hold an earlier version. */
 export async function resolvesToDestination(
-  typed: string,
+  typed: Named,
   { fileName, destination }: { readonly fileName: string; readonly destination: string },
 ): Promise<boolean> {
   try {
@@ -68,10 +78,13 @@ export async function resolvesToDestination(
   }
 }
 
-async function makeDirectory(path: string): Promise<void> {
+async function makeDirectory(path: string, umask: number | undefined): Promise<void> {
   const parent = await DirectoryHandle.openUserPath(dirname(path)).catch(() => null);
   // A failure is reported when the file is created.
-  await mkdir(parent?.at(basename(path)) ?? path).catch(() => {});
+  const held = parent?.at(basename(path)) ?? path;
+  await mkdir(held)
+    .then(() => setPermissions(held, { bits: newModesIn(held, umask).bits, executable: null }))
+    .catch(() => {});
   await parent?.close();
 }
 
@@ -92,7 +105,7 @@ async function requireUsable(
         '--force',
         taken.isDirectory()
           ? ', which keeps your directory beside the new one.'
-          : ', which overwrites each changed file, and keeps no copy of it.',
+          : ', which overwrites the file, and keeps no copy of it.',
       ),
     );
   }
@@ -112,7 +125,10 @@ async function requireUsable(
  * Creates the part file beside the destination, under a free, recognisable name within the length limit.
  * @returns its path. @throws MtError PERMISSION, DISK_FULL …
  */
-export async function createPartFile({ directory, name }: Destination): Promise<string> {
+export async function createPartFile({ directory, name }: Destination, umask?: number): Promise<string> {
+  // Nobody may read it who may not read the file that it will replace.
+  const replaced = await statOrNull(directory.at(name), lstat);
+  const bits = replaced?.isFile() ? 0o600 | (replaced.mode & 0o666) : newModesIn(directory.root, umask).bits & 0o666;
   const { O_WRONLY, O_CREAT, O_EXCL } = constants;
   for (let attempt = 0; ; attempt++) {
     const unique = attempt === 0 ? 'part' : `${randomBytes(4).toString('hex')}.part`;
@@ -120,7 +136,8 @@ export async function createPartFile({ directory, name }: Destination): Promise<
     const partName = isShort ? `${name}.${unique}` : `${randomBytes(8).toString('hex')}.part`;
     const partPath = join(directory.path, partName);
     try {
-      await (await directory.openFile(partName, O_WRONLY | O_CREAT | O_EXCL, 0o666)).close();
+      await using part = await directory.openFile(partName, O_WRONLY | O_CREAT | O_EXCL, bits);
+      setPermissionsOfOpen(part.fd, { bits, executable: false });
       return partPath;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(error, partPath);
@@ -142,7 +159,7 @@ async function statOrNull(path: string, how: (path: string) => Promise<Stats>): 
  * Returns a file's name without its directory. A hidden file keeps its flat name, so that no member can plant a dotfile
  * on another's disk.
  */
-function lastNameOf(fileName: string): string {
+export function lastNameOf(fileName: string): string {
   const names = pathOfFileName(fileName).split('/');
   return names.some((name) => name.startsWith('.')) ? fileName : names.at(-1)!;
 }

@@ -11,7 +11,7 @@ import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
-import type { DownloadRecord } from '../../storage/database/download-table.ts';
+import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
@@ -26,6 +26,7 @@ import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { newerVersion, switchToNewerVersion } from './newer-version.ts';
 import { Waiters } from './outcome.ts';
+import { findReplaceable } from './placement.ts';
 import { locateWithdrawn, storedStallReasonOf, swarmRequestOf } from './record.ts';
 import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
@@ -107,6 +108,11 @@ export class Download {
   pause(): void {
     const { phase } = this.record;
     if (phase === 'downloading' || phase === 'paused') this.#halt({ reasonCode: null, reason: null });
+  }
+
+  /** Takes over the verdict of a caller that has examined the destination since this download began. */
+  setPlacement(placement: Placement): void {
+    this.#state.change({ force: false, placement: { ...this.record.placement, ...placement } });
   }
 
   /** Resumes at once, whatever paused it. */
@@ -236,7 +242,10 @@ export class Download {
       {
         signal: this.#opening.signal,
         located: this.#located,
-        basis: (await findIdenticalCopy(ports, this.record)) ?? ports.shares.copyOf(this.record),
+        basis:
+          (await findIdenticalCopy(ports, this.record)) ??
+          ports.shares.copyOf(this.record) ??
+          (await findReplaceable(this.record, ports)),
       },
     );
     this.#mustReopen = false;
@@ -302,6 +311,7 @@ export class Download {
   async #conclude(index: Uint8Array | null): Promise<void> {
     const { ports, serving } = this.#context;
     const share = await shareOf(this.record, index);
+    this.#context.destinations.putFile(share);
     const open = this.#open;
     if (open?.references) await open.file.useReferences(await referencedContentOf(share));
     this.#state.noteFetched(open?.bytesFetched ?? 0);

@@ -1,6 +1,7 @@
 // Completes a download: checks the whole-file SHA-1, renames the part file, and flushes it after success was reported.
 // Each step is idempotent, so the next start continues after a crash between any two.
 
+import { lstatSync, renameSync } from 'node:fs';
 import { lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
@@ -33,6 +34,7 @@ import {
 } from './finish-tree.ts';
 import { earlierVersionStateOf } from './newer-version.ts';
 import { ctimeOf, hasRecordedContent } from './old-content.ts';
+import { findReplaceable, hasOwnLog, isStillReplaceable, setFinalPermissions } from './placement.ts';
 import { type EarlierVersionState, mayReplace, removeOldVersion, replaceDestination } from './replace.ts';
 import type { DownloadState } from './state.ts';
 
@@ -49,14 +51,25 @@ export async function finishWhole(
   open: Whole,
   isCancelled: () => boolean,
 ): Promise<{ readonly index: Uint8Array | null } | 'damaged' | 'cancelled'> {
-  const earlier = () => earlierVersionStateOf(state.record, ports);
+  const ctimeNs = await ctimeOf(state.record.destination);
+  const { placement } = state.record;
+  const replaceable = await findReplaceable(state.record, ports);
+  // A changed file is not read again at each retry.
+  if (placement.replaces?.length && ctimeNs !== null && !replaceable)
+    state.change({ placement: { ...placement, replaces: [] } });
+  const earlier = async (): Promise<EarlierVersionState> => {
+    const { destination, force } = state.record;
+    if (hasOwnLog(state.record, destination, ports.shares)) return force ? 'differing' : null;
+    if (replaceable && (await isStillReplaceable(replaceable, ctimeNs, state.record, ports))) return 'untouched';
+    return placement.replaces && !force ? null : await earlierVersionStateOf(state.record, ports);
+  };
   let found = await earlier();
   await requireFreeName(state.record, found);
   state.change({ phase: 'finishing', reasonCode: null, reason: null });
   try {
     if (!(await checkWhole(state.record, open, resources.disk))) return 'damaged';
-    const ctimeNs = await ctimeOf(state.record.destination);
-    if (found === 'untouched' && !(await isOldContent(state.record, ports.shares, isCancelled))) found = 'differing';
+    if (found === 'untouched' && !replaceable && !(await isOldContent(state.record, ports.shares, isCancelled)))
+      found = 'differing';
     if (found === 'differing' && isCancelled()) return 'cancelled';
     let unpacked: UnpackedTree | null = null;
     if (isDirectory(state.record)) {
@@ -68,6 +81,7 @@ export async function finishWhole(
     }
     await state.whenDurable();
     if (open.file.hasFailedFlush) return 'damaged';
+    await setFinalPermissions(state.record, open.file.fd);
     if (unpacked) await requireHardLinksUnchanged(state.record, unpacked);
     const last = await earlier();
     // For a directory, replace.ts keeps the files that were written since.
@@ -188,7 +202,13 @@ async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
   await withDownloadDirectory(record, async (place) => {
     const part = await lstat(place.at(partName), { bigint: true }).catch(() => null);
     if (part?.ino !== record.inode) throw replacedError(record.partPath);
-    await moveIntoPlace(place, { partName, finalName, force });
+    if (force || !record.placement.replaces) return await moveIntoPlace(place, { partName, finalName, force });
+
+    // A tree must get no stray file. A hard link leaves one on FUSE while the part is open, and a placeholder after a
+    // crash. So nothing is awaited between this check and the rename, as for the tree's other files.
+    if (lstatSync(place.at(finalName), { throwIfNoEntry: false }))
+      throw fileError({ code: 'EEXIST' }, record.destination);
+    renameSync(place.at(partName), place.at(finalName));
   });
 }
 

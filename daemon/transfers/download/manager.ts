@@ -15,6 +15,7 @@ import type {
   LocatedFile,
   VersionStatus,
 } from '../../network/flow/ports.ts';
+import type { Placement } from '../../storage/database/download-table.ts';
 import { verifiedBytes } from '../../storage/disk/resume.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { requireFreeDestination } from '../../storage/disk/unpack.ts';
@@ -42,6 +43,8 @@ const PROGRESS_MS = 200;
 const SOURCELESS_MS_MAX = 30_000;
 
 type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
+
+type Request = DownloadRequest & { readonly placement: Placement | undefined };
 
 interface Beginning {
   readonly destination: Destination;
@@ -82,9 +85,9 @@ export class DownloadManager implements Managed {
   }
 
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
-    const unchanged = request.update && (await answerIfUpToDate(this.#context.ports, request));
+    const unchanged = request.update && (await answerIfUpToDate(this.#context, request));
     if (unchanged) return unchanged;
-    const download = await this.#startOnce(request);
+    const download = await this.#startOnce({ ...request, placement: options.placement });
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);
     // A download that was joined while finishing may have missed a newer version, which this caller wants.
@@ -193,7 +196,7 @@ export class DownloadManager implements Managed {
     this.#downloads.delete(userFileKey(record.userId, record));
   }
 
-  async #startOnce(request: DownloadRequest): Promise<Download> {
+  async #startOnce(request: Request): Promise<Download> {
     const userId = this.#context.ports.identity.userId();
     if (userId === null) throw notLoggedIn();
     const key = userFileKey(userId, { groupId: request.group_id, fileName: request.file_name });
@@ -207,15 +210,20 @@ export class DownloadManager implements Managed {
     }
   }
 
-  async #start(key: string, userId: string, request: DownloadRequest): Promise<Download> {
+  async #start(key: string, userId: string, request: Request): Promise<Download> {
     const file = { groupId: request.group_id, fileName: request.file_name };
     const existing = this.#downloads.get(key);
     const { ports } = this.#context;
     const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
     if (existing?.isActive && !isOther) return await this.#join(existing, request);
     const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
-    if (isHere) await this.#refuseShared(file, request);
-    const destination = await resolveDestination(request.destination, file.fileName, request.force, earlier);
+    if (isHere && !request.placement) await this.#refuseShared(file, request);
+    const destination = await resolveDestination(
+      request,
+      file.fileName,
+      request.force,
+      request.placement ? 'examined' : earlier,
+    );
     try {
       if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
       const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
@@ -227,17 +235,17 @@ export class DownloadManager implements Managed {
 
   async #begin(
     file: FileRef & VersionStatus & { userId: string },
-    request: DownloadRequest,
+    request: Request,
     { destination, existing, earlier, located, manifest }: Beginning,
   ): Promise<Download> {
     const content = decodeManifest(manifest);
-    if (content.treeSize !== undefined && destination.path !== earlier?.path)
+    if (content.treeSize !== undefined && destination.path !== earlier?.path && !request.placement)
       await requireFreeDestination(destination.path);
     await requireSupportedNames(destination.directory, destination.path, [
       destination.name,
       ...this.#namesBeside(destination.path),
     ]);
-    const partPath = await createPartFile(destination);
+    const partPath = await createPartFile(destination, request.umask);
     if (existing) await this.#remove(existing);
     // Another download to the same path may have started since the check.
     if (this.#isTaken(destination.path)) {
@@ -249,6 +257,7 @@ export class DownloadManager implements Managed {
       destination: destination.path,
       partPath,
       force: request.force,
+      placement: { ...request.placement, umask: request.umask },
       peer: request.peer,
       publisher: located.file.publisher,
       manifestHash: located.file.manifest_hash,
@@ -285,7 +294,7 @@ export class DownloadManager implements Managed {
   }
 
   /** Joins a running download of the same file to the same destination. */
-  async #join(existing: Download, request: DownloadRequest): Promise<Download> {
+  async #join(existing: Download, request: Request): Promise<Download> {
     const { record } = existing;
     if (request.version !== undefined && request.version !== null && request.version !== record.version) {
       throw new MtError(
@@ -294,14 +303,15 @@ export class DownloadManager implements Managed {
         withCommand('Wait for it, or end it: ', 'mt cancel_download', '.'),
       );
     }
-    if (!(await resolvesToDestination(request.destination, record))) {
+    if (!(await resolvesToDestination(request, record))) {
       throw new MtError(
         'ALREADY_DOWNLOADED',
         `"${record.fileName}" is already being downloaded to "${record.destination}"`,
         withCommand('Wait until it is complete, or cancel it with ', 'mt cancel_download', '.'),
       );
     }
-    existing.resume(request.force || record.force);
+    if (request.placement) existing.setPlacement(request.placement);
+    existing.resume(request.force || existing.record.force);
     return existing;
   }
 

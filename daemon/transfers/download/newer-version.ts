@@ -96,7 +96,7 @@ export async function isAnyUntouched(
 }
 
 /** Reports whether nothing was modified and, in a directory, nothing was added. */
-async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
+export async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
   if ((await compareShare(share)) !== 'intact') return false;
   return !share.tree || (await findAddedEntry(share.path, readTreeIndex(share.tree))) === null;
 }

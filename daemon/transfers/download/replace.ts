@@ -1,7 +1,7 @@
 // Replaces an earlier version where one rename is not enough, since a directory cannot be renamed over another. The old
 // one is moved aside first; after a crash between the two renames, the next start moves it back.
 
-import { renameSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import { chmod, lstat, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,6 +12,7 @@ import { fileError } from '../../base/system/disk-error.ts';
 import { exists } from '../../base/system/exists.ts';
 import { findInsecureAncestor } from '../../base/system/other-users.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
+import { hasDatabaseLog, SIDECAR_ENDINGS } from '../../storage/disk/sqlite-logs.ts';
 import { removeStaging } from '../../storage/disk/unpack.ts';
 import { replacedError, withDownloadDirectory } from '../fetch/directory.ts';
 
@@ -56,7 +57,9 @@ export async function replaceDestination(
     const aside = earlier === 'untouched' ? place.at(replacedName(record)) : await freeName(name);
     await using old =
       earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
+    const sidecars = earlier === 'differing' && hasDatabaseLog(name) ? SIDECAR_ENDINGS : [];
     if (!swap({ name, aside, made }, record)) return null;
+    for (const ending of sidecars) if (existsSync(name + ending)) renameSync(name + ending, aside + ending);
     // Some file systems have no modes; discardOld also checks who may write there.
     if (old) await chmod(old.root, DELETION_MODE).catch(() => {});
     return join(place.path, basename(aside));

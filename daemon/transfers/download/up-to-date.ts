@@ -2,31 +2,44 @@
 
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { DataPlanePorts, DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
+import type { DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import { chooseVersion } from './choose-version.ts';
+import type { DownloadContext } from './context.ts';
 import { resolvesToDestination } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
+import { hasOwnLog } from './placement.ts';
 
 /** Returns a finished download's result if the destination is an unedited copy of the wanted version. */
 export async function answerIfUpToDate(
-  ports: DataPlanePorts,
+  { ports, destinations }: DownloadContext,
   request: DownloadRequest,
 ): Promise<DownloadResult | null> {
   const { group_id, file_name } = request;
   const file = { groupId: group_id, fileName: file_name };
   const { wanted } = await chooseVersion(ports, file, request);
   const copy = wanted && ports.shares.find(file, wanted.located.file.manifest_hash);
-  if (!copy || copy.corrupt) return null;
-  if (!(await resolvesToDestination(request.destination, { ...file, destination: copy.path }))) return null;
+  if (!copy || copy.corrupt || hasOwnLog(file, copy.path, ports.shares)) return null;
+  if (!(await resolvesToDestination(request, { ...file, destination: copy.path }))) return null;
   if (!(await isAnyUntouched(ports, [copy]))) return null;
+  // Releases up to 0.8.0 kept no record.
+  destinations.putFile(copy);
+  return upToDateResult(copy, request.version ?? wanted.located.file.version ?? 1);
+}
+
+export function upToDateResult(
+  copy: Pick<ServableShare, 'groupId' | 'fileName' | 'path' | 'manifest'>,
+  version: number,
+): DownloadResult {
   const { size, sha1 } = decodeManifest(copy.manifest);
   return {
-    group_id,
-    file_name,
+    group_id: copy.groupId,
+    file_name: copy.fileName,
     destination: copy.path,
     size,
     sha1: hexOf(sha1),
-    version: request.version ?? wanted.located.file.version ?? 1,
+    version,
+    up_to_date: true,
     bytes_fetched: 0,
     state: 'complete',
     warning: null,

@@ -19,7 +19,8 @@ import {
 } from '../../base/system/other-users.ts';
 import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
 import type { HashSource } from '../../storage/disk/hash.ts';
-import { scanTree } from '../../storage/disk/tree/scan.ts';
+import { type Skips, scanTree } from '../../storage/disk/tree/scan.ts';
+import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { findChangedFile, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
 
@@ -44,7 +45,11 @@ export interface UploadSource {
  * @param typed absolute.
  * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT, INVALID_NAME, TOO_LARGE, CANCELLED
  */
-export async function openUpload(typed: string, signal: AbortSignal): Promise<UploadSource> {
+export async function openUpload(
+  typed: string,
+  signal: AbortSignal,
+  skips: Skips = (_, name) => name === SET_ASIDE_DIRECTORY,
+): Promise<UploadSource> {
   if (isRefusedName(basename(typed))) throw noFilesName(typed);
   let handle: FileHandle | undefined;
   try {
@@ -66,7 +71,7 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
     }
     const directory = await DirectoryHandle.reopen({ path, inode: stats.ino });
     await handle.close();
-    return await openedDirectory(typed, directory, signal);
+    return await openedDirectory(typed, directory, signal, skips);
   } catch (error) {
     await handle?.close();
     throw error instanceof MtError ? error : pathError(typed, error as NodeJS.ErrnoException);
@@ -102,11 +107,16 @@ function openedFile(path: string, handle: FileHandle, identity: FileIdentity): U
   };
 }
 
-async function openedDirectory(typed: string, directory: DirectoryHandle, signal: AbortSignal): Promise<UploadSource> {
+async function openedDirectory(
+  typed: string,
+  directory: DirectoryHandle,
+  signal: AbortSignal,
+  skips: Skips,
+): Promise<UploadSource> {
   const { path, inode } = directory;
   let tree: Uint8Array;
   try {
-    tree = await scanTree(directory, signal);
+    tree = await scanTree(directory, signal, skips);
     requireSize(typed, readTreeIndex(tree).sizeBytes);
   } catch (error) {
     await directory.close();
@@ -122,7 +132,7 @@ async function openedDirectory(typed: string, directory: DirectoryHandle, signal
     content,
     requireUnchanged: async () => {
       // Entries may have been added or removed meanwhile, so scan again.
-      if (Buffer.compare(await scanTree(directory, signal), tree) === 0) return;
+      if (Buffer.compare(await scanTree(directory, signal, skips), tree) === 0) return;
       const other = await findChangedFile(path, index);
       throw changed(other ? `${path}/${other.path}` : path);
     },

@@ -295,14 +295,14 @@ const CASES: Case[] = [
   },
   {
     words: ['download_file', 'lab', 'a b.txt', 'out/', '--force', '--peer', 'bob'],
-    params: { ...labFile, destination: '/tmp/out/', force: true, detach: false, peer: 'bob' },
+    params: { ...labFile, destination: '/tmp/out/', force: true, detach: false, peer: 'bob', umask: process.umask() },
     json: fetched,
     shows: /Fetched \/tmp\/out\/a b\.txt/,
   },
   {
     words: ['get', 'lab', 'a b.txt'],
     method: 'download_file',
-    params: { ...labFile, destination: '/tmp', force: false, detach: false, peer: null },
+    params: { ...labFile, destination: '/tmp', force: false, detach: false, peer: null, umask: process.umask() },
     json: fetched,
     shows: /Fetched/,
   },

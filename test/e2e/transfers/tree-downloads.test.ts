@@ -253,9 +253,9 @@ scenario("a subdirectory's small files become shares with few log entries, and e
   execFileSync('touch', ['-r', stamp, b.path('3')]);
   await a.ok('sync', '--resume');
   assert.is((await running.result).code, 10);
-  assert.match((await running.result).stdout, 'keeps no copy');
+  assert.match((await running.result).stdout, 'changed or added: 2, 3');
   safety.equal([b.read('1'), b.read('2')], ['new 1', 'own 2']);
-  safety.ok(Object.values(b.content()).includes('own 3'));
+  safety.is(b.read('3'), 'own 3');
 });
 
 scenario('an interrupted subdirectory ends as after one run, and --update accepts a finished file', async (a, b) => {

@@ -15,6 +15,9 @@ import { runTreeJob, STATS_LENGTH, TreeJobError } from './tree-thread.ts';
 /** Directories requested at once, so that the thread never waits for its next job. */
 const DIRECTORIES_AT_ONCE = 8;
 
+/** Selects the entries that a scan leaves out. `directory` is absolute. */
+export type Skips = (directory: string, name: string) => boolean;
+
 interface Found {
   readonly entry: TreeEntry;
   /** Its path in the tree document, which is the sort key. */
@@ -30,14 +33,14 @@ interface Found {
  * @throws MtError INVALID_ARGUMENT (a symlink, a pipe, a socket, a device), INVALID_NAME, PERMISSION, PATH_NOT_FOUND,
  * TOO_LARGE, CANCELLED
  */
-export async function scanTree(root: DirectoryHandle, signal: AbortSignal): Promise<Uint8Array> {
+export async function scanTree(root: DirectoryHandle, signal: AbortSignal, skips?: Skips): Promise<Uint8Array> {
   const found: Found[] = [];
   const waiting = [{ onDisk: '', listed: '' }];
   while (waiting.length > 0 && found.length <= TREE_ENTRIES_MAX) {
     // encodeTree reports the excess.
     if (signal.aborted) throw new MtError('CANCELLED', 'The upload was cancelled');
     const some = waiting.splice(-DIRECTORIES_AT_ONCE);
-    for (const children of await Promise.all(some.map((next) => scanDirectory(root, next)))) {
+    for (const children of await Promise.all(some.map((next) => scanDirectory(root, next, skips)))) {
       for (const child of children) {
         if (child.entry.kind === 'directory') waiting.push({ onDisk: child.path, listed: child.entry.path });
         found.push(child);
@@ -53,7 +56,11 @@ export async function scanTree(root: DirectoryHandle, signal: AbortSignal): Prom
   );
 }
 
-async function scanDirectory(root: DirectoryHandle, at: { onDisk: string; listed: string }): Promise<Found[]> {
+async function scanDirectory(
+  root: DirectoryHandle,
+  at: { onDisk: string; listed: string },
+  skips?: Skips,
+): Promise<Found[]> {
   const directory = join(root.path, at.onDisk);
   if (at.listed.split('/').length >= TREE_DEPTH_MAX) {
     throw new MtError('TOO_LARGE', `${directory} is more than ${TREE_DEPTH_MAX} directories deep`);
@@ -66,6 +73,7 @@ async function scanDirectory(root: DirectoryHandle, at: { onDisk: string; listed
   const names = answer.names!;
   const stats = answer.stats!;
   for (const [i, name] of names.entries()) {
+    if (skips?.(directory, name)) continue;
     const listed = requireName(directory, name);
     const twin = seen.get(listed);
     if (twin !== undefined) {

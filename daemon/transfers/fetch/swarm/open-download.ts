@@ -327,6 +327,9 @@ export class OpenDownload {
         return await trackers.beginDownload({ groupId, fileName }, manifestHash, { signal });
       } catch (error) {
         if (signal.aborted || isMtError(error, 'ALREADY_SHARED')) return;
+        // A snapshot may need a removed file. The trackers let this daemon fetch it, but refuse the announcement while
+        // they list an earlier copy here.
+        if (this.#request.kind === 'staged' && isMtError(error, 'NO_SUCH_FILE')) return;
         if (isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER')) return this.#events.onRefused(error);
         if (!(error instanceof MtError)) throw error;
       }

@@ -13,6 +13,7 @@ for (const mode of ['two-way', 'receive'] as const) {
     const spellings = {
       '.git': ['.git', '.GIT', '.git.', '.git ', 'GIT~1', '.git::$INDEX_ALLOCATION', '.g\u200cit'],
       '.mt-kept': ['.mt-kept', '.MT-Kept', 'MT-KEP~1'],
+      '.mt-old': ['.mt-old', '.MT-Old', 'MT-OLD~1'],
       '.mt-tmp-*': ['.mt-tmp-1', '.MT-TMP-x'],
     };
     for (const [rule, names] of Object.entries(spellings)) {

@@ -5,13 +5,21 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MtError } from '../../../../codec/errors.ts';
+import { excluding } from '../../../../daemon/folder/subtree/compare-snapshot.ts';
 import { type SnapshotPorts, writeSnapshot } from '../../../../daemon/folder/subtree/download-snapshot.ts';
 import { treeError } from '../../../../daemon/folder/subtree/fetch-contents.ts';
 
 test("a snapshot with .git or the daemon's own names is refused, and nothing is written", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mt-snapshot-'));
   const ports = { transfers: { discardStaging: async () => {} } } as unknown as SnapshotPorts;
-  const request = { name: 'first', directory, update: false, force: false };
+  const request = {
+    name: 'first',
+    directory,
+    update: false,
+    force: false,
+    umask: 0o022,
+    exclusion: excluding([], []).exclusion,
+  };
   const blank = {
     kind: 'directory',
     size: 0,
@@ -22,7 +30,7 @@ test("a snapshot with .git or the daemon's own names is refused, and nothing is 
     target: '',
   } as const;
   try {
-    for (const path of ['.git', '.GIT', '.mt-kept']) {
+    for (const path of ['.git', '.GIT', '.mt-kept', '.mt-old']) {
       const error = await writeSnapshot([{ ...blank, path }], request, ports).catch((thrown) => thrown);
       assert.is(error?.code, 'FORBIDDEN', path);
       assert.equal(readdirSync(directory), []);

@@ -269,8 +269,8 @@ test('a link that others made before the command is typed leads no watch, keep o
   const ways = (path: string) => [
     () => requireDirectory(path),
     () => requireWritableDirectory(join(path, 'kept')),
-    () => resolveDestination(path, '.bash_profile', false).then(close),
-    () => resolveDestination(join(path, 'new'), '.bash_profile', false).then(close),
+    () => resolveDestination({ destination: path }, '.bash_profile', false).then(close),
+    () => resolveDestination({ destination: join(path, 'new') }, '.bash_profile', false).then(close),
   ];
   chmodSync(shared, 0o777);
   for (const path of [link, join(link, 'sub'), join(dir, 'way', 'out')])

@@ -1,0 +1,48 @@
+// What `mt download_file` and `mt download_snapshot` share.
+
+import { MtError } from '../../codec/errors.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+import { formatSize } from '../render/units.ts';
+
+interface Report {
+  readonly warning?: string | null | undefined;
+  readonly kept_in?: string | undefined;
+  readonly kept?: readonly string[] | undefined;
+  readonly kept_count?: number | undefined;
+}
+
+/** Refuses `-`, which other programs take for stdout. */
+export function refuseStdout(destination: string | undefined, catArguments: string): void {
+  if (destination !== '-') return;
+  const advice = `To print a file, run: mt cat ${catArguments}. For a destination of that name, write ./-`;
+  throw new MtError('USAGE', 'A download cannot be written to standard output', advice);
+}
+
+/**
+ * Returns the request's field for the caller's umask, if the daemon knows it.
+ * @param newFlag a given flag that an older daemon does not know. @throws MtError DAEMON_VERSION
+ */
+export function umaskFor({ protocolVersion }: { protocolVersion: number }, newFlag: string | null): { umask?: number } {
+  if (protocolVersion >= PROTOCOL_SINCE.downloadRecords) return { umask: process.umask() };
+  if (newFlag === null) return {};
+  const advice = 'Restart it: mt daemon stop, then mt daemon start';
+  throw new MtError('DAEMON_VERSION', `The running daemon is too old for ${newFlag}`, advice);
+}
+
+/** Returns the warnings of a finished download, ready for the terminal. */
+export function warningsOf({ warning, kept_in, kept = [], kept_count = 0 }: Report): string[] {
+  const warnings = warning ? [warning] : [];
+  if (kept_in) {
+    const names = kept_count > kept.length ? [...kept, `and ${kept_count - kept.length} more`] : kept;
+    warnings.push(
+      `Your changed and added files were moved to ${kept_in}${names.length > 0 ? `: ${names.join(', ')}` : '.'}`,
+    );
+  }
+  return warnings.map((text) => escapeForTerminal(text));
+}
+
+/** Describes how much was reused from a local copy. */
+export function savedOf({ size, bytes_fetched = size }: { size: number; bytes_fetched?: number | undefined }): string {
+  return bytes_fetched < size ? `, of which ${formatSize(bytes_fetched)} were fetched` : '';
+}

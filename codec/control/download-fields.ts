@@ -1,0 +1,24 @@
+// The fields that the control API's three downloads share since protocol 10.
+
+import * as v from 'valibot';
+import { countSchema } from '../ids.ts';
+
+/** The caller's umask, for new files and directories. Absent: the daemon's. */
+export const umaskField = { umask: v.optional(v.pipe(countSchema, v.maxValue(0o777))) };
+
+export const placementFields = {
+  ...umaskField,
+  /** The destination is the copy itself, even if it is a directory. */
+  no_target_directory: v.optional(v.boolean()),
+};
+
+/** Nothing had to be written. */
+export const upToDateField = { up_to_date: v.optional(v.boolean()) };
+
+export const treeOutcomeFields = {
+  ...upToDateField,
+  /** The directory into which `force` has moved the user's changes, the first of their paths, and their number. */
+  kept_in: v.optional(v.string()),
+  kept: v.optional(v.array(v.string())),
+  kept_count: v.optional(countSchema),
+};

@@ -1,0 +1,54 @@
+// What the handlers of `download_file`, `download_subdirectory` and `download_snapshot` share.
+
+import { nullOn } from '../../../codec/errors.ts';
+import { pathWithin } from '../../folder/disk/root.ts';
+import { statOrNull } from '../../folder/subtree/inspect.ts';
+import type { DownloadPorts } from '../../folder/subtree/ports.ts';
+import { type ControlContext, callOptions } from './context.ts';
+import { pathOfCopy } from './local-copy.ts';
+
+export async function downloadPortsOf(
+  context: ControlContext,
+  request: { group_id: string; timeout_ms?: number | undefined },
+  signal: AbortSignal,
+): Promise<DownloadPorts> {
+  const { client, copies, shares, hasher, trees, folders } = context;
+  const groupId = request.group_id;
+  // A folder that could not be started publishes later.
+  const records = (await folders.unstarted())?.records ?? (await folders.active()).map(({ record }) => record);
+  return {
+    groupId,
+    client,
+    copies,
+    shares,
+    hasher,
+    trees,
+    signal,
+    transfers: context.dataPlane,
+    wait: callOptions(request, signal),
+    dataDir: context.about.dataDir,
+    folderRoots: records.map(({ path }) => path),
+    pathOfCopy: (fileName) => pathOfCopy(context, { groupId, fileName }),
+  };
+}
+
+/**
+ * Returns a warning if a folder publishes what was downloaded.
+ * @param destination absolute, without symlinks.
+ * @param isExpected reports whether a path in a group needs no warning.
+ */
+export async function publicationWarning(
+  { folders }: ControlContext,
+  destination: string,
+  isExpected: (groupId: string, path: string) => boolean = () => false,
+): Promise<string | null> {
+  const groups = new Set<string>();
+  for (const { record, view } of (await folders.active().catch(nullOn())) ?? []) {
+    const path = destination === record.path ? '' : pathWithin(record.path, destination);
+    if (path === null || record.mode === 'receive' || isExpected(record.groupId, path)) continue;
+    const isDirectory = statOrNull(destination)?.isDirectory() ?? false;
+    if (path === '' || view.rules().ignoredBy(path, isDirectory) === null) groups.add(record.groupId);
+  }
+  if (groups.size === 0) return null;
+  return `${destination} is inside a folder of ${[...groups].join(' and ')}, so it will be published there.`;
+}

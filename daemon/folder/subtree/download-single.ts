@@ -1,0 +1,114 @@
+// `mt download_file` for one file or bundle. A download replaces the daemon's own share of the file by itself. For
+// anything else at the destination, this reads it, and decides by the record and the group's versions.
+
+import { realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { isMtError } from '../../../codec/errors.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { isErrno } from '../../base/system/disk-error.ts';
+import { sameFile } from '../../base/system/file-identity.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
+import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
+import { lastNameOf } from '../../transfers/download/destination.ts';
+import { upToDateResult } from '../../transfers/download/up-to-date.ts';
+import { type HashedCopy, inspect, statOrNull } from './inspect.ts';
+import { findHeldElsewhere, findKnownVersions, isListedVersion } from './known-versions.ts';
+import type { DownloadPorts } from './ports.ts';
+
+type Call = DownloadPorts & DownloadCallOptions;
+
+export async function downloadSingle(typed: DownloadRequest, call: Call): Promise<DownloadResult> {
+  const { transfers } = call;
+  call.trees.sweepRecords();
+  const request = (await namesEarlierBundle(typed, call)) ? { ...typed, no_target_directory: true } : typed;
+  // With --update, --force is the last resort: an up-to-date file stays as it is.
+  const defersForce = request.force && request.update && orNull(() => statOrNull(targetOf(request)));
+  try {
+    return await transfers.download(defersForce ? { ...request, force: false } : request, call);
+  } catch (error) {
+    if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED', 'PERMISSION')) throw error;
+    const result = await updateIfUnchanged(request, call).catch((cause: unknown) => {
+      // A destination that cannot be read stays refused.
+      if (isErrno(cause)) return null;
+      throw cause;
+    });
+    if (result) return result;
+    if (!defersForce) throw error;
+    return await transfers.download(request, call);
+  }
+}
+
+/** Returns the share that a verified file needs; null if a folder or a share serves it already. */
+export function shareFor(
+  fileName: string,
+  manifestHash: Uint8Array,
+  content: HashedCopy,
+  { groupId, shares, pathOfCopy }: DownloadPorts,
+): ServableShare | null {
+  const record = shares.record({ groupId, fileName });
+  const isServed =
+    record?.path === content.path
+      ? sameBytes(record.manifestHash, manifestHash) && sameFile(record, content)
+      : pathOfCopy(fileName) === content.path;
+  // On a disk without modes, a bundle's index differs from the group's.
+  return isServed || content.hash !== hexOf(manifestHash) ? null : { ...content, groupId, fileName, manifestHash };
+}
+
+/** Updates a destination that the user has not changed. @returns null for any other. */
+async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<DownloadResult | null> {
+  const { group_id, file_name, update = false } = request;
+  const version = request.version ?? null;
+  const path = orNull(() => targetOf(request));
+  if (path === null || (version !== null && !update) || hasDatabaseLog(path)) return null;
+  const replace = (replaces: string[]): Promise<DownloadResult> =>
+    call.transfers.download(request, { ...call, placement: { replaces } });
+
+  const file = { groupId: group_id, fileName: file_name, path };
+  const written = call.trees.records.ofFile(file);
+  // The user has deleted an earlier download, and the daemon has the file in another place too.
+  if (!orNull(() => statOrNull(path))) return update && written ? await replace([]) : null;
+  const found = await inspect(path, call, (hash) => written?.signature === `bundle ${hash}`);
+  const { content } = found;
+  if (!content) return null;
+
+  const selector = version === null ? { group_id, file_name } : { group_id, file_name, version };
+  const wanted = (await call.client.read('locate_file', selector, call.wait)).file;
+  if (content.hash === hexOf(wanted.manifest_hash)) {
+    if (!update) return null;
+    call.trees.records.putFile({ ...content, ...file, manifestHash: wanted.manifest_hash });
+    const added = version === null && shareFor(file_name, wanted.manifest_hash, content, call);
+    const warning = added ? await call.shares.addDownloaded(added) : null;
+    return { ...upToDateResult({ ...content, ...file }, version ?? wanted.version ?? 1), warning };
+  }
+
+  // A last copy is not replaced by an earlier version, nor without --update by an unrelated file of the same name.
+  const candidate = { ...found, path: pathOfFileName(file_name) };
+  const isSuperseded = version === null && (update || (await isListedVersion(candidate.path, content, call)));
+  if (!isSuperseded && (await findHeldElsewhere([found], call)).size === 0) return null;
+  const known = await findKnownVersions([candidate], { source: '', update }, call);
+  return known.size > 0 ? await replace([content.hash]) : null;
+}
+
+/** Reports whether the destination is a directory that an earlier download of this bundle has made. */
+async function namesEarlierBundle(request: DownloadRequest, call: Call): Promise<boolean> {
+  const stats = orNull(() => statSync(request.destination, { bigint: true }));
+  if (!stats?.isDirectory() || request.no_target_directory) return false;
+  const path = realpathSync.native(request.destination);
+  const written = call.trees.records.ofFile({ groupId: call.groupId, fileName: request.file_name, path });
+  if (!written?.signature.startsWith('bundle ')) return false;
+  // A new directory may have the inode number of a deleted one.
+  const isSame = written.inode === String(stats.ino) && Number(stats.birthtimeMs) <= written.writtenAtMs;
+  const isExpected = (hash: string): boolean => written.signature === `bundle ${hash}`;
+  return isSame || (await inspect(path, call, isExpected)).signature === written.signature;
+}
+
+/** Returns the path that the file would get, without symlinks among its directories. */
+function targetOf({ destination, file_name, no_target_directory }: DownloadRequest): string {
+  const isInside = !no_target_directory && statSync(destination, { throwIfNoEntry: false })?.isDirectory();
+  const path = isInside ? join(destination, lastNameOf(file_name)) : destination;
+  return join(realpathSync.native(dirname(path)), basename(path));
+}

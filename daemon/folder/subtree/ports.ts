@@ -1,0 +1,23 @@
+// What one `mt download_file` or `mt download_snapshot` needs of the daemon.
+
+import type { DataPlane } from '../../network/flow/ports.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import type { LocalCopies } from '../../storage/local-content/copies.ts';
+import type { Shares } from '../../transfers/shares/registry.ts';
+import type { Hashing } from './inspect.ts';
+import type { TreeDownloads } from './tree-downloads.ts';
+
+export interface DownloadPorts extends Hashing {
+  readonly groupId: string;
+  readonly transfers: DataPlane;
+  readonly client: TrackerClient;
+  readonly wait: CallSettings;
+  readonly copies: LocalCopies;
+  readonly shares: Shares;
+  readonly trees: TreeDownloads;
+  readonly dataDir: string;
+  /** The roots of this computer's folders, of all groups. */
+  readonly folderRoots: readonly string[];
+  /** Returns where a folder or a single share has some version of the group's file. */
+  pathOfCopy(fileName: string): string | undefined;
+}

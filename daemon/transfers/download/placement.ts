@@ -1,0 +1,60 @@
+// What a download does about the file that it replaces: it checks the caller's verdict again, and takes over the
+// permissions.
+
+import { lstatSync } from 'node:fs';
+import { lstat } from 'node:fs/promises';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { DataPlanePorts, SharePort } from '../../network/flow/ports.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
+import { newModesIn, setBundlePermissions, setPermissionsOfOpen } from '../../storage/disk/permissions.ts';
+import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
+import { withDownloadDirectory } from '../fetch/directory.ts';
+import { isDirectory } from '../fetch/swarm/packed-tree.ts';
+import { unpackDirectoryName } from './finish-tree.ts';
+import { isUntouched } from './newer-version.ts';
+import { ctimeOf } from './old-content.ts';
+
+/** Reads the destination. @returns it if it has one of the contents that the caller has allowed to be replaced. */
+export async function findReplaceable(record: DownloadRecord, ports: DataPlanePorts): Promise<ServableShare | null> {
+  const { groupId, fileName, destination, placement } = record;
+  if (!placement.replaces?.length || !(await lstat(destination).catch(() => null))) return null;
+  const copy = await ports.hashCopy?.(destination, placement.replaces);
+  if (!copy || !placement.replaces.includes(copy.hash)) return null;
+  return { ...copy, groupId, fileName, manifestHash: Buffer.from(copy.hash, 'hex') };
+}
+
+/** Reports whether that copy is still unchanged. It is read again only if a stat leaves a doubt. */
+export async function isStillReplaceable(
+  copy: ServableShare,
+  ctimeNs: bigint | null,
+  record: DownloadRecord,
+  ports: DataPlanePorts,
+): Promise<boolean> {
+  if (ctimeNs === (await ctimeOf(copy.path)) && (await isUntouched(copy))) return true;
+  return Boolean(copy.tree && (await findReplaceable(record, ports)));
+}
+
+/** Sets the permissions of the finished file or the unpacked bundle, before it is renamed. */
+export async function setFinalPermissions(record: DownloadRecord, partFd: number): Promise<void> {
+  const { umask, executable = null } = record.placement;
+  const replaced = lstatSync(record.destination, { throwIfNoEntry: false });
+  // The part file has had a new file's permissions from the start.
+  if (!isDirectory(record)) return setPermissionsOfOpen(partFd, { bits: null, executable, replaced });
+
+  await withDownloadDirectory(record, async (place) => {
+    const { bits, isDefault } = newModesIn(place.root, umask);
+    if (isDefault && !replaced) return;
+    await using bundle = await place.enter(unpackDirectoryName(record));
+    if (bundle.inode === record.inode)
+      await setBundlePermissions(bundle, { bits, replaced: replaced?.isDirectory() ? record.destination : null });
+  });
+}
+
+/** Reports whether the file at `path` is a database with a log that did not come from the group. */
+export function hasOwnLog({ groupId, fileName }: FileRef, path: string, shares: SharePort): boolean {
+  return hasDatabaseLog(
+    path,
+    (ending) => shares.find({ groupId, fileName: fileName + ending })?.path !== path + ending,
+  );
+}
