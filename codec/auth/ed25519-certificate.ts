@@ -34,7 +34,8 @@ export function signCertificate(fields: CertificateFields, signingKey: KeyObject
     sequence(time(notBefore), time(notAfter)),
     name(subject),
     publicKey,
-    der(EXTENSIONS_TAG, sequence(...extensions)),
+    // RFC 5280 §4.1.2.9 forbids an empty list.
+    extensions.length > 0 ? der(EXTENSIONS_TAG, sequence(...extensions)) : Buffer.of(),
   );
   const whole = sequence(signed, ED25519, der(TAG.bits, Buffer.of(0), sign(null, signed, signingKey)));
   const lines = whole.toString('base64').replaceAll(/.{1,64}/g, '$&\n');
