@@ -6,6 +6,10 @@ var fs = require('fs');
 var Module = require('module');
 var path = require('path');
 var vm = require('vm');
+var zlib = require('zlib');
+
+/** A cache file is V8's data, then its CRC-32. V8 checks only the header, and crashes on damage behind it. */
+var CHECKSUM_SIZE = 4;
 
 /**
  * @param {string} file the bundle.
@@ -51,14 +55,30 @@ function readOwn(file) {
     fd = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
     var stats = fs.fstatSync(fd);
     var isPrivate = !process.getuid || (stats.uid === process.getuid() && (stats.mode & 0o077) === 0);
-    return isPrivate && stats.isFile() && stats.nlink === 1 && stats.size > 0 && !isShared(path.dirname(file))
-      ? fs.readFileSync(fd)
+    return isPrivate &&
+      stats.isFile() &&
+      stats.nlink === 1 &&
+      stats.size > CHECKSUM_SIZE &&
+      !isShared(path.dirname(file))
+      ? verified(fs.readFileSync(fd))
       : undefined;
   } catch (_) {
     return undefined;
   } finally {
     if (fd !== undefined) fs.closeSync(fd);
   }
+}
+
+/** Returns V8's data, or undefined if the file is damaged. */
+function verified(content) {
+  var data = content.subarray(0, -CHECKSUM_SIZE);
+  return checksumOf(data).equals(content.subarray(-CHECKSUM_SIZE)) ? data : undefined;
+}
+
+function checksumOf(data) {
+  var checksum = Buffer.alloc(CHECKSUM_SIZE);
+  checksum.writeUInt32LE(zlib.crc32(data));
+  return checksum;
 }
 
 /** Reports whether another user could move a file into the directory. */
@@ -77,8 +97,8 @@ function save(directory, prefix, name, script) {
     fs.readdirSync(directory).forEach(function removeOld(other) {
       if (other.startsWith(prefix) && other !== name) fs.rmSync(path.join(directory, other), { force: true });
     });
-    // Flushed, because V8 does not notice a damaged cache.
-    fs.writeFileSync(unfinished, script.createCachedData(), { flag: 'wx', mode: 0o600, flush: true });
+    var data = script.createCachedData();
+    fs.writeFileSync(unfinished, Buffer.concat([data, checksumOf(data)]), { flag: 'wx', mode: 0o600 });
     fs.renameSync(unfinished, path.join(directory, name));
   } catch (_) {
     // The next run tries again.

@@ -137,7 +137,7 @@ test('Node 24 runs the program itself, in the same process', () => {
   }
 });
 
-test('the code cache is used only for the same build, and only if it is private', () => {
+test('the code cache is used only for the same build, and only if it is private and intact', () => {
   const { dir, bin } = makePackage();
   const env = { NODE_COMPILE_CACHE: join(dir, 'cache') };
   const run = () => execFileSync(process.execPath, [bin, 'command'], { env, encoding: 'utf8' });
@@ -159,6 +159,10 @@ test('the code cache is used only for the same build, and only if it is private'
     assert.is(run(), 'new\n');
     writeFileSync(caches()[0]!, oldCode.subarray(0, 100));
     assert.is(run(), 'new\n');
+    const damaged = readFileSync(caches()[0]!).fill(0, 64, 256);
+    writeFileSync(caches()[0]!, damaged);
+    assert.is(run(), 'new\n');
+    assert.not(damaged.equals(readFileSync(caches()[0]!)), 'a damaged cache is replaced');
   } finally {
     rmSync(dir, { recursive: true });
   }
