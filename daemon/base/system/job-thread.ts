@@ -29,13 +29,19 @@ export class JobThread<Job, Answer> {
   readonly #worker: Worker;
   readonly #pending: Pending<Answer>[] = [];
   readonly #idle: NodeJS.Timeout | undefined;
+  /** Resolves when a closed thread has answered its last job, or has exited. */
+  readonly #drained = Promise.withResolvers<void>();
+  #unansweredCount = 0;
   #ended: Error | null = null;
 
   constructor({ name, beside, data, heap = HEAP_DEFAULT, idleMsMax }: JobThreadOptions) {
     this.#worker = startThread(name, beside, { workerData: data, resourceLimits: heap });
     this.#worker.on('message', (answer: Answer) => this.#onResponse(answer));
     this.#worker.on('error', (error: Error) => this.#end(error));
-    this.#worker.on('exit', () => this.#end(new Error(`the thread ${name} ended`)));
+    this.#worker.on('exit', () => {
+      this.#end(new Error(`the thread ${name} ended`));
+      this.#drained.resolve();
+    });
     this.#worker.unref();
     const closeIfIdle = () => void (this.#pending.length === 0 && this.close());
     if (idleMsMax !== undefined) this.#idle = setTimeout(closeIfIdle, idleMsMax).unref();
@@ -56,16 +62,27 @@ export class JobThread<Job, Answer> {
     this.#worker.postMessage(job);
     if (this.#pending.length === 0) this.#worker.ref();
     this.load += cost;
+    this.#unansweredCount++;
     return new Promise((resolve, reject) => this.#pending.push({ cost, resolve, reject }));
   }
 
+  /**
+   * Fails the pending jobs, and terminates the thread once it is idle. Terminating it inside a native addon, as while
+   * it loads Koffi, would abort the process.
+   */
   async close(): Promise<void> {
     this.#end(new Error('the thread was closed'));
+    if (this.#unansweredCount > 0) await this.#drained.promise;
     await this.#worker.terminate();
   }
 
   #onResponse(answer: Answer): void {
-    if (this.#ended) return;
+    this.#unansweredCount--;
+    if (this.#ended) {
+      if (this.#unansweredCount === 0) this.#drained.resolve();
+      return;
+    }
+
     const { cost, resolve } = this.#pending.shift()!;
     this.load -= cost;
     if (this.#pending.length === 0) {

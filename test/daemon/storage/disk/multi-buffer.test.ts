@@ -120,4 +120,23 @@ for (const hashing of HASHINGS) {
   });
 }
 
+testOrSkip(
+  test,
+  'closing a thread at any moment of loading Koffi does not abort the process',
+  WITHOUT_MULTI_BUFFER,
+  async () => {
+    const size = 2 ** 20;
+    const job = { op: 'pieces', task: 1, memory: new SharedArrayBuffer(size), at: 0, size, pieceSize: size / 8 };
+    for (let delayMs = 0; delayMs < 10; delayMs += 0.4) {
+      const pool = new HashPool(1);
+      const [thread] = pool.threads();
+      await thread.run({ op: 'forget', task: 1 });
+      const outcome = thread.run({ ...job, fileBytes: MULTI_BUFFER_FILE_SIZE_MIN, known: null }).catch(String);
+      Atomics.wait(new Int32Array(job.memory), 0, 0, delayMs);
+      await pool.close();
+      assert.match(await outcome, 'closed');
+    }
+  },
+);
+
 test.run();
