@@ -131,6 +131,7 @@ const RELEASE = files(
   'e2e/programs/git-install',
   'e2e/programs/lintian',
   'e2e/programs/offsite-s3',
+  'e2e/programs/packaged-arm64',
   'e2e/programs/packaged-macos',
   'e2e/programs/packaged-windows',
   'e2e/programs/windows-journey',
