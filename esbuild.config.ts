@@ -18,7 +18,7 @@ const DAEMON: BuildOptions = {
   // Only this module system can start from a code cache that has more than its top level (codec/bin/run-cached.cjs).
   format: 'cjs',
   outExtension: { '.js': '.cjs' },
-  external: ['better-sqlite3', 'prom-client', 'ws'],
+  external: ['better-sqlite3', '@prometheus-io/client', 'ws'],
   alias: { 'cbor-x': join(import.meta.dirname, 'node_modules/cbor-x/index.js') },
   banner: { js: '"use strict";const __url=require("node:url").pathToFileURL(__filename).href;' },
   define: { 'import.meta.url': '__url', 'import.meta.dirname': '__dirname' },

@@ -8,7 +8,7 @@ import { shippedPackages } from './licences.ts';
 const ROOT = join(import.meta.dirname, '..', '..');
 const OWN_FILES = ['package.json', '{cli,daemon,cluster,codec}/bin/*.cjs', 'dist/{cli,daemon,cluster,web}/**'];
 /** The packages that esbuild.config.ts leaves out of the bundles, and whose scripts are all that they need. */
-const EXTERNAL = ['prom-client', 'ws'];
+const EXTERNAL = ['@prometheus-io/client', 'ws'];
 const UNUSED = /\.map$|\/(tests?|benchmarks?|examples?|docs|esm|esnext)\//;
 const MT = `#!/bin/sh
 here=$(dirname "$(readlink -f "$0")")

@@ -26,7 +26,7 @@ import { hasMakensis, windowsExecutable, windowsIcon, windowsInstaller, windowsL
 const ROOT = join(import.meta.dirname, '..', '..');
 const OUTPUT = join(ROOT, 'dist', 'packages');
 /** The size budget of a download. */
-const DOWNLOAD_BYTES_MAX = 55_000_000;
+const DOWNLOAD_BYTES_MAX = 60_000_000;
 
 const chosen = process.argv.slice(2);
 const unknown = chosen.find((name) => !TARGETS.some((target) => target.name === name));

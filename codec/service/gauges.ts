@@ -1,6 +1,9 @@
 // A private Prometheus registry with the state of the process: event-loop delay, memory, open files, garbage
-// collection. prom-client is loaded only when metrics are enabled.
-import type { Gauge, Registry } from 'prom-client';
+// collection. The library is loaded only when metrics are enabled.
+import type { Gauge, Registry } from '@prometheus-io/client';
+
+/** The library's own 100 ms would keep an idle program busy. */
+const UTILIZATION_SAMPLE_MS = 10_000;
 
 /** Called at each scrape. With null the metric has no sample. */
 type Read<T> = () => T | null | Promise<T | null>;
@@ -20,9 +23,9 @@ export interface Metrics {
 }
 
 export async function createMetrics(version: string): Promise<Metrics> {
-  const client = await import('prom-client');
+  const client = await import('@prometheus-io/client');
   const registry = new client.Registry();
-  client.collectDefaultMetrics({ register: registry });
+  client.collectDefaultMetrics({ register: registry, eventLoopUtilizationTimeout: UTILIZATION_SAMPLE_MS });
   const add = (name: string, help: string, labelNames: string[], read: Read<(readonly [object, number])[]>): void => {
     const Family = name.endsWith('_total') ? client.Counter : client.Gauge;
     new Family({
@@ -33,7 +36,7 @@ export async function createMetrics(version: string): Promise<Metrics> {
       async collect() {
         const samples = await read();
         this.reset();
-        for (const [labels, value] of samples ?? []) (this as Gauge).inc({ ...labels }, value);
+        for (const [labels, value] of samples ?? []) (this as Gauge<string>).inc({ ...labels }, value);
       },
     });
   };

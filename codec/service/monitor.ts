@@ -2,7 +2,7 @@
 // user wants that. Shows numbers only, never the name of a user, group or file.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { MtError } from '../errors.ts';
 
 const HOST = '127.0.0.1';

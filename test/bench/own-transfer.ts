@@ -17,7 +17,7 @@ import { type Contender, MIB, type Payload, type Run, type Scenario, sum, timeRu
 const GROUP = 'bench';
 const FILE = 'payload';
 const EARLIER_FILE = 'earlier';
-/** What prom-client's histogram counts even when the loop does not stand still. */
+/** What the metrics' histogram counts even when the loop does not stand still. */
 const LOOP_RESOLUTION_MS = 10;
 
 export interface OwnOptions {

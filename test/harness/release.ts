@@ -25,6 +25,12 @@ export function unpackRelease(version: string, dir: string): Bins {
     writeFileSync(join(root, path), text);
   }
   symlinkSync(join(PROJECT, 'node_modules'), join(root, 'node_modules'));
+  // Releases up to 0.8.0 load the metrics library under its former name.
+  mkdirSync(join(root, 'dist', 'node_modules'));
+  symlinkSync(
+    join(PROJECT, 'node_modules', '@prometheus-io', 'client'),
+    join(root, 'dist', 'node_modules', 'prom-client'),
+  );
   const moved = Object.entries(BINS).map(([program, path]) => [program, join(root, path.slice(PROJECT.length))]);
   return Object.fromEntries(moved) as Bins;
 }
