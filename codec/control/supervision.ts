@@ -35,8 +35,7 @@ export interface SupervisorRequests {
   health: Health;
 }
 export type SupervisorResponse<Q extends keyof SupervisorRequests> =
-  | { readonly result: SupervisorRequests[Q] }
-  | { readonly error: ErrorWire };
+  { readonly result: SupervisorRequests[Q] } | { readonly error: ErrorWire };
 
 /** One JSON line that a child process writes to the supervisor of `mt server`. */
 export interface ProgramReport {

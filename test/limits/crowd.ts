@@ -29,17 +29,7 @@ import { encodeFrame, encodeFrameHeader, FrameParser } from '../../codec/wire/fr
 import { connectTls, Member } from '../harness/hostile-member.ts';
 
 export type Mode =
-  | 'idle'
-  | 'peers'
-  | 'half'
-  | 'slow'
-  | 'begun'
-  | 'flood'
-  | 'deaf'
-  | 'logins'
-  | 'writes'
-  | 'manifests'
-  | 'sponges';
+  'idle' | 'peers' | 'half' | 'slow' | 'begun' | 'flood' | 'deaf' | 'logins' | 'writes' | 'manifests' | 'sponges';
 export interface CrowdOptions {
   readonly mode: Mode;
   readonly to: Address;

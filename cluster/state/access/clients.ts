@@ -38,8 +38,7 @@ export function forgetIdleClients(state: State): void {
 
 /** The decision on a request: run it for this client, or reply at once. */
 export type Admission =
-  | { readonly client: Client }
-  | { readonly client: null; readonly reply: Reply; readonly repeated: boolean };
+  { readonly client: Client } | { readonly client: null; readonly reply: Reply; readonly repeated: boolean };
 
 /** Deduplicates a command: returns its client if it is new, and otherwise the stored reply or a refusal. */
 export function admitRequest(state: State, command: Command): Admission {

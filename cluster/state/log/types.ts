@@ -76,8 +76,7 @@ export type ResultOf<T extends CommandType> = T extends keyof TrackerApi
 
 /** The outcome of applying a command: its result or its error. */
 export type Reply<T extends CommandType = CommandType> =
-  | { readonly ok: true; readonly result: ResultOf<T> }
-  | { readonly ok: false; readonly error: ErrorWire };
+  { readonly ok: true; readonly result: ResultOf<T> } | { readonly ok: false; readonly error: ErrorWire };
 
 /** The outcome of applying one entry. */
 export interface Applied {

@@ -6,14 +6,7 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 import { countJoinRequests } from '../status/status.ts';
 
 type Methods =
-  | 'create_user'
-  | 'find_user'
-  | 'login'
-  | 'logout'
-  | 'change_password'
-  | 'password_status'
-  | 'whoami'
-  | 'list_sessions';
+  'create_user' | 'find_user' | 'login' | 'logout' | 'change_password' | 'password_status' | 'whoami' | 'list_sessions';
 
 /**
  * Timeout of the lookup of similar user names, which only adds a warning. `mt` waits 3 s beyond its --timeout, and must

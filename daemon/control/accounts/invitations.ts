@@ -30,13 +30,7 @@ const PROBE_MS_MAX = 2_500;
 const GATEWAY_URL_MS_MAX = 2_500;
 
 type Method =
-  | 'join_as_store'
-  | 'invite'
-  | 'invite_guest'
-  | 'open_invitation'
-  | 'join'
-  | 'join_group'
-  | 'list_invitations';
+  'join_as_store' | 'invite' | 'invite_guest' | 'open_invitation' | 'join' | 'join_group' | 'list_invitations';
 
 export function invitationHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Method> {
   const { client, folders } = context;

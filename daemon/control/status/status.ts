@@ -22,13 +22,7 @@ const LEADER_MS_MAX = 500;
 const TRACKERS_MS_MAX = 3_000;
 
 type StatusMethod =
-  | 'status'
-  | 'tracker_status'
-  | 'check_clocks'
-  | 'check_decoder'
-  | 'check_hashing'
-  | 'check_port'
-  | 'gateway_address';
+  'status' | 'tracker_status' | 'check_clocks' | 'check_decoder' | 'check_hashing' | 'check_port' | 'gateway_address';
 
 export function statusHandlers(context: ControlContext): Pick<Handlers<ControlApi>, StatusMethod> {
   const { client, session, outbox, dataPlane, about } = context;

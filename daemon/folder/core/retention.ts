@@ -16,13 +16,7 @@ const MIB = 2 ** 20;
 
 /** Why an archived file may be deleted permanently. */
 export type DestroyReason =
-  | 'expired'
-  | 'over the limit'
-  | 'thinned'
-  | 'held elsewhere'
-  | 'duplicate'
-  | 'purged'
-  | 'link ended';
+  'expired' | 'over the limit' | 'thinned' | 'held elsewhere' | 'duplicate' | 'purged' | 'link ended';
 
 /** An archived content's status in the group and under the archive's policy. An absent flag is false. */
 export interface RetentionStatus {

@@ -32,9 +32,7 @@ type WithoutPaths =
   | ('resolve_moment' | 'describe_snapshot' | 'count_copies' | 'get_manifest');
 /** Reads that name only what the group has at that moment. */
 type OfThePresent =
-  | `watch_${'session' | 'tree' | 'file'}`
-  | `locate_${'file' | 'batch' | 'holders'}`
-  | 'list_computers';
+  `watch_${'session' | 'tree' | 'file'}` | `locate_${'file' | 'batch' | 'holders'}` | 'list_computers';
 type Walked = Exclude<GuestRead, WithoutPaths | OfThePresent>;
 
 const G = { group_id: 'g' };
