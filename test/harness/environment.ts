@@ -29,8 +29,9 @@ export function testEnvironment(home: string): NodeJS.ProcessEnv {
     // These tools keep the caller's settings, although the home and the proxy variables are gone.
     DOCKER_CONFIG: join(homedir(), '.docker'),
     npm_config_https_proxy: caller.https_proxy ?? caller.HTTPS_PROXY,
-    npm_config_noproxy: caller.no_proxy ?? caller.NO_PROXY,
     ...inherit(SYSTEM, TOOLS, TEST_OPTIONS),
+    // npm exports this setting even when it is empty.
+    npm_config_noproxy: caller.npm_config_noproxy || caller.no_proxy || caller.NO_PROXY,
     ...homeVariables(home),
     TMPDIR: temporary,
     TZ: 'UTC',

@@ -40,6 +40,8 @@ test("a test's result depends neither on the caller's settings nor on what it pr
     MT_SOCKET: join(home.path, 'peerd.sock'),
     XDG_CONFIG_HOME: home.path,
     SEED: '7',
+    no_proxy: 'registry.example',
+    npm_config_noproxy: '',
   };
 
   const { stdout } = runShell(
