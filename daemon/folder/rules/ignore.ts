@@ -306,7 +306,14 @@ const volumeMatcher = new Matcher([
   '\\#snapshot',
   '@Recycle',
   '@Recently-Snapshot',
+  '.SynologyWorkingDirectory/',
+  '.recycle/',
+  '.AppleDB/',
+  'Network Trash Folder/',
+  '.Trash/',
   '.snapshot/',
+  '~snapshot/',
+  '.snapshots/',
   '.zfs/',
 ]);
 

@@ -64,7 +64,7 @@ async function chooseBetween(
   if (named.written || nested?.written) return { root: named.written ? outer : inner, isAmbiguous: false };
 
   const isNestedCopy = nested !== null && !entries.some(({ path }) => path === basename(inner));
-  if (isUnrecordedCopy(outer, search)) return { root: outer, isAmbiguous: isNestedCopy };
+  if (isUnrecordedCopy(outer, search) || (await named.wasBundle())) return { root: outer, isAmbiguous: isNestedCopy };
   if (isNestedCopy || (nested && isUnrecordedCopy(inner, search))) {
     // Release 0.8.0 nested a second copy once it had lost sight of the first.
     const isAmbiguous = entries.some(({ path, hash }) => hash && orNull(() => statOrNull(join(outer, path))));

@@ -14,15 +14,23 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { DestinationKey, DiskFeatures, Written } from '../../storage/database/destination-table.ts';
+import type {
+  DestinationKey,
+  DestinationTable,
+  DiskFeatures,
+  Written,
+} from '../../storage/database/destination-table.ts';
 import { ifSupported } from '../../storage/disk/permissions.ts';
+import type { Skips } from '../../storage/disk/tree/scan.ts';
 import { isSameSignature, type Plan, planDownload, type Signature, type Situation } from '../core/download-plan.ts';
+import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import { STAGING, TRANSIENT_PREFIX } from './directory-lock.ts';
-import { hashCopy, statOrNull } from './inspect.ts';
+import { hashCopy, ignoredAs, statOrNull } from './inspect.ts';
 import { findKnownVersions } from './known-versions.ts';
 import type { DownloadPorts } from './ports.ts';
 import { type Found, type ScanOptions, TreeScanner } from './scan-tree.ts';
@@ -97,6 +105,29 @@ export class Destination {
     });
   }
 
+  /** Reports whether a download has written this directory while its source was a bundle. */
+  async wasBundle(): Promise<boolean> {
+    const written = this.#bundleRecord();
+    if (!written) return false;
+    const { ino, birthtimeMs } = statSync(this.root, { bigint: true });
+    // A new directory may have the inode number of a deleted one.
+    const isSame = written.inode === String(ino) && Number(birthtimeMs) <= written.writtenAtMs;
+    return isSame || (await this.#equalsBundle(written.signature));
+  }
+
+  /** Records the files of an unchanged bundle, once the group has replaced it with a subdirectory. */
+  async adoptBundle(wanted: ReadonlyMap<string, Signature>): Promise<void> {
+    const bundle = this.written ? null : this.#bundleRecord();
+    if (!bundle) return;
+    // The files are read first, so that an edit between the two reads is not recorded.
+    const found = await this.scanner.scan({ wanted, skipsExtras: true });
+    if (!(await this.#equalsBundle(bundle.signature))) return;
+    for (const { path, diskPath, signature } of found) {
+      const isInBundle = ignoredAs(diskPath, join(this.root, diskPath), false) === null;
+      if (signature && isInBundle) this.allow([[path, signature]]);
+    }
+  }
+
   /** Adds to what the paths may hold. */
   allow(entries: Iterable<readonly [string, Signature]>): void {
     for (const [path, signature] of entries) {
@@ -148,6 +179,24 @@ export class Destination {
       // Any project may have an empty `__init__.py`.
       if (!stats || (stats.isFile() && stats.size === 0n)) continue;
       if (isSameSignature((await this.scanner.read(path, [signature], stats)).signature, signature)) return true;
+    }
+    return false;
+  }
+
+  #bundleRecord(): ReturnType<DestinationTable['ofFile']> {
+    const { groupId, source, path } = this.#key;
+    const written = this.#ports.trees.records.ofFile({ groupId, fileName: fileNameOfPath(source), path });
+    return written?.signature.startsWith('bundle ') ? written : null;
+  }
+
+  /** Compares the directory with a bundle, which may have been published with or without its OS metadata. */
+  async #equalsBundle(signature: Signature): Promise<boolean> {
+    const isStaging: Skips = (_, name) => name.startsWith(TEMPORARY_PREFIX);
+    const isIgnored: Skips = (directory, name) =>
+      isStaging(directory, name) || ignoredAs(name, join(directory, name), false) === 'metadata';
+    for (const skips of [isIgnored, isStaging]) {
+      const copy = await hashCopy(this.root, this.#ports, skips);
+      if (copy && signature === `bundle ${copy.hash}`) return true;
     }
     return false;
   }

@@ -15,6 +15,7 @@ import type { ServableShare } from '../../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
 import { lastNameOf } from '../../transfers/download/destination.ts';
 import { upToDateResult } from '../../transfers/download/up-to-date.ts';
+import { Destination } from './destination.ts';
 import { type HashedCopy, inspect, statOrNull } from './inspect.ts';
 import { findHeldElsewhere, findKnownVersions, isListedVersion } from './known-versions.ts';
 import type { DownloadPorts } from './ports.ts';
@@ -24,7 +25,7 @@ type Call = DownloadPorts & DownloadCallOptions;
 export async function downloadSingle(typed: DownloadRequest, call: Call): Promise<DownloadResult> {
   const { transfers } = call;
   call.trees.sweepRecords();
-  const request = (await namesEarlierBundle(typed, call)) ? { ...typed, no_target_directory: true } : typed;
+  const request = (await namesEarlierCopy(typed, call)) ? { ...typed, no_target_directory: true } : typed;
   // With --update, --force is the last resort: an up-to-date file stays as it is.
   const defersForce = request.force && request.update && orNull(() => statOrNull(targetOf(request)));
   try {
@@ -93,17 +94,16 @@ async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<
   return known.size > 0 ? await replace([content.hash]) : null;
 }
 
-/** Reports whether the destination is a directory that an earlier download of this bundle has made. */
-async function namesEarlierBundle(request: DownloadRequest, call: Call): Promise<boolean> {
-  const stats = orNull(() => statSync(request.destination, { bigint: true }));
-  if (!stats?.isDirectory() || request.no_target_directory) return false;
+/** Reports whether the destination is a directory that an earlier download of this name has filled. */
+async function namesEarlierCopy(request: DownloadRequest, call: Call): Promise<boolean> {
+  if (request.no_target_directory || !orNull(() => statSync(request.destination))?.isDirectory()) return false;
   const path = realpathSync.native(request.destination);
-  const written = call.trees.records.ofFile({ groupId: call.groupId, fileName: request.file_name, path });
-  if (!written?.signature.startsWith('bundle ')) return false;
-  // A new directory may have the inode number of a deleted one.
-  const isSame = written.inode === String(stats.ino) && Number(stats.birthtimeMs) <= written.writtenAtMs;
-  const isExpected = (hash: string): boolean => written.signature === `bundle ${hash}`;
-  return isSame || (await inspect(path, call, isExpected)).signature === written.signature;
+  // The group may have had a subdirectory of this name.
+  const destination = await Destination.open(
+    { path, kind: 'subdirectory', source: pathOfFileName(request.file_name) },
+    call,
+  );
+  return destination.written !== null || (await destination.wasBundle());
 }
 
 /** Returns the path that the file would get, without symlinks among its directories. */

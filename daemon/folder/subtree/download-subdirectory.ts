@@ -112,6 +112,7 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
   );
   const { entries, warning } = storableEntries(all, destination.features());
   const wanted = signaturesOf(entries);
+  await destination.adoptBundle(wanted);
   const plan = await planSubdirectory(destination, wanted, start);
   const { removals } = plan;
   for (const [removal] of removals.values()) {

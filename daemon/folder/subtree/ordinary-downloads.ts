@@ -46,19 +46,29 @@ export function isObstructed({ path }: NamedEntry, { removals }: SubdirectoryRun
 
 async function place(file: NamedEntry, run: SubdirectoryRun, signal: AbortSignal): Promise<void> {
   const { installer } = run;
-  if (isObstructed(file, run) && !(await installer.vacate(file.path))) return;
+  let { umask } = run.request;
+  if (isObstructed(file, run)) {
+    // The download cannot take over the permissions of a file that was set aside, so its umask carries them.
+    const old = statOrNull(installer.at(file.path));
+    if (old?.isFile() && file.kind === 'file') umask = 0o777 & ~(run.modes.bits & Number(old.mode));
+    if (!(await installer.vacate(file.path))) return;
+  }
   try {
-    await download(file, run, signal);
+    await download(file, run, { signal, umask });
   } catch (error) {
     // The user may have written there during the transfer.
     if (!isMtError(error, 'DESTINATION_EXISTS') || !statOrNull(installer.at(file.path))) throw error;
-    if (await installer.vacate(file.path)) await download(file, run, signal);
+    if (await installer.vacate(file.path)) await download(file, run, { signal, umask });
   }
 }
 
-async function download(file: NamedEntry, run: SubdirectoryRun, signal: AbortSignal): Promise<void> {
+async function download(
+  file: NamedEntry,
+  run: SubdirectoryRun,
+  { signal, umask }: { signal: AbortSignal; umask: number | undefined },
+): Promise<void> {
   const { progress } = run;
-  const { group_id, detach, peer, umask } = run.request;
+  const { group_id, detach, peer } = run.request;
   signal.throwIfAborted();
   run.lock.checkBeforeCreating();
 
@@ -80,7 +90,7 @@ async function download(file: NamedEntry, run: SubdirectoryRun, signal: AbortSig
       if (isMtError(error, 'NO_SEEDERS') && progress.bytesDone > bytesBefore) return null;
       throw error;
     });
-  if (!result) return download(file, run, signal);
+  if (!result) return download(file, run, { signal, umask });
 
   progress.bytesFetched += result.bytes_fetched ?? 0;
   run.warning ??= result.warning;

@@ -5,9 +5,10 @@
 //   .mt-tmp-snapshot/scratch-<id>      a bundle that is being deleted
 //   .mt-tmp-snapshot/lock              see directory-lock.ts
 
-import { constants, lstatSync, utimesSync, writeFileSync } from 'node:fs';
+import { constants, createReadStream, createWriteStream, lstatSync, utimesSync, writeFileSync } from 'node:fs';
 import { cp, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
@@ -15,7 +16,7 @@ import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { StagedContent } from '../../network/flow/folder-ports.ts';
-import { ifSupported, type NewModes } from '../../storage/disk/permissions.ts';
+import { ifSupported, isUnsupported, type NewModes } from '../../storage/disk/permissions.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import { isSameSignature } from '../core/download-plan.ts';
 import { type DirectoryLock, STAGING } from './directory-lock.ts';
@@ -133,7 +134,7 @@ async function stageLarge(content: Content<SnapshotEntry>, staging: Staging): Pr
   for (const file of content.files.toReversed()) {
     const path = join(root, STAGED_TREE, file.path);
     if (statOrNull(path)) throw new MtError('FILE_EXISTS', `This disk confuses "${file.path}" with another name`);
-    await (file === first ? rename(destination, path) : cp(destination, path, COPY_OPTIONS));
+    await (file === first ? rename(destination, path) : copyContent(destination, path));
     await resetModes(path, file, staging.modes);
     setTime(path, file);
     progress.complete(file);
@@ -157,13 +158,35 @@ function offer(entry: SnapshotEntry, { manifest, tree }: Described, staging: Sta
 async function copyLocal(manifestHash: Uint8Array, destination: string, staging: Staging): Promise<Described | null> {
   for (const { path } of staging.copies.find({ groupId: staging.groupId, manifestHash }, 'own')) {
     await rm(destination, { recursive: true, force: true });
-    const copy = await cp(path, destination, COPY_OPTIONS)
+    const copy = await copyContent(path, destination)
       .then(() => (lstatSync(destination).isSymbolicLink() ? null : hashCopy(destination, staging)))
       .catch(() => null);
     if (copy?.hash === hexOf(manifestHash)) return { manifest: copy.manifest, tree: copy.tree ?? null };
     await rm(destination, { recursive: true, force: true });
   }
   return null;
+}
+
+/** Copies a file or bundle to a free path. */
+async function copyContent(source: string, target: string): Promise<void> {
+  try {
+    await cp(source, target, COPY_OPTIONS);
+  } catch (error) {
+    // `cp` always sets modes, which some shares refuse.
+    if (!isUnsupported(error)) throw error;
+    await rm(target, { recursive: true, force: true });
+    await copyWithoutChmod(source, target);
+  }
+}
+
+async function copyWithoutChmod(source: string, target: string): Promise<void> {
+  const stats = lstatSync(source);
+  if (stats.isFile())
+    await pipeline(createReadStream(source), createWriteStream(target, { flags: 'wx', mode: stats.mode }));
+  else if (stats.isDirectory()) {
+    makeDirectory(target);
+    for (const name of await readdir(source)) await copyWithoutChmod(join(source, name), join(target, name));
+  }
 }
 
 function sourceOf({ source, path }: SnapshotEntry): string {

@@ -96,13 +96,17 @@ function isExecutable(mode: number): boolean {
   return (mode & 0o100) !== 0;
 }
 
+export function isUnsupported(error: unknown): boolean {
+  return UNSUPPORTED.includes(errnoOf(error));
+}
+
 /** Runs a call that some file systems refuse. @returns whether it was accepted. */
 export function ifSupported(call: () => void): boolean {
   try {
     call();
     return true;
   } catch (error) {
-    if (UNSUPPORTED.includes(errnoOf(error))) return false;
+    if (isUnsupported(error)) return false;
     throw error;
   }
 }

@@ -110,7 +110,8 @@ async function requireUsable(
     );
   }
   const isReplaced = isEarlier && (!earlier.isEdited || taken.isDirectory());
-  if (taken?.isDirectory() && !isReplaced) throw new MtError('DESTINATION_EXISTS', `"${path}" is a directory`);
+  if (taken?.isDirectory() && !isReplaced)
+    throw new MtError('DESTINATION_EXISTS', `"${path}" is a directory`, 'Move it away, or choose another destination.');
   if (taken && !force && !isReplaced) {
     throw new MtError(
       'DESTINATION_EXISTS',

@@ -224,11 +224,64 @@ runSideBySide('destinations', [
     },
   },
   {
+    name: 'no second copy is nested when the group replaces a bundle with a subdirectory, or the reverse',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      const item = beside(a, '-item');
+      const edited = beside(b, '-edited');
+      item.write({ 'set/labels': 'one' });
+      await a.upload(item.path('set'));
+      for (const copy of [b, edited]) await get(copy, '--force');
+      edited.write({ labels: 'mine' });
+      await (await a.sync()).ok('wait');
+      a.remove('set');
+      await a.ok('wait');
+      await publish(a, 'two', { 'set/labels': 'two' });
+      await get(b, '--update');
+      await refused(edited, 'download_file', 'set/', '--update');
+      safety.equal([b.content(), edited.content()], [{ labels: 'two' }, { labels: 'mine' }]);
+
+      const later = beside(b, '-later');
+      await get(later);
+      a.remove('set');
+      await a.ok('wait');
+      item.write({ 'set/labels': 'three' });
+      await a.upload(item.path('set'));
+      await refused(later, 'download_file', 'set/', '--update');
+      safety.equal(later.content(), { labels: 'two' });
+    },
+  },
+  {
+    name: 'a private file stays private when a detached download sets its edit aside',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { 'set/model': 'one' });
+      await get(b);
+      b.write({ model: 'mine' });
+      fs.chmodSync(b.path('model'), 0o600);
+      await get(b, '--force', '--detach');
+      await until('the file has arrived', () => fs.existsSync(b.path('model')));
+      safety.is(modeOf(b.path('model')), '600');
+    },
+  },
+  {
+    name: 'a snapshot with two equal large files is written to a share that refuses chmod',
+    skip: await whyNoUnmappableDisk(),
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { best: large('model'), last: large('model') });
+      await withBindfs(b.root, ['--perms=0755', '--chmod-deny'], async () => {
+        await getSnapshot(b, 'one');
+        safety.equal(b.content(), a.content());
+      });
+    },
+  },
+  {
     name: 'OS metadata and excluded paths are not compared, fetched or touched',
     async run(scene) {
       const [a, b] = await scene.join();
       await publish(a, 'one', { 'code/main': 'one', 'gone/file': 'g', 'raw/huge': 'h' });
-      const system = { 'lost+found': null, '.DS_Store': 'view', '@eaDir/main/thumb': 't' };
+      const system = { 'lost+found': null, '.recycle/deleted': 'd', '.DS_Store': 'view', '@eaDir/main/thumb': 't' };
       const flags = ['--exclude', '__pycache__/', '--exclude', '/raw'];
       b.write(system);
       assert.is((await getSnapshot(b, 'one', ...flags)).excluded, 1);
