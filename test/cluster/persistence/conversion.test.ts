@@ -1,6 +1,6 @@
 // Data that the released trackers wrote, with a snapshot and entries behind it: converted through crashes, and
 // exchanged with those trackers.
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -26,7 +26,7 @@ const test = suite('conversion of released data');
  * shrinks too, or a leader would send the short log from its memory instead of the snapshot.
  */
 function takeSnapshotsEarly(trackerd: string): void {
-  const bundle = join(trackerd, '../../../dist/cluster/main.js');
+  const bundle = globSync(join(trackerd, '../../../dist/cluster/main.{js,cjs}'))[0]!;
   const replace = (pattern: RegExp, text: string): void => {
     const parts = readFileSync(bundle, 'utf8').split(pattern);
     safety.is(parts.length, 2, String(pattern));

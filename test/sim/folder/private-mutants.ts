@@ -56,7 +56,7 @@ const FIRM_BUGS: readonly Bug[] = [
 
 // biome-ignore format: one row for each bug
 const ARCHIVE_BUGS: readonly Bug[] = [
-  ['an archived group takes a commit', 4, 'cluster/state/access/archived', "'commit',", ''],
+  ['an archived group takes a commit', 4, 'cluster/state/access/rights', 'ifReceiving, ifNoSteps,', 'ifReceiving, yes,'],
   ['an archived file leaves with its last copy', 5, 'cluster/state/access/access', 'if (file.group.isArchived) return true;', ''],
   ['locks outlast the archiving', 2, 'cluster/state/rules/groups/archiving', '[...tree.locks.values()]', '[]'],
   ['archiving strands files unasked', 5, 'cluster/state/rules/groups/archiving', '!force', 'false'],

@@ -20,6 +20,7 @@ const SOME: NewDownload = {
   destination: '/home/bob/x',
   partPath: '/home/bob/x.part',
   force: true,
+  placement: { umask: 0o077 },
   peer: null,
   publisher: 'alice',
   manifestHash: Buffer.alloc(32, 1),
