@@ -10,8 +10,10 @@ import { isForeground } from '../system/process/processes.ts';
 export function stopOnQuit(program: string, stop: () => void, shell = 'mt shell'): void {
   if (!isForeground()) return; // reading a terminal from the background would suspend us
   const lines = createInterface({ input: process.stdin }).on('error', () => {});
-  // After Ctrl-Z and `bg`, or `fg`.
-  process.on('SIGCONT', () => (isForeground() ? lines.resume() : lines.pause()));
+  // After Ctrl-Z and `bg`, or `fg`. Both calls throw once the input has ended.
+  const onContinue = (): void => void (isForeground() ? lines.resume() : lines.pause());
+  process.on('SIGCONT', onContinue);
+  lines.once('close', () => process.off('SIGCONT', onContinue));
   lines.on('line', (line) => {
     const word = line.trim();
     if (word === 'quit') stop();

@@ -75,11 +75,6 @@ export async function installOverLastRelease(world: World): Promise<void> {
     const full = await run('unshare', '-m', 'sh', '-c', onSmallDisk, download, dirname(installed));
     assert.match(full.stderr, /too full.*\nVersion \S+ stays installed\. Free \d+/);
     assert.is((await run('sh', '-c', 'ulimit -f 999; exec "$0" desktop install', download)).code, 9, 'a failed write');
-    process.kill(pid, 'SIGSTOP');
-    const frozen = await run(download, 'desktop', 'install', '--timeout', '1').finally(() =>
-      process.kill(pid, 'SIGCONT'),
-    );
-    assert.match(frozen.stderr, 'does not answer');
     safety.equal([readdirSync(dirname(installed)), read(installed)], [['mt'], read(old)]);
     assert.is((await ok(old, 'daemon', 'status')).pid, pid);
 
@@ -95,6 +90,12 @@ export async function installOverLastRelease(world: World): Promise<void> {
       version: manifest.version,
       replaced: null,
     });
+    // This refusal is tried on the new daemon, because one of 0.8.0 dies of SIGCONT.
+    process.kill(daemon.pid, 'SIGSTOP');
+    const frozen = await run(download, 'desktop', 'install', '--timeout', '1').finally(() =>
+      process.kill(daemon.pid, 'SIGCONT'),
+    );
+    assert.match(frozen.stderr, 'does not answer');
     assert.is((await ok(mt, 'daemon', 'status')).pid, daemon.pid);
     anns.write({ [`my docs/${NAME}`]: 'two' });
     await until('the new version syncs', () => read(file) === 'two');
