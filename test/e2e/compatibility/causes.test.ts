@@ -114,10 +114,9 @@ test(
   "stored troubles get their causes, newer data is announced and left alone, and a retired computer's page has its button",
   inWorld(async (world) => {
     await world.startTracker(1);
-    const { ann, bob } = await world.people('ann', 'bob');
-    await bob.program.stop();
+    const ann = await world.person('ann');
     const old = unpackRelease('0.6.0', world.dir);
-    await startFrom(world, old, bob);
+    const bob = await (await startFrom(world, old, world.daemon('bob'))).enter();
     const [a, b] = await new Scene(world, 'lab', { ann, bob }).pair({ [DOCUMENT]: 'one' }, { team: false });
     await storedTroubles(world, old, a, b);
     await newerDatabase(world, a, b);
