@@ -158,6 +158,6 @@ export const PROTOCOL_SINCE = {
   releaseReport: 8,
   /** `set_guest` for the cluster admin. */
   guests: 9,
-  /** A download's `umask`, `no_target_directory` and `exclude`. */
+  /** A download's `umask`, `warns_early`, `no_target_directory` and `exclude`. */
   downloadRecords: 10,
 } as const;

@@ -9,12 +9,12 @@ import type { Params } from '../../codec/wire/rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { downloadInPlace } from '../common/download-in-place.ts';
-import { refuseStdout, savedOf, umaskFor, warningsOf } from '../common/downloads.ts';
+import { callerFieldsFor, DownloadEvents, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { pathBelow } from '../input/group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { ProgressBar, printProgress, type TransferProgress } from '../render/progress.ts';
+import { ProgressBar } from '../render/progress.ts';
 import { formatSize, parseVersion, plural, shortHash } from '../render/units.ts';
 
 export default class DownloadFile extends BaseCommand {
@@ -92,7 +92,8 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const isExact = flags['no-target-directory'];
     const isNamed = args.destination_path !== undefined;
     if (isExact && !isNamed) throw new MtError('USAGE', '-T needs a destination', 'Name one, or leave -T out.');
-    refuseStdout(args.destination_path, `${group_id} ${fileArgument(args.file_name)}`);
+    const printable = fileArgument(args.file_name) + (args.file_name.endsWith('/') ? '<file>' : '');
+    refuseStdout(args.destination_path, `${group_id} ${printable}`);
     const destination = this.absolutePath(args.destination_path ?? '.');
     const version = flags.version === undefined ? null : parseVersion(flags.version);
     const typed = await this.readPath(group_id, args.file_name, { includeRemoved: version !== null });
@@ -112,37 +113,37 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       if (answer !== null) return this.done(answer.json, escapeForTerminal(answer.text));
     }
     const bar = new ProgressBar(path, json || quiet || detach);
-    const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
+    const events = new DownloadEvents({ bar, progress, json, warn: (sentence) => this.urgentWarning(sentence) });
     const common: Omit<Params<ControlApi, 'download_file'>, 'file_name' | 'version'> = {
       group_id,
       destination,
       force,
       detach,
       peer,
-      ...umaskFor(await this.client(), isExact ? '-T' : null),
+      ...callerFieldsFor(await this.client(), isExact ? '-T' : null),
     };
     if (update) common.update = true;
     if (isExact) common.no_target_directory = true;
     const request: Params<ControlApi, 'download_subdirectory'> = { ...common, path };
     if ((await this.client()).protocolVersion >= PROTOCOL_SINCE.downloadRecords) request.is_named = isNamed;
     const outcome =
-      typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, onEvent) : 'none';
+      typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, events) : 'none';
     if (outcome === 'fetched') return;
     try {
       const params = version === null ? { ...common, file_name } : { ...common, file_name, version };
-      const result = await this.rpc('download_file', params, { unbounded: true, onEvent });
+      const result = await this.rpc('download_file', params, { unbounded: true, onEvent: events.onEvent });
       bar.stop();
       if (isInFolder && pathBelow([root], result.destination) !== path) {
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
       }
-      if (result.warning !== null) this.warning(escapeForTerminal(result.warning));
+      for (const warning of warningsOf(result)) this.warning(warning);
       const place = escapeForTerminal(result.destination);
       const sha1 = `SHA-1 ${shortHash(result.sha1)}`;
       let sentence = `Fetched ${place} (${formatSize(result.size)}${savedOf(result)}, ${sha1}).`;
       if (result.up_to_date) sentence = `${place} is up to date (${formatSize(result.size)}, ${sha1}).`;
       if (result.state !== 'complete')
         sentence = 'The download runs in the background. Watch it with: mt show_downloads --watch';
-      this.done(result, sentence);
+      this.done(events.withWarning(result), sentence);
     } catch (error) {
       bar.stop();
       if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) {
@@ -160,9 +161,9 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
   async #fetchSubdirectory(
     request: Params<ControlApi, 'download_subdirectory'>,
     bar: ProgressBar,
-    onEvent: (event: TransferProgress) => void,
+    events: DownloadEvents,
   ): Promise<'fetched' | 'none' | 'old daemon'> {
-    const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent });
+    const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent: events.onEvent });
     const answer = await unlessTooOld(fetching).finally(() => bar.stop());
     if (!answer?.fetched) return answer ? 'none' : 'old daemon';
     const { state, destination, files, size, up_to_date } = answer.fetched;
@@ -173,7 +174,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     if (up_to_date) sentence = `${place} is up to date (${contents}).`;
     if (state !== 'complete')
       sentence = 'The downloads run in the background. Watch them with: mt show_downloads --watch';
-    this.done(answer.fetched, sentence);
+    this.done(events.withWarning(answer.fetched), sentence);
     return 'fetched';
   }
 }

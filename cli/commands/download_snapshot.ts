@@ -5,12 +5,12 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
-import { refuseStdout, savedOf, umaskFor, warningsOf } from '../common/downloads.ts';
+import { callerFieldsFor, DownloadEvents, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { requireSnapshotName } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { ProgressBar, printProgress, type TransferProgress } from '../render/progress.ts';
+import { ProgressBar } from '../render/progress.ts';
 import { formatSize, plural } from '../render/units.ts';
 
 export default class DownloadSnapshot extends BaseCommand {
@@ -77,13 +77,15 @@ With --update, a directory that holds a snapshot of the group becomes equal to t
       directory,
       check,
       timeout_ms: this.timeoutMs,
-      ...umaskFor(await this.client(), exclude ? '--exclude' : null),
+      ...callerFieldsFor(await this.client(), exclude ? '--exclude' : null),
     };
     if (update) Object.assign(params, { update, force });
     if (exclude) params.exclude = exclude;
     const bar = new ProgressBar(name, json || quiet);
-    const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
-    const result = await this.rpc('download_snapshot', params, { unbounded: true, onEvent }).finally(() => bar.stop());
+    const events = new DownloadEvents({ bar, progress, json, warn: (sentence) => this.urgentWarning(sentence) });
+    const result = await this.rpc('download_snapshot', params, { unbounded: true, onEvent: events.onEvent }).finally(
+      () => bar.stop(),
+    );
 
     for (const warning of warningsOf(result)) this.warning(warning);
     const place = escapeForTerminal(directory);
@@ -92,6 +94,6 @@ With --update, a directory that holds a snapshot of the group becomes equal to t
     if (update && result.up_to_date) text = `${place} is up to date with the snapshot ${name}: ${contents}.`;
     if (check) text = `${place} equals the snapshot ${name}: ${contents}.`;
     if (result.excluded) text += ` Excluded: ${plural(result.excluded, 'path')}.`;
-    this.done({ group_id, name, directory, ...result }, text);
+    this.done({ group_id, name, directory, ...events.withWarning(result) }, text);
   }
 }

@@ -297,7 +297,12 @@ export abstract class BaseCommand extends Command {
 
   /** Prints a warning on stderr, with --json too. */
   protected warning(sentence: string): void {
-    if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
+    if (!this.globals.quiet) this.urgentWarning(sentence);
+  }
+
+  /** Prints a warning that --quiet does not hide, because data may reach people for whom it is not meant. */
+  protected urgentWarning(sentence: string): void {
+    print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
   }
 
   /**

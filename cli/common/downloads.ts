@@ -1,8 +1,10 @@
 // What `mt download_file` and `mt download_snapshot` share.
 
+import type { PublicationEvent } from '../../codec/control/download-fields.ts';
 import { MtError } from '../../codec/errors.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { type ProgressBar, printProgress, type TransferProgress } from '../render/progress.ts';
 import { formatSize } from '../render/units.ts';
 
 interface Report {
@@ -10,6 +12,13 @@ interface Report {
   readonly kept_in?: string | undefined;
   readonly kept?: readonly string[] | undefined;
   readonly kept_count?: number | undefined;
+}
+
+interface Display {
+  readonly bar: ProgressBar;
+  readonly progress: boolean;
+  readonly json: boolean;
+  warn(sentence: string): void;
 }
 
 /** Refuses `-`, which other programs take for stdout. */
@@ -20,14 +29,42 @@ export function refuseStdout(destination: string | undefined, catArguments: stri
 }
 
 /**
- * Returns the request's field for the caller's umask, if the daemon knows it.
+ * Returns the request's fields about the caller, such as its umask, if the daemon knows them.
  * @param newFlag a given flag that an older daemon does not know. @throws MtError DAEMON_VERSION
  */
-export function umaskFor({ protocolVersion }: { protocolVersion: number }, newFlag: string | null): { umask?: number } {
-  if (protocolVersion >= PROTOCOL_SINCE.downloadRecords) return { umask: process.umask() };
+export function callerFieldsFor(
+  { protocolVersion }: { protocolVersion: number },
+  newFlag: string | null,
+): { umask?: number; warns_early?: boolean } {
+  if (protocolVersion >= PROTOCOL_SINCE.downloadRecords) return { umask: process.umask(), warns_early: true };
   if (newFlag === null) return {};
   const advice = 'Restart it: mt daemon stop, then mt daemon start';
   throw new MtError('DAEMON_VERSION', `The running daemon is too old for ${newFlag}`, advice);
+}
+
+/** Shows a download's events. */
+export class DownloadEvents {
+  readonly #display: Display;
+  #publication: string | null = null;
+
+  constructor(display: Display) {
+    this.#display = display;
+  }
+
+  readonly onEvent = (event: TransferProgress | PublicationEvent): void => {
+    const { bar, progress, json, warn } = this.#display;
+    if ('publication' in event) {
+      this.#publication = event.publication;
+      warn(escapeForTerminal(event.publication));
+    } else if (progress) printProgress(event, json);
+    else bar.update(event);
+  };
+
+  /** Returns the result for --json, whose `warning` includes the one that came as an event. */
+  withWarning<T extends Report>(result: T): T {
+    if (this.#publication === null) return result;
+    return { ...result, warning: [this.#publication, result.warning].filter(Boolean).join(' ') };
+  }
 }
 
 /** Returns the warnings of a finished download, ready for the terminal. */

@@ -29,7 +29,7 @@ import type { Api } from '../wire/rpc.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
 import { kindFields, versionMethods } from './control-versions.ts';
-import { placementFields, upToDateField } from './download-fields.ts';
+import { placementFields, publicationEventSchema, upToDateField } from './download-fields.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
 import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
@@ -358,7 +358,7 @@ export const controlApi = {
         warning: v.nullable(v.string()),
       }),
     ),
-    event: downloadRowSchema,
+    event: v.union([downloadRowSchema, publicationEventSchema]),
   },
   show_downloads: read({}, v.strictObject({ downloads: v.array(downloadRowSchema) })),
   /** Returns which parts of a running download have arrived, and from whom. */

@@ -3,11 +3,19 @@
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 
-/** The caller's umask, for new files and directories. Absent: the daemon's. */
-export const umaskField = { umask: v.optional(v.pipe(countSchema, v.maxValue(0o777))) };
+export const callerFields = {
+  /** The caller's umask, for new files and directories. Absent: the daemon's. */
+  umask: v.optional(v.pipe(countSchema, v.maxValue(0o777))),
+  /** The caller accepts a publication event among the progress events. */
+  warns_early: v.optional(v.boolean()),
+};
+
+/** The warning that a folder will publish the destination. The result's `warning` then omits it. */
+export const publicationEventSchema = v.strictObject({ publication: v.string() });
+export type PublicationEvent = v.InferOutput<typeof publicationEventSchema>;
 
 export const placementFields = {
-  ...umaskField,
+  ...callerFields,
   /** The destination is the copy itself, even if it is a directory. */
   no_target_directory: v.optional(v.boolean()),
 };

@@ -8,7 +8,7 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
-import { treeOutcomeFields, umaskField } from './download-fields.ts';
+import { callerFields, publicationEventSchema, treeOutcomeFields } from './download-fields.ts';
 import { treeProgressSchema } from './tree-progress.ts';
 
 const pathsSchema = v.array(v.string());
@@ -100,7 +100,7 @@ export const rewindApi = {
         force: v.optional(v.boolean()),
         /** Patterns in .gitignore syntax. */
         exclude: v.optional(v.array(pathTextSchema)),
-        ...umaskField,
+        ...callerFields,
       },
       v.strictObject({
         files: countSchema,
@@ -111,6 +111,6 @@ export const rewindApi = {
         ...treeOutcomeFields,
       }),
     ),
-    event: treeProgressSchema,
+    event: v.union([treeProgressSchema, publicationEventSchema]),
   },
 } as const;

@@ -1,6 +1,8 @@
 // What the handlers of `download_file`, `download_subdirectory` and `download_snapshot` share.
 
+import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
 import { nullOn } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
 import { statOrNull } from '../../folder/subtree/inspect.ts';
 import type { DownloadPorts } from '../../folder/subtree/ports.ts';
@@ -33,22 +35,31 @@ export async function downloadPortsOf(
 }
 
 /**
- * Returns a warning if a folder publishes what was downloaded.
- * @param destination absolute, without symlinks.
+ * Returns a function that gives the warning for a destination (absolute, without symlinks) that a folder publishes.
+ * With `warns_early`, it emits the warning once instead: a run that fails has no result, and may have written files.
  * @param isExpected reports whether a path in a group needs no warning.
  */
-export async function publicationWarning(
+export async function publicationWarner(
   { folders }: ControlContext,
-  destination: string,
+  caller: { warns_early?: boolean | undefined; emit(event: PublicationEvent): void },
   isExpected: (groupId: string, path: string) => boolean = () => false,
-): Promise<string | null> {
-  const groups = new Set<string>();
-  for (const { record, view } of (await folders.active().catch(nullOn())) ?? []) {
-    const path = destination === record.path ? '' : pathWithin(record.path, destination);
-    if (path === null || record.mode === 'receive' || isExpected(record.groupId, path)) continue;
-    const isDirectory = statOrNull(destination)?.isDirectory() ?? false;
-    if (path === '' || view.rules().ignoredBy(path, isDirectory) === null) groups.add(record.groupId);
-  }
-  if (groups.size === 0) return null;
-  return `${destination} is inside a folder of ${[...groups].join(' and ')}, so it will be published there.`;
+): Promise<(destination: string) => string | null> {
+  const active = (await folders.active().catch(nullOn())) ?? [];
+  let hasEmitted = false;
+  return (destination) => {
+    const groups = new Set<string>();
+    for (const { record, view } of active) {
+      const path = destination === record.path ? '' : pathWithin(record.path, destination);
+      if (path === null || record.mode === 'receive' || isExpected(record.groupId, path)) continue;
+      const isDirectory = orNull(() => statOrNull(destination))?.isDirectory() ?? false;
+      if (path === '' || view.rules().ignoredBy(path, isDirectory) === null) groups.add(record.groupId);
+    }
+    if (groups.size === 0) return null;
+
+    const publication = `${destination} is inside a folder of ${[...groups].join(' and ')}, so it will be published there.`;
+    if (!caller.warns_early) return publication;
+    if (!hasEmitted) caller.emit({ publication });
+    hasEmitted = true;
+    return null;
+  };
 }

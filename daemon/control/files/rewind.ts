@@ -15,7 +15,7 @@ import { treeError } from '../../folder/subtree/fetch-contents.ts';
 import { joinWarnings, totalSize } from '../../folder/subtree/write-subtree.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
-import { downloadPortsOf, publicationWarning } from '../base/downloads.ts';
+import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
 import { publishForSnapshot } from '../base/local-changes.ts';
 
 /** Returns the control handlers for rewinds, restores from the trash and named snapshots. */
@@ -67,14 +67,16 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const { group_id, name, directory, check, umask, update = false, force = false, exclude = [] } = params;
       const wait = callOptions(params, signal);
       const { entries, exclusion } = excluding(await entriesOf(group_id, name, wait), exclude);
+      const warnAbout = await publicationWarner(context, { ...params, emit });
       const ports: SnapshotPorts = {
         ...(await downloadPortsOf(context, params, signal)),
         onProgress: emit,
-        async *completeSnapshots() {
+        onDestination: warnAbout,
+        async *snapshots() {
           const { names } = await client.read('list_snapshot_names', { group_id }, wait);
           for (const other of names.toReversed()) {
             const listing = await entriesOf(group_id, other, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));
-            if (listing?.every(({ hash, size, source }) => !hash || size === 0 || source !== null)) yield listing;
+            if (listing) yield listing;
           }
         },
       };
@@ -83,7 +85,7 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const outcome = await (check ? checkSnapshot : writeSnapshot)(entries, request, ports).catch((error: unknown) => {
         throw treeError(error, directory);
       });
-      const published = check ? null : await publicationWarning(context, await realpath(directory));
+      const published = check ? null : warnAbout(await realpath(directory));
       return {
         files: entries.filter(({ hash }) => hash !== null).length,
         size: totalSize(entries),

@@ -1,13 +1,13 @@
 // Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for
 // the next start, where flags and the configuration file take precedence.
-import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { downloadSingle } from '../../folder/subtree/download-single.ts';
 import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import type { TransferLimits } from '../../network/flow/ports.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
-import { downloadPortsOf, publicationWarning } from '../base/downloads.ts';
+import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
 
 type Methods =
   | 'download_file'
@@ -42,10 +42,16 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
   return {
     download_file: async (params, { signal, emit }) => {
       const ports = await downloadPortsOf(context, params, signal);
-      const result = await downloadSingle(params, { ...ports, onProgress: emit });
       // The command itself warns about a copy in the group's own folder.
-      const published = await publicationWarning(context, result.destination, (groupId) => groupId === params.group_id);
-      return { ...result, warning: joinWarnings(published, result.warning) };
+      const warnAbout = await publicationWarner(context, { ...params, emit }, (groupId) => groupId === params.group_id);
+      let hasBegun = false;
+      const onProgress = (row: DownloadRow): void => {
+        if (!hasBegun) warnAbout(row.destination);
+        hasBegun = true;
+        emit(row);
+      };
+      const result = await downloadSingle(params, { ...ports, onProgress });
+      return { ...result, warning: joinWarnings(warnAbout(result.destination), result.warning) };
     },
     show_downloads: () => ({ downloads: dataPlane.list() }),
     show_pieces: (params) => dataPlane.pieces(fileRefOf(params)),

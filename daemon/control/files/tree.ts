@@ -10,7 +10,7 @@ import { treeError } from '../../folder/subtree/fetch-contents.ts';
 import { listTree } from '../../folder/subtree/list-tree.ts';
 import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
-import { downloadPortsOf, publicationWarning } from '../base/downloads.ts';
+import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
 import { browseHandlers } from './browse.ts';
 
 /** Returns the control handlers that list, browse and download a group's directories. */
@@ -40,13 +40,17 @@ export function treeHandlers(
         },
       );
       if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
-      const ports = { ...(await downloadPortsOf(context, request, signal)), onProgress: emit };
+      const isOwnPlace = (group: string, place: string): boolean => group === groupId && place === path;
+      const warnAbout = await publicationWarner(context, { ...request, emit }, isOwnPlace);
+      const ports = {
+        ...(await downloadPortsOf(context, request, signal)),
+        onProgress: emit,
+        onDestination: warnAbout,
+      };
       const fetched = await downloadSubdirectory(below, request, ports).catch((error: unknown) => {
         throw treeError(error, request.destination);
       });
-      const isOwnPlace = (group: string, place: string): boolean => group === groupId && place === path;
-      const published = await publicationWarning(context, fetched.destination, isOwnPlace);
-      return { fetched: { ...fetched, warning: joinWarnings(published, fetched.warning) } };
+      return { fetched: { ...fetched, warning: joinWarnings(warnAbout(fetched.destination), fetched.warning) } };
     },
   };
 }

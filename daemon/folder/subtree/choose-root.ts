@@ -12,6 +12,7 @@ import { newModesIn } from '../../storage/disk/permissions.ts';
 import { isSameSignature } from '../core/download-plan.ts';
 import { requireDirectory } from '../disk/root.ts';
 import { fixedRuleOf } from '../rules/ignore.ts';
+import { excluding, holdsNothing } from './compare-snapshot.ts';
 import { Destination } from './destination.ts';
 import { signaturesOf, statOrNull } from './inspect.ts';
 import { wasVersion } from './known-versions.ts';
@@ -62,6 +63,7 @@ async function chooseBetween(
     return { root: isInnerLater ? inner : outer, isAmbiguous: true };
   }
   if (named.written || nested?.written) return { root: named.written ? outer : inner, isAmbiguous: false };
+  if (!nested && (await isEmptiedCopy(named, inner, search))) return { root: outer, isAmbiguous: false };
 
   const isNestedCopy = nested !== null && !entries.some(({ path }) => path === basename(inner));
   if (isUnrecordedCopy(outer, search) || (await named.wasBundle())) return { root: outer, isAmbiguous: isNestedCopy };
@@ -73,6 +75,14 @@ async function chooseBetween(
 
   const isCopy = request.update && request.is_named && (await holdsOnlyVersions(named, search));
   return { root: isCopy ? outer : inner, isAmbiguous: false };
+}
+
+/** Reports whether an empty directory, such as a new volume, has taken the place that the last run filled. */
+async function isEmptiedCopy(named: Destination, inner: string, { request, trees, groupId }: Search): Promise<boolean> {
+  const filledAtMs = (path: string): number =>
+    trees.records.get({ path, groupId, kind: 'subdirectory', source: request.path })?.writtenAtMs ?? 0;
+  if (!request.is_named || filledAtMs(named.root) <= filledAtMs(inner)) return false;
+  return await holdsNothing(named, excluding([], []).exclusion);
 }
 
 /** Recognises a run that has only just begun, and the copies of releases up to 0.8.0, which kept no record. */

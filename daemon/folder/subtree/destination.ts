@@ -31,7 +31,7 @@ import { isSameSignature, type Plan, planDownload, type Signature, type Situatio
 import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import { STAGING, TRANSIENT_PREFIX } from './directory-lock.ts';
 import { hashCopy, ignoredAs, statOrNull } from './inspect.ts';
-import { findKnownVersions } from './known-versions.ts';
+import { findInSnapshots, findKnownVersions } from './known-versions.ts';
 import type { DownloadPorts } from './ports.ts';
 import { type Found, type ScanOptions, TreeScanner } from './scan-tree.ts';
 import { makeDirectory, type SubtreeEntry } from './write-subtree.ts';
@@ -47,6 +47,8 @@ const oldRecordSchema = v.object({
 
 interface PlanOptions extends ScanOptions, Pick<Situation<Found>, 'comparesModes' | 'fetchesAgain'> {
   readonly update: boolean;
+  /** The entries of each of the group's snapshots, where modes are compared. */
+  readonly snapshots?: AsyncIterable<readonly SubtreeEntry[]>;
 }
 
 export class Destination {
@@ -54,6 +56,8 @@ export class Destination {
   readonly scanner: TreeScanner;
   /** The record as the run found it; null unless it is about this very directory. */
   written: Written | null = null;
+  /** The snapshot whose installation has begun and not ended, in this run or an earlier one. */
+  unfinished: string | null = null;
   /** By path, what downloads have written there. */
   readonly recorded = new Map<string, Signature[]>();
   readonly #key: DestinationKey;
@@ -88,16 +92,23 @@ export class Destination {
     const found = await this.scanner.scan({ ...options, recorded: this.recorded });
 
     const unexplained: Found[] = [];
+    const withOtherMode: Found[] = [];
     for (const [index, entry] of found.entries()) {
       // The planner judges a directory by its entries, if it has any.
       const hasEntries = found[index + 1]?.path.startsWith(`${entry.path}/`);
       if (entry.ignored || entry.hasLog || hasEntries) continue;
-      if ([wanted.get(entry.path), ...knownAt(entry)].some((known) => isSameSignature(entry.signature, known)))
+      const expected = [wanted.get(entry.path), ...knownAt(entry)];
+      if (expected.some((known) => isSameSignature(entry.signature, known))) {
+        if (options.comparesModes && !expected.includes(entry.signature!)) withOtherMode.push(entry);
         continue;
+      }
       if (entry.signature === null) found[index] = { ...entry, ...(await this.scanner.read(entry.diskPath)) };
       unexplained.push(found[index]!);
     }
     const versions = await findKnownVersions(unexplained, { source: this.#key.source, update }, this.#ports);
+    // A restored cache or another daemon may have left the executable bit that another snapshot has.
+    if (update && options.snapshots)
+      for (const entry of await findInSnapshots(withOtherMode, options.snapshots)) versions.add(entry);
     return planDownload({
       ...options,
       found,
@@ -157,6 +168,7 @@ export class Destination {
       aliases: [...this.scanner.aliases],
     };
     this.#ports.trees.records.put(this.#key, written, { isDurable });
+    this.unfinished = state.unfinished ?? null;
     if (isDurable && this.#key.kind === 'snapshot') rmSync(this.#oldRecordPath(), { force: true });
   }
 
@@ -166,6 +178,7 @@ export class Destination {
     for (const [stored, original] of written.aliases ?? []) this.scanner.aliases.set(stored, original);
     if (!(await this.#isSameDirectory(written))) return;
     this.written = written;
+    this.unfinished = written.unfinished ?? null;
     this.allow(written.entries);
   }
 

@@ -13,7 +13,7 @@ import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
-import { lastNameOf } from '../../transfers/download/destination.ts';
+import { editedCopyError, lastNameOf } from '../../transfers/download/destination.ts';
 import { upToDateResult } from '../../transfers/download/up-to-date.ts';
 import { Destination } from './destination.ts';
 import { type HashedCopy, inspect, statOrNull } from './inspect.ts';
@@ -59,19 +59,19 @@ export function shareFor(
   return isServed || content.hash !== hexOf(manifestHash) ? null : { ...content, groupId, fileName, manifestHash };
 }
 
-/** Updates a destination that the user has not changed. @returns null for any other. */
+/**
+ * Updates a destination that the user has not changed.
+ * @returns null if the download's own refusal applies.
+ * @throws MtError DESTINATION_EXISTS for an edited earlier download.
+ */
 async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<DownloadResult | null> {
   const { group_id, file_name, update = false } = request;
   const version = request.version ?? null;
   const path = orNull(() => targetOf(request));
   if (path === null || (version !== null && !update) || hasDatabaseLog(path)) return null;
-  const replace = (replaces: string[]): Promise<DownloadResult> =>
-    call.transfers.download(request, { ...call, placement: { replaces } });
 
   const file = { groupId: group_id, fileName: file_name, path };
   const written = call.trees.records.ofFile(file);
-  // The user has deleted an earlier download, and the daemon has the file in another place too.
-  if (!orNull(() => statOrNull(path))) return update && written ? await replace([]) : null;
   const found = await inspect(path, call, (hash) => written?.signature === `bundle ${hash}`);
   const { content } = found;
   if (!content) return null;
@@ -89,9 +89,15 @@ async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<
   // A last copy is not replaced by an earlier version, nor without --update by an unrelated file of the same name.
   const candidate = { ...found, path: pathOfFileName(file_name) };
   const isSuperseded = version === null && (update || (await isListedVersion(candidate.path, content, call)));
-  if (!isSuperseded && (await findHeldElsewhere([found], call)).size === 0) return null;
-  const known = await findKnownVersions([candidate], { source: '', update }, call);
-  return known.size > 0 ? await replace([content.hash]) : null;
+  const isDispensable = isSuperseded || (await findHeldElsewhere([found], call)).size > 0;
+  if (isDispensable && (await findKnownVersions([candidate], { source: '', update }, call)).size > 0)
+    return await call.transfers.download(request, { ...call, placement: { replaces: [content.hash] } });
+
+  // The download knows only the copy that is shared, and would advise --force without naming this edit.
+  const isEdited = written !== null && !content.tree && written.signature !== `file ${content.hash}`;
+  const isShared = call.shares.record(file)?.path === path;
+  if (isEdited && !isShared && !request.force) throw editedCopyError(path, { isDirectory: false });
+  return null;
 }
 
 /** Reports whether the destination is a directory that an earlier download of this name has filled. */

@@ -4,8 +4,9 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
-import { MtError, withCommand } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
@@ -16,7 +17,7 @@ import { diskPathWithin } from '../disk/root.ts';
 import { compare, compareIfEqual, type Exclusion, excluding, holdsNothing } from './compare-snapshot.ts';
 import { Destination } from './destination.ts';
 import { LOCK_NAME, STAGING } from './directory-lock.ts';
-import { flush } from './fetch-contents.ts';
+import { flush, treeError } from './fetch-contents.ts';
 import { signaturesOf, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
 import { LocalChanges } from './local-changes.ts';
@@ -29,8 +30,10 @@ import { applyNewModes, listed, screenEntries, storableEntries, totalSize } from
 
 /** The dependencies for downloading a named snapshot, or comparing a directory with it. */
 export interface SnapshotPorts extends DownloadPorts {
-  /** Yields the entries of each snapshot of which the group has every file. */
-  completeSnapshots(): AsyncIterable<readonly SnapshotEntry[]>;
+  /** Yields the entries of each snapshot of the group. */
+  snapshots(): AsyncIterable<readonly SnapshotEntry[]>;
+  /** Called before anything is fetched, with the directory's path without symlinks. */
+  onDestination(root: string): void;
   onProgress(event: TreeProgressEvent): void;
 }
 
@@ -86,16 +89,26 @@ export async function writeSnapshot(
   const root = directory.path;
   if (ports.folderRoots.some((folder) => folder === root || diskPathWithin(root, folder) !== null))
     throw new MtError('DESTINATION_EXISTS', `${root} is or contains a synced folder`, 'Name a new directory.');
+  ports.onDestination(root);
   const changes = new LocalChanges(root, { ...ports, force: request.force, refusesInFolder: true });
   const announced: { file: FileRef; manifestHash: Uint8Array }[] = [];
   const onAnnounced = (fileName: string, manifestHash: Uint8Array): void => {
     announced.push({ file: { groupId: ports.groupId, fileName }, manifestHash });
   };
   return await ports.trees.run({ ...ports, directory, progress }, async (turn) => {
+    const destination = await Destination.open({ path: root, kind: 'snapshot', source: '' }, ports);
     try {
-      return await synchronize(entries, { ...ports, ...turn, request, directory, changes, progress, onAnnounced });
+      return await synchronize(destination, entries, {
+        ...ports,
+        ...turn,
+        request,
+        directory,
+        changes,
+        progress,
+        onAnnounced,
+      });
     } catch (error) {
-      throw changes.explain(error);
+      throw explainUnfinished(changes.explain(error), destination);
     } finally {
       await ports.shares.retractPartials(announced);
     }
@@ -122,11 +135,14 @@ export async function checkSnapshot(
   );
 }
 
-async function synchronize(all: readonly SnapshotEntry[], run: Run): Promise<SnapshotOutcome> {
+async function synchronize(
+  destination: Destination,
+  all: readonly SnapshotEntry[],
+  run: Run,
+): Promise<SnapshotOutcome> {
   const { request, changes, progress } = run;
   const { update, exclusion } = request;
   const root = run.directory.path;
-  const destination = await Destination.open({ path: root, kind: 'snapshot', source: '' }, run);
 
   // Taking the lock would change the directory's mtime, on which `make` may rely.
   const copy = update && !statOrNull(join(root, STAGING)) && (await compareIfEqual(destination, all, exclusion));
@@ -142,7 +158,13 @@ async function synchronize(all: readonly SnapshotEntry[], run: Run): Promise<Sna
   const { entries, warning } = storableEntries(all, features);
   const wanted = signaturesOf(entries);
   const comparesModes = features?.hasModes ?? true;
-  const plan = await destination.plan({ wanted, update, comparesModes, isExcluded: exclusion.isExcluded });
+  const plan = await destination.plan({
+    wanted,
+    update,
+    comparesModes,
+    isExcluded: exclusion.isExcluded,
+    snapshots: run.snapshots(),
+  });
   if (plan.changed.length > 0 && !changes.mayMove) throw changes.refusal(plan.changed);
 
   const missing = entries.filter(({ path }) => !plan.current.has(path));
@@ -173,6 +195,17 @@ async function synchronize(all: readonly SnapshotEntry[], run: Run): Promise<Sna
   return { bytesFetched: progress.bytesFetched, wasUpToDate, changes, warning };
 }
 
+/** Adds to an error that the directory holds no whole snapshot, if an installation has stopped half-way. */
+function explainUnfinished(error: unknown, { root, unfinished }: Destination): unknown {
+  if (unfinished === null || !isMtError(error)) return error;
+  const lead = `Writing ${unfinished} has stopped half-way, so ${root} may lack files or mix two snapshots. `;
+  return new MtError(
+    error.code,
+    prefixReason(lead, error.reason),
+    error.advice ?? 'Correct that, then repeat the command.',
+  );
+}
+
 /** @throws MtError DESTINATION_EXISTS if this request may not write to the directory. */
 async function requireUsable(destination: Destination, entries: readonly SnapshotEntry[], run: Run): Promise<void> {
   const { name, directory, update, force, exclusion } = run.request;
@@ -182,7 +215,9 @@ async function requireUsable(destination: Destination, entries: readonly Snapsho
 
   // An exact copy needs no record. It may have been moved here, or written by another daemon.
   if (await compareIfEqual(destination, entries, exclusion)) return;
-  for await (const snapshot of force ? run.completeSnapshots() : []) {
+  for await (const snapshot of force ? run.snapshots() : []) {
+    const isComplete = snapshot.every(({ hash, size, source }) => !hash || size === 0 || source !== null);
+    if (!isComplete) continue;
     const other = excluding(snapshot, exclusion.patterns);
     if (await compareIfEqual(destination, other.entries, other.exclusion))
       return destination.allow(signaturesOf(other.entries));
@@ -209,7 +244,10 @@ async function install(
   const paths = [...new Set([...removals.keys()].reverse().concat(outermost))];
   for (const path of paths) {
     const entry = staged.get(path);
-    const isDone = entry ? await installer.install(entry, `${STAGED_TREE}/${path}`) : await installer.vacate(path);
+    const step = entry ? installer.install(entry, `${STAGED_TREE}/${path}`) : installer.vacate(path);
+    const isDone = await step.catch((error: unknown) => {
+      throw treeError(error, join(directory.path, path));
+    });
     if (!isDone) throw changes.refusal([...installer.refused]);
   }
   const parents = [...new Set(paths.map(parentOf))].map((path) => join(directory.path, path));

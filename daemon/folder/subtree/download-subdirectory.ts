@@ -18,6 +18,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
 import { isUntouched } from '../../transfers/download/newer-version.ts';
+import { isWrittenBefore } from '../../transfers/download/old-content.ts';
 import { isSameSignature, type Plan, type Signature } from '../core/download-plan.ts';
 import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import { chooseRoot, runningDownloads, type SubdirectoryRequest, stagingName } from './choose-root.ts';
@@ -49,9 +50,6 @@ import {
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
 type Outcome = Pick<Fetched, 'state' | 'warning' | 'up_to_date'>;
 
-/** The resolution of times on FAT. exFAT's is 10 ms at best, by which such disks are recognised. */
-const COARSE_TIME_MS = 2_000;
-
 interface Start extends DownloadPorts, Turn {
   readonly request: SubdirectoryRequest;
   readonly directory: DirectoryHandle;
@@ -68,13 +66,14 @@ interface Start extends DownloadPorts, Turn {
 export async function downloadSubdirectory(
   below: readonly SubtreeEntry[],
   request: SubdirectoryRequest,
-  ports: DownloadPorts & { onProgress(event: TreeProgressEvent): void },
+  ports: DownloadPorts & { onProgress(event: TreeProgressEvent): void; onDestination(root: string): void },
 ): Promise<Fetched> {
   const { group_id, path, force } = request;
   const { allowed: entries, refusals } = screenEntries(
     below.map((entry) => ({ ...entry, fileName: fileNameOfPath(entry.path), path: entry.path.slice(path.length + 1) })),
   );
   const { root, warning } = await chooseRoot({ ...ports, request, entries });
+  ports.onDestination(root);
 
   await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
   const size = totalSize(entries);
@@ -173,8 +172,7 @@ async function planSubdirectory(
     if (!isSameSignature(signature, wanted.get(path))) return null;
     if (record.tree) return (await isUntouched(record)) ? signature : null;
 
-    const marginMs = stats.ctimeNs % 10_000_000n === 0n ? COARSE_TIME_MS : 0;
-    const isOlder = Number(stats.ctimeMs) + marginMs < (destination.written?.verifiedAtMs ?? 0);
+    const isOlder = isWrittenBefore(stats.ctimeNs, destination.written?.verifiedAtMs ?? 0);
     return isOlder && stats.isFile() && sameFile(identityOf(stats), record) ? signature : null;
   };
   return await destination.plan({ wanted, update, trusted, fetchesAgain, skipsExtras: true, comparesModes: false });

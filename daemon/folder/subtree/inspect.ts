@@ -6,6 +6,7 @@ import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import { leafName } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { APPLE_DOUBLE_MAGIC, isAppleDouble, osMetadataVerdict } from '../../../codec/os-metadata.ts';
 import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
@@ -23,9 +24,6 @@ import { openUpload } from '../../transfers/shares/upload-source.ts';
 import type { Scanned, Signature } from '../core/download-plan.ts';
 import { fixedRuleOf, systemEntryOf } from '../rules/ignore.ts';
 import type { SubtreeEntry } from './write-subtree.ts';
-
-/** RFC 1740, appendix B. */
-const APPLE_DOUBLE_MAGIC = '\x00\x05\x16\x07';
 
 export interface Hashing {
   readonly hasher: FileHasher;
@@ -146,7 +144,6 @@ export function ignoredAs(path: string, absolute: string, isDirectory: boolean):
   const name = leafName(path);
   const kind = systemEntryOf(name, isDirectory);
   if (kind === 'volume') return name === path || !isDirectory ? 'excluded' : null;
-  // A user may call a file `._notes.txt` too.
-  const isUsers = name.startsWith('._') && headOf(absolute, APPLE_DOUBLE_MAGIC.length) !== APPLE_DOUBLE_MAGIC;
-  return isUsers ? null : kind;
+  if (osMetadataVerdict(name, false) !== 'if-apple-double') return kind;
+  return isAppleDouble(Buffer.from(headOf(absolute, APPLE_DOUBLE_MAGIC.length), 'latin1')) ? kind : null;
 }

@@ -11,8 +11,9 @@ import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { hasVersion } from '../../network/trackers/tracker-port.ts';
 import { isSameSignature } from '../core/download-plan.ts';
-import type { HashedCopy, Inspected } from './inspect.ts';
+import { type HashedCopy, type Inspected, signaturesOf } from './inspect.ts';
 import type { DownloadPorts } from './ports.ts';
+import type { SubtreeEntry } from './write-subtree.ts';
 
 const READS_AT_ONCE = 8;
 /** How many of a path's earlier states are compared. Each costs a query. */
@@ -62,6 +63,21 @@ export async function findKnownVersions<T extends Candidate>(
     if (await isKnown(entry)) known.add(entry);
   });
   return known;
+}
+
+/** Returns the entries that a snapshot has at the same path, with the same executable bit. */
+export async function findInSnapshots<T extends Candidate>(
+  entries: readonly T[],
+  snapshots: AsyncIterable<readonly SubtreeEntry[]>,
+): Promise<Set<T>> {
+  const found = new Set<T>();
+  if (entries.length === 0) return found;
+  for await (const snapshot of snapshots) {
+    const signatures = signaturesOf(snapshot);
+    for (const entry of entries) if (signatures.get(entry.path) === entry.signature) found.add(entry);
+    if (found.size === entries.length) break;
+  }
+  return found;
 }
 
 /** Returns the hashes among these contents of which another computer has a complete copy. */

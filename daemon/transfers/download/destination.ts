@@ -96,19 +96,7 @@ async function requireUsable(
   // Uses lstat: a symlink blocks the name too, even a dangling one.
   const taken = await statOrNull(directory.at(name), lstat);
   const isEarlier = taken !== null && path === earlier?.path;
-  if (isEarlier && earlier.isEdited && !force) {
-    throw new MtError(
-      'DESTINATION_EXISTS',
-      `"${path}" was changed since it came or was shared from here, and what you fetch would take its place`,
-      withCommand(
-        'Choose another destination; or use ',
-        '--force',
-        taken.isDirectory()
-          ? ', which keeps your directory beside the new one.'
-          : ', which overwrites the file, and keeps no copy of it.',
-      ),
-    );
-  }
+  if (isEarlier && earlier.isEdited && !force) throw editedCopyError(path, { isDirectory: taken.isDirectory() });
   const isReplaced = isEarlier && (!earlier.isEdited || taken.isDirectory());
   if (taken?.isDirectory() && !isReplaced)
     throw new MtError('DESTINATION_EXISTS', `"${path}" is a directory`, 'Move it away, or choose another destination.');
@@ -120,6 +108,21 @@ async function requireUsable(
     );
   }
   await access(directory.root, constants.W_OK | constants.X_OK).catch(rethrowAsFileError(path));
+}
+
+/** Returns the refusal to replace a copy that the user has changed. */
+export function editedCopyError(path: string, { isDirectory }: { isDirectory: boolean }): MtError {
+  return new MtError(
+    'DESTINATION_EXISTS',
+    `"${path}" was changed since it came or was shared from here, and what you fetch would take its place`,
+    withCommand(
+      'Choose another destination; or use ',
+      '--force',
+      isDirectory
+        ? ', which keeps your directory beside the new one.'
+        : ', which overwrites the file, and keeps no copy of it.',
+    ),
+  );
 }
 
 /**

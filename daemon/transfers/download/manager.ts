@@ -85,7 +85,7 @@ export class DownloadManager implements Managed {
   }
 
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
-    const unchanged = request.update && (await answerIfUpToDate(this.#context, request));
+    const unchanged = request.update && (await answerIfUpToDate(this.#context, request, options.signal));
     if (unchanged) return unchanged;
     const download = await this.#startOnce({ ...request, placement: options.placement });
     this.#followProgress();
@@ -316,15 +316,16 @@ export class DownloadManager implements Managed {
   }
 
   /**
-   * Refuses to download a file that is already here.
+   * Refuses to download a file that is already here. With `update`, a copy in another place does not count.
    * @throws MtError ALREADY_DOWNLOADED, unless the file was moved or edited since the last check.
    */
-  async #refuseShared(file: FileRef, { force }: DownloadRequest): Promise<void> {
+  async #refuseShared(file: FileRef, request: DownloadRequest): Promise<void> {
     const { shares } = this.#context.ports;
     const share = shares.find(file);
-    if (!share || force) return;
+    if (!share || request.force) return;
     const found = await compareShare(share);
     if (found !== 'intact') return shares.reportChanged(file, found, share.manifestHash);
+    if (request.update && !(await resolvesToDestination(request, { ...file, destination: share.path }))) return;
     throw new MtError(
       'ALREADY_DOWNLOADED',
       `You already have "${file.fileName}" from ${file.groupId}: it is at "${share.path}"`,

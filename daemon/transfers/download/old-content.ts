@@ -11,6 +11,8 @@ import { Basis } from '../fetch/delta/basis.ts';
 const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */
 const PIECES_AT_ONCE = 3;
+/** The resolution of times on FAT. exFAT's is 10 ms at best, by which such disks are recognised. */
+const COARSE_TIME_MS = 2_000;
 
 /**
  * Reports whether the file or directory still has the content of the share. False also if it cannot be read, or on
@@ -26,6 +28,12 @@ export async function hasRecordedContent(share: ServableShare, isCancelled: () =
 /** Returns a path's ctime in ns, or null if nothing is there. */
 export async function ctimeOf(path: string): Promise<bigint | null> {
   return (await lstat(path, { bigint: true }).catch(() => null))?.ctimeNs ?? null;
+}
+
+/** Reports whether a file with this ctime was last written before a time, in Unix ms. */
+export function isWrittenBefore(ctimeNs: bigint, timeMs: number): boolean {
+  const marginMs = ctimeNs % 10_000_000n === 0n ? COARSE_TIME_MS : 0;
+  return Number(ctimeNs / 1_000_000n) + marginMs < timeMs;
 }
 
 /**

@@ -6,14 +6,19 @@ import type { DownloadRequest, DownloadResult } from '../../network/flow/ports.t
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { chooseVersion } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
-import { resolvesToDestination } from './destination.ts';
+import { editedCopyError, resolvesToDestination } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
+import { ctimeOf, hasRecordedContent, isWrittenBefore } from './old-content.ts';
 import { hasOwnLog } from './placement.ts';
 
-/** Returns a finished download's result if the destination is an unedited copy of the wanted version. */
+/**
+ * Returns a finished download's result if the destination is an unedited copy of the wanted version.
+ * @throws MtError DESTINATION_EXISTS for an edit that only the content shows, unless the request has `force`.
+ */
 export async function answerIfUpToDate(
   { ports, destinations }: DownloadContext,
   request: DownloadRequest,
+  signal: AbortSignal,
 ): Promise<DownloadResult | null> {
   const { group_id, file_name } = request;
   const file = { groupId: group_id, fileName: file_name };
@@ -22,8 +27,19 @@ export async function answerIfUpToDate(
   if (!copy || copy.corrupt || hasOwnLog(file, copy.path, ports.shares)) return null;
   if (!(await resolvesToDestination(request, { ...file, destination: copy.path }))) return null;
   if (!(await isAnyUntouched(ports, [copy]))) return null;
-  // Releases up to 0.8.0 kept no record.
-  destinations.putFile(copy);
+
+  // An edit can keep size and mtime, but not the ctime. A bundle's ctime says nothing about its files.
+  const ctimeNs = await ctimeOf(copy.path);
+  const written = destinations.ofFile(copy);
+  const isRecorded = written?.signature === `file ${hexOf(copy.manifestHash)}`;
+  const isVerified = isRecorded && ctimeNs !== null && isWrittenBefore(ctimeNs, written.writtenAtMs);
+  if (!isVerified) {
+    const isEqual = await hasRecordedContent(copy, () => signal.aborted);
+    signal.throwIfAborted();
+    if (!isEqual && request.force) return null;
+    if (!isEqual) throw editedCopyError(copy.path, { isDirectory: Boolean(copy.tree) });
+    if (ctimeNs === (await ctimeOf(copy.path))) destinations.putFile(copy);
+  }
   return upToDateResult(copy, request.version ?? wanted.located.file.version ?? 1);
 }
 

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { STAGED_TREE } from '../../../daemon/folder/subtree/stage-snapshot.ts';
 import { type Content, contentOf, Folder, runSideBySide, type Scene, startFrom } from '../../harness/folders.ts';
 import {
   mountRefusal,
@@ -60,6 +61,24 @@ async function asNewcomer(scene: Scene, name: string, { group, root }: Folder): 
   const member = await scene.member(name);
   await scene.admit(scene.ann, member);
   return new Folder(member, group, root);
+}
+
+function editKeepingTime(folder: Folder, path: string, text: string): void {
+  execFileSync('touch', ['-r', folder.path(path), `${folder.root}-stamp`]);
+  fs.writeFileSync(folder.path(path), text, { flag: 'r+' });
+  execFileSync('touch', ['-r', `${folder.root}-stamp`, folder.path(path)]);
+}
+
+/** Starts a command, and returns once its stderr has this text. */
+async function startUntil(scene: Scene, { member }: Folder, text: string, words: string[]) {
+  const child = scene.world.startMt(member.socket, words, member.dir, {});
+  const result = resultOf(child, '');
+  let stderr = '';
+  child.stderr!.on('data', (chunk) => {
+    stderr += chunk;
+  });
+  await until(`the command prints "${text}"`, () => stderr.includes(text));
+  return { result };
 }
 
 async function updatesWithoutModes(scene: Scene, mount: (root: string, body: () => Promise<void>) => Promise<void>) {
@@ -219,8 +238,148 @@ runSideBySide('destinations', [
       assert.equal([modeOf(b.path('my-file')), modeOf(b.path('my-item/inner'))], ['600', '600']);
       assert.match((await b.member.mt('get', b.group, 'file', b.path('my-file'), '--update')).stdout, 'is up to date');
       assert.match((await b.member.fails('USAGE', 'get', b.group, 'file', '-')).suggestion!, 'mt cat');
+      assert.match((await b.member.fails('USAGE', 'get', b.group, 'set/', '-')).suggestion!, 'set/<file>');
       await b.member.fails('USAGE', 'get', b.group, 'file', '-T');
       await refused(b, 'download_file', 'file', '-T', '--force');
+    },
+  },
+  {
+    name: '--update finds an edit of a single file or a bundle that keeps size and mtime',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      a.write({ file: 'one', 'item/inner': 'one' });
+      b.write({});
+      for (const [name, path] of Object.entries({ file: 'file', item: 'item/inner' })) {
+        await a.upload(a.path(name));
+        await b.ok('download_file', name, b.root, '--update');
+        assert.is((await b.ok<Answer>('download_file', name, b.root, '--update')).up_to_date, true);
+        editKeepingTime(b, path, 'own');
+        assert.match((await refused(b, 'download_file', name, '--update')).message, 'was changed');
+        safety.is(b.read(path), 'own');
+        await b.ok('download_file', name, b.root, '--update', '--force');
+        safety.is(b.read(path), 'one');
+      }
+    },
+  },
+  {
+    name: '--update fills a second destination of a single file, and names an edit in the first',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { 'set/file': 'one' });
+      await get(b);
+      const second = beside(b, '/second');
+      await b.member.fails('ALREADY_DOWNLOADED', 'download_file', b.group, 'set/file', second.root);
+      await b.ok('download_file', 'set/file', second.root, '--update');
+      safety.is(b.read('second'), 'one');
+
+      await publish(a, 'two', { 'set/file': 'two' });
+      b.write({ second: 'mine' });
+      await b.ok('download_file', 'set/file', b.path('third'), '--update');
+      for (const flags of [['--update'], []])
+        assert.match((await refused(second, 'download_file', 'set/file', ...flags)).message, 'second" was changed');
+      safety.equal(b.content(), { file: 'one', second: 'mine', third: 'two' });
+
+      // The only source is this computer's own folder.
+      await publish(a, 'three', { own: large('own') });
+      await a.ok('download_file', 'own', b.path('own'), '--update');
+      safety.ok(b.read('own') === a.read('own'));
+    },
+  },
+  {
+    name: '--update fills the same place after the destination was replaced with an empty directory',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { 'set/file': 'one' });
+      await get(b, '--update');
+      const replaceAndGet = async (ending: string, content: Content): Promise<string> => {
+        // The share moves to the other copy, so that only the record knows this place.
+        await get(beside(b, `-other${ending}`));
+        fs.renameSync(b.root, b.root + ending);
+        b.write(content);
+        return (await get(b, '--update')).destination;
+      };
+      assert.is(await replaceAndGet('-1', { 'lost+found': null }), b.root);
+      assert.is(await replaceAndGet('-2', { thesis: 'mine' }), b.path('set'));
+      assert.is(await replaceAndGet('-3', {}), b.path('set'));
+    },
+  },
+  {
+    name: "--update accepts an earlier snapshot's executable bit, and refuses the user's",
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { run: 'script', plain: 'text' });
+      await getSnapshot(b, 'one');
+      fs.chmodSync(a.path('run'), 0o755);
+      await publish(a, 'two');
+      await getSnapshot(b, 'two', '--update');
+      fs.chmodSync(b.path('run'), 0o644);
+      restoreFromCache(b);
+      await getSnapshot(b, 'two', '--update');
+      assert.is(modeOf(b.path('run')), '755');
+      fs.chmodSync(b.path('plain'), 0o755);
+      assert.match((await refused(b, 'download_snapshot', 'two', '--update')).message, /^Files in .*: plain/);
+    },
+  },
+  {
+    name: '--update of a snapshot that stops half-way says so, and names the path',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { 'sub/file': 'one', z: 'one' });
+      await getSnapshot(b, 'one');
+      const updateWhile = async (name: string, change: () => void): Promise<string> => {
+        await publish(a, name, { 'sub/file': name, z: name });
+        await a.ok('sync', '--pause');
+        fs.rmSync(b.path(STAGED_TREE), { recursive: true, force: true });
+        const running = b.member.mt('download_snapshot', b.group, name, b.root, '--update');
+        await until('the transfer has begun', () => fs.existsSync(b.path(STAGED_TREE)));
+        change();
+        await a.ok('sync', '--resume');
+        return (await running).stderr;
+      };
+      assert.match(await updateWhile('two', () => editKeepingTime(b, 'sub/file', 'own')), 'mix two snapshots');
+      safety.equal([b.read('sub/file'), b.read('z')], ['own', 'two']);
+      assert.match((await refused(b, 'download_snapshot', 'two', '--update')).message, 'mix two snapshots');
+
+      await getSnapshot(b, 'two', '--update', '--force');
+      assert.match(await updateWhile('three', () => b.remove('sub')), /mix two snapshots.*sub\/file"/s);
+    },
+  },
+  {
+    name: "--update waits for another daemon's run in the same directory",
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { file: 'one' });
+      const c = await asNewcomer(scene, 'eve', b);
+      await a.ok('sync', '--pause');
+      const first = b.member.mt('download_snapshot', b.group, 'one', b.root);
+      await until('the transfer has begun', () => fs.existsSync(b.path(STAGED_TREE)));
+      const words = ['download_snapshot', c.group, 'one', c.root, '--update', '--progress'];
+      const second = await startUntil(scene, c, 'Another daemon', words);
+      await a.ok('sync', '--resume');
+      assert.is((await first).code, 0);
+      assert.match((await second.result).stdout, 'is up to date');
+    },
+  },
+  {
+    name: "--update into another group's folder warns once, before any file arrives, and with --quiet too",
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await publish(a, 'one', { 'set/file': 'one', single: 'single' });
+      await b.member.ok('create_group', 'public', '--team');
+      await new Folder(b.member, 'public', b.root).sync();
+      await a.ok('sync', '--pause');
+      const commands = [
+        ['download_file', b.group, 'single', b.root, '--update'],
+        ['download_file', b.group, 'set/', b.path('copy'), '--update'],
+        ['download_snapshot', b.group, 'one', b.path('data'), '--update'],
+      ];
+      const runs = await Promise.all(
+        commands.map((words) => startUntil(scene, b, 'folder of public', [...words, '--quiet'])),
+      );
+      await a.ok('sync', '--resume');
+      for (const { result } of runs) assert.is((await result).code, 0);
+      for (const words of commands)
+        assert.is((await b.member.mt(...words)).stderr.match(/folder of public/g)?.length, 1);
     },
   },
   {

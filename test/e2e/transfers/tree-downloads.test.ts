@@ -288,7 +288,7 @@ scenario('an interrupted subdirectory ends as after one run, and --update accept
   const words = ['download_file', b.group, 'set/program'];
   await b.member.fails('ALREADY_DOWNLOADED', ...words, b.root);
   assert.is((await b.member.ok<Answer>(...words, b.root, '--update')).bytes_fetched, 0);
-  await b.member.fails('ALREADY_DOWNLOADED', ...words, b.path('other'), '--update');
+  await b.member.fails('ALREADY_DOWNLOADED', ...words, b.path('other'));
   b.write({ program: 'own' });
   await b.member.fails('DESTINATION_EXISTS', ...words, b.root, '--update');
 });
