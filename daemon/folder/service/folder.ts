@@ -37,7 +37,14 @@ const CALL_MS_MAX = 10_000;
 export interface FolderDeps
   extends Pick<
       EnginePorts,
-      'database' | 'singles' | 'siblings' | 'firstGroup' | 'sharedDisk' | 'isHeldElsewhere' | 'attributesElsewhere'
+      | 'database'
+      | 'singles'
+      | 'siblings'
+      | 'predecessors'
+      | 'firstGroup'
+      | 'sharedDisk'
+      | 'isHeldElsewhere'
+      | 'attributesElsewhere'
     >,
     Pick<MovePorts, 'onMoved'> {
   readonly client: TrackerClient;

@@ -381,7 +381,8 @@ export class Folders implements FolderPort {
       database: this.#databasePath(record),
       sharedDisk: this.#sharedDisk,
       // The store publishes no local change, so it need not follow entries between its folders.
-      siblings: () => (this.isStore ? [] : this.#siblings.of(record.id, this.#folders)),
+      siblings: () => (this.isStore ? [] : this.#siblings.of(record.id, this.#folders).siblings),
+      predecessors: () => (this.isStore ? [] : this.#siblings.of(record.id, this.#folders).predecessors),
       singles: {
         shares,
         stopped: () => this.#records.stoppedIn(record),

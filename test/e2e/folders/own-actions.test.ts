@@ -222,8 +222,6 @@ runSideBySide('own actions', [
       await catOther.ok('wait');
 
       catOther.remove('hall/.mt-kept');
-      await catOther.member.program.stop();
-      await catOther.member.start();
       await annOther.untilHas('hall/plan', 'plan');
       safety.equal(await annOther.listed(), ['hall/plan']);
       await untilWaiting(catOther, 'uncovered hall/diary.txt', 'uncovered hall/unseen.key');
@@ -231,6 +229,35 @@ runSideBySide('own actions', [
       await annOther.untilHas('hall/diary.txt', 'diary');
     },
   })),
+  {
+    name: "private files wait when an ended folder's directory is synced with another group, also a second time",
+    async run(scene) {
+      const { cat, annOther, catOther } = await twoGroups(scene, { plan: 'plan', 'sub/list': 'list' });
+      await cat.ok('ignore', 'diary.txt', '*.key', '--local');
+      cat.write({ 'diary.txt': 'diary', 'sub/seen.key': 'seen' });
+      await cat.ok('wait');
+      await cat.ok('unsync');
+      cat.write({ 'sub/unseen.key': 'unseen' });
+      await catOther.ok('unsync');
+
+      await catOther.ok('sync', cat.root, '--yes');
+      await annOther.untilHas('plan', 'plan');
+      await annOther.untilHas('sub/list', 'list');
+      safety.equal(await annOther.listed(), ['plan', 'sub/list']);
+      await untilWaiting(catOther, 'uncovered diary.txt', 'uncovered sub/seen.key', 'uncovered sub/unseen.key');
+      await catOther.ok('sync', '--confirm');
+      await catOther.ok('wait');
+      await annOther.untilHas('diary.txt', 'diary');
+
+      await catOther.ok('unsync');
+      await cat.ok('sync', cat.root, '--yes');
+      cat.write({ 'sub/later.key': 'later' });
+      await cat.ok('wait');
+      await cat.ok('unsync');
+      await catOther.ok('sync', cat.root, '--yes');
+      await untilWaiting(catOther, 'uncovered sub/later.key');
+    },
+  },
   {
     name: 'what a reader has moved in waits when she becomes a member, also after --undo, and her own file does not',
     async run(scene) {

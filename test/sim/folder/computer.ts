@@ -194,7 +194,9 @@ export class Computer {
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,
-        siblings: () => (this.#sibling?.engine ? [this.#sibling.engine.asSibling] : []),
+        // Every simulated group is named `g`, but the sibling's is another one.
+        siblings: () =>
+          this.#sibling?.engine ? [Object.assign(this.#sibling.engine.asSibling, { groupId: 'other' })] : [],
         sharedDisk: new SharedDisk(),
       },
     );

@@ -45,6 +45,8 @@ const FIRM_BUGS: readonly Bug[] = [
   ["other products' deleted files are published", 6, `${ENGINE}/private/exclusions`, 'leftover !== null', 'false'],
   ["a new default stops the group's files", 7, `${ENGINE}/private/exclusions`, ' && !this.#isInGroup(path)', ''],
   ["a moved folder's root has no private files", 12, `${ENGINE}/private/crossings`, 'asRoot === this.#space.db.progress.root ||', ''],
+  ["a new root loses another group's private files", 7, `${ENGINE}/private/crossings`, 'this.#takeOverRoot();', ';'],
+  ["the deletion of another folder's marker is missed", 7, `${ENGINE}/scan/scanner`, ' && !isMarker', ''],
   ['a folder forgets its former root', 7, `${ENGINE}/private/crossings`, '|| this.#formerRoots.all.has(asRoot)', ''],
   ['what a reader has moved in is published', 8, `${ENGINE}/private/waiting-entries`, 'sibling.hasHad(found)', 'false'],
   ["a reader's move is scanned as a member's", 44, `${ENGINE}/private/waiting-entries`, 'db.progress.wasReader', 'this.#space.policy.isReader'],

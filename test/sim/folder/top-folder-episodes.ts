@@ -8,9 +8,9 @@ import { handleWaitingFiles, keepPrivate, maybeScanSourceFirst, notify, type Sta
 import { sh } from './shell.ts';
 import { moveDirectory, takeDirectory } from './top-folder.ts';
 
-/** Bob drags a group's whole directory into the other group's, and deletes its marker as the status advises. */
+/** Bob gives a group's whole directory, which has a private file, to the other group. */
 async function moveWholeFolder(stage: Stage): Promise<void> {
-  const { firm, home, other, top } = stage;
+  const { firm, home, top } = stage;
   const { bob } = home;
   const name = firm.newName();
   const entry = firm.prng.pick([name, name, `${top}/${name}`]);
@@ -25,6 +25,24 @@ async function moveWholeFolder(stage: Stage): Promise<void> {
   await firm.choose({ 'mt unsync': () => bob.configure({ isActive: false }), 'it still syncs': async () => {} });
   if (!isSeen) firm.barred.add(firm.save(bob, path));
 
+  await firm.choose({ dragged: () => dragFolder(stage), 'synced with the other group': () => syncWithOther(stage) });
+  firm.require(`${top}/a` in home.ann.content(), 'invariant 2: moving a whole folder has deleted its files');
+}
+
+/** Bob makes the directory the other group's folder, and syncs its own group with an empty one. */
+async function syncWithOther({ firm, home, other, top }: Stage): Promise<void> {
+  other.bob.computer.setRoot(takeDirectory(home.bob.computer));
+  // The directory may have been the other group's in an earlier episode.
+  sh(other.bob, `rm ${PRIVATE_DIRECTORY}`);
+  for (const { bob } of firm.prng.shuffle([home, other])) {
+    bob.computer.configure({ isActive: true }, true);
+    await firm.rest();
+  }
+  firm.require(`${top}/a` in other.ann.content(), 'invariant 5: the other files of a reused directory do not sync');
+}
+
+/** Bob drags the directory into the other group's, and deletes its marker as the status advises. */
+async function dragFolder({ firm, home: { bob }, other, top }: Stage): Promise<void> {
   const to = firm.newName();
   firm.disturb();
   other.bob.computer.fs.add(to, takeDirectory(bob.computer));
@@ -36,12 +54,9 @@ async function moveWholeFolder(stage: Stage): Promise<void> {
   await firm.choose({ 'at once': async () => {}, later: () => firm.rest(), 'after a new mt sync': syncAgain });
   sh(other.bob, `rm ${to}/${PRIVATE_DIRECTORY}`);
   await firm.rest();
-  // An ignored directory has no events.
-  other.bob.computer.command((engine) => engine.rescan());
   await syncAgain();
 
   firm.require(`${to}/${top}/a` in other.ann.content(), 'invariant 5: the other files of a moved folder do not sync');
-  firm.require(`${top}/a` in home.ann.content(), 'invariant 2: moving a whole folder has deleted its files');
 }
 
 /** Bob drops an entry into a group that he only reads, perhaps as a guest. Later he may write there. */

@@ -20,5 +20,6 @@ export interface FolderContext {
   readonly clock: Clock;
   readonly policy: Policy;
   readonly siblings: readonly Sibling[];
+  readonly predecessors: readonly Sibling[];
   diskPath(path: string): string;
 }

@@ -103,6 +103,7 @@ export const MARKS_FORMAT = storedFormat<Marks>({
 export const PROGRESS_FORMAT = storedFormat<Progress>({
   generation: 'generation',
   root: 'root',
+  isRootNew: 'isRootNew',
   firstScan: 'firstScan',
   isFirstScanPending: 'isFirstScanOwed',
   isWithdrawn: 'isWithdrawn',

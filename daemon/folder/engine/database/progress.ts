@@ -26,6 +26,8 @@ interface RootState {
   generation: number;
   /** The inode and birth time of the root when it was last verified (private/crossings.ts). */
   root?: string;
+  /** The root may have been another folder's, whose private marks have yet to be taken over. */
+  isRootNew?: true;
   /** Set until the scan of a safe first sync finishes. `restored`: another program may still be copying files back. */
   firstScan: 'new' | 'restored' | null;
   /** The first scan ran while the folder was inactive and skipped the entries without a base, so it must run again. */

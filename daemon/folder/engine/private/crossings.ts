@@ -4,7 +4,7 @@
 import { join, leafName } from '../../../../codec/group-path.ts';
 import { directoriesAbove } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Row } from '../../core/entries.ts';
-import type { Stat } from '../../ports/disk.ts';
+import { directoryEntry, type Stat } from '../../ports/disk.ts';
 import type { FolderContext } from '../base/folder-context.ts';
 import type { Origin, PrivateEntry, Sibling } from '../base/sibling.ts';
 import { PathRecords } from '../database/path-records.ts';
@@ -54,6 +54,9 @@ export class Crossings {
     const { progress } = this.#space.db;
     const key = rootKey(root);
     if (progress.root !== undefined && progress.root !== key) this.#formerRoots.set(progress.root, true);
+    // An earlier release may have left a folder with rows and no recorded root.
+    const isNew = progress.root === undefined ? !this.#space.trees.hasBelow('') : progress.root !== key;
+    if (isNew) progress.isRootNew = true;
     progress.root = key;
   }
 
@@ -75,7 +78,7 @@ export class Crossings {
   /** Marks an entry that another folder has kept private by itself. Call it before the entry is judged. */
   onEntryFound({ path, local }: Row, stat: Stat): void {
     if (local?.inode === stat.inode) return;
-    for (const sibling of this.#space.siblings) {
+    for (const sibling of this.#sources) {
       const rule = sibling.ruleOf(stat);
       if (!rule || this.#adopted.all.has(identityKey(stat))) continue;
       const isDirectory = stat.kind === 'directory';
@@ -90,23 +93,39 @@ export class Crossings {
     const key = identityKey(found);
     if (local && identityKey(local) === key) return;
     this.#marked.delete(key);
-    for (const sibling of this.#space.siblings) {
+    this.#takeOver(path, found, this.#sources);
+  }
+
+  /** Takes over the marks in a new root. Those of the same group's folders are inherited (rules/inheritance.ts). */
+  #takeOverRoot(): void {
+    const { db, isActive, record } = this.#space;
+    const root = db.progress.isRootNew && isActive && record.mode !== 'receive' && this.#privateFiles.stat('');
+    if (!root) return;
+
+    const ofOtherGroups = this.#sources.filter((source) => source.groupId !== record.groupId);
+    this.#takeOver('', directoryEntry(root, ''), ofOtherGroups);
+    delete db.progress.isRootNew;
+  }
+
+  #takeOver(path: string, found: Local, sources: readonly Sibling[]): void {
+    for (const sibling of sources) {
       const known = sibling.originOf(found);
       if (!known) continue;
       const { entries, ...origin } = known;
       for (const entry of entries) this.#mark(sibling, join(path, entry.name), entry);
-      this.#addArrival(key, { ...origin, folderId: sibling.folderId });
+      this.#addArrival(identityKey(found), { ...origin, folderId: sibling.folderId });
     }
   }
 
   /** Marks the entries of an arrived directory that its former folder had not seen yet, by that folder's rules. */
   onReading(directory: string): void {
+    if (directory === '') this.#takeOverRoot();
     const stat = this.#arrived.all.size > 0 && this.#privateFiles.stat(directory);
     const arrivals = stat && this.#arrived.all.get(identityKey(stat));
     if (!arrivals) return;
     const isRead = this.#privateFiles.forEachEntry(directory, (path, isDirectory) => {
       for (const arrival of arrivals) {
-        const sibling = this.#space.siblings.find(({ folderId }) => folderId === arrival.folderId);
+        const sibling = this.#sources.find(({ folderId }) => folderId === arrival.folderId);
         const rule = sibling?.ruleIn(arrival, leafName(path), isDirectory);
         if (rule) this.#mark(sibling!, path, { rule, isDirectory });
         const inner = isDirectory && this.#privateFiles.stat(path);
@@ -152,6 +171,12 @@ export class Crossings {
   ruleOfDirectory(stat: Stat): string | null {
     const known = stat.kind === 'directory' && this.#marked.all.get(identityKey(stat));
     return (known && this.#privateFiles.table.at(known.path)?.covers[0]?.rule) || null;
+  }
+
+  /** The folders whose private entries can turn up in this one. */
+  get #sources(): readonly Sibling[] {
+    const { siblings, predecessors } = this.#space;
+    return predecessors.length === 0 ? siblings : [...siblings, ...predecessors];
   }
 
   #addArrival(key: string, arrival: Arrival): void {

@@ -24,6 +24,7 @@ import { unconfirmedBase } from '../../core/reconcile.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
+import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { resolveNames } from '../../rules/spellings.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { Bundles } from '../bundles/bundles.ts';
@@ -36,7 +37,7 @@ import { ExcludedEntries } from './excluded-entries.ts';
 import type { Hasher } from './hasher.ts';
 import { isFinishedSave } from './lone-edits.ts';
 import { needsListing } from './names.ts';
-import { type ObserverDeps, observe, unreadableEntry } from './observer.ts';
+import { isOtherFolder, type ObserverDeps, observe, unreadableEntry } from './observer.ts';
 import { formerRowOf } from './renames.ts';
 
 /** Changes between two checkpoints of a long scan, which bounds the database's log. */
@@ -234,7 +235,8 @@ export class Scanner {
       // The engine may have removed the directory before it had noticed that this entry was gone.
       if (!above.local || above.local.kind === 'file' || above.local.kind === 'link')
         this.#store(trees.get(path), null, undefined);
-      if (above.local?.kind === 'ignored' || this.#scannedAncestors.has(above.path)) return;
+      const isMarker = isOtherFolder(above.local) && path === join(above.path, PRIVATE_DIRECTORY);
+      if ((above.local?.kind === 'ignored' && !isMarker) || this.#scannedAncestors.has(above.path)) return;
       this.#scannedAncestors.add(above.path);
       return await this.#scanPath(above.path, false);
     }
@@ -342,8 +344,17 @@ export class Scanner {
       this.debounce.forget(row.path);
     }
     this.#store(row, local, spelling);
+    if (isOtherFolder(local)) this.#watchMarker(row.path, diskPath);
     if ((local ?? row.local)?.kind === 'ignored') space.inUse.onIgnoredSeen(row.path, local !== null);
     return local?.kind === 'directory' && (isDeep || !isIdentical(row.local, local));
+  }
+
+  /** Watches another folder's directory, which syncs once the user deletes its marker. */
+  #watchMarker(path: string, diskPath: string): void {
+    const { disk } = this.#space;
+    orNull(() => disk.watch(diskPath));
+    // A deletion just before the watch has no event.
+    if (orNull(() => !disk.stat(join(diskPath, PRIVATE_DIRECTORY)))) this.request(path);
   }
 
   /**
@@ -525,7 +536,8 @@ export class Scanner {
   #leaveDirectory(row: Row, local: Local | null): void {
     const { trees, disk } = this.#space;
     const was = row.local?.kind;
-    if (was === 'directory' || was === 'bundle') disk.unwatch(this.#space.diskPath(row.path));
+    if (was === 'directory' || was === 'bundle' || isOtherFolder(row.local))
+      disk.unwatch(this.#space.diskPath(row.path));
     const mayHaveChildren = was === 'directory' || was === 'problem' || was === 'unsettled' || was === 'ignored';
     if (!mayHaveChildren || local?.kind === 'unsettled' || local?.kind === 'problem') return;
     if (trees.hasChildren(row.path)) this.#forgetBelow(row.path, local);
@@ -536,7 +548,8 @@ export class Scanner {
     const { trees, disk } = this.#space;
     const below = [...(trees.splitOf(path, 'local') ? trees.irregularBelow(path) : trees.below(path))].reverse();
     for (const child of below) {
-      if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
+      if (child.local?.kind === 'directory' || isOtherFolder(child.local))
+        disk.unwatch(this.#space.diskPath(child.path));
       this.debounce.forget(child.path);
       this.#space.exclusions.onReplacing(child, null);
       // Only its mark distinguishes an entry that the group has lost from one that the user of a keeper has made.

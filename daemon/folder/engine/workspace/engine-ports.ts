@@ -50,6 +50,8 @@ export interface EnginePorts {
   attributesElsewhere?(hash: string): FileAttributes | null;
   /** The daemon's other folders, apart from those that scan some of the same directories. */
   siblings?(): readonly Sibling[];
+  /** Other groups' ended folders that had this directory. They are no siblings, but their private marks count. */
+  predecessors?(): readonly Sibling[];
   readonly singles?: SingleShares;
   readonly move?: MovePorts;
   /** Coordinates disk space among a daemon's folders. Only the store's folders use it. */

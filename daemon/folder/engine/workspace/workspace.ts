@@ -120,6 +120,10 @@ export class Workspace {
     return this.ports.siblings?.() ?? [];
   }
 
+  get predecessors(): readonly Sibling[] {
+    return this.ports.predecessors?.() ?? [];
+  }
+
   get record(): FolderRecord {
     return this.settings.record;
   }
