@@ -8,9 +8,10 @@ import {
 } from '../../codec/control/folder-api.ts';
 import type { DirectoryComparison, FirstSyncPreview } from '../../codec/control/preview-api.ts';
 import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
+import { intentOf, noActionSentence } from '../../codec/text/action-words.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
 import { copiesOf, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
@@ -296,7 +297,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   }
 
   async #show(group_id: string): Promise<void> {
-    const folder = await this.rpc('show_folder', { group_id });
+    const folder = await this.rpc('show_folder', { group_id }).catch((error: unknown) => {
+      throw withGuessedAction(error, group_id);
+    });
     const copies = await copiesOf(this.rpc.bind(this), folder);
     const { single_copy = null, single_holders = [] } = copies ?? {};
     const ignored_uploads = copies ? await ignoredUploadsOf(this.rpc.bind(this), group_id) : [];
@@ -363,6 +366,17 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       this.note(`Every member of ${group_id} may now edit every file.`);
     } else this.note(`To let every member edit every file: ${command}`);
   }
+}
+
+/** Replaces the advice to sync a group whose name was probably meant as an action, as in `mt sync status`. */
+function withGuessedAction(error: unknown, word: string): unknown {
+  const isFlag = Object.hasOwn(Sync.flags, word);
+  const intent = intentOf(word);
+  if (!isMtError(error, 'NO_SUCH_SHARE') || !(isFlag || intent)) return error;
+
+  const byIntent = { query: 'mt sync', end: 'mt unsync <group_id>', other: 'mt help sync' };
+  const meant = isFlag ? `mt sync <group_id> --${word}` : byIntent[intent!];
+  return new MtError(error.code, error.message, `${noActionSentence('sync', word, 'a group')} Did you mean: ${meant}`);
 }
 
 function syncedRow({ mode: _, notes, ...row }: FolderRow): object {

@@ -130,7 +130,7 @@ export abstract class BaseCommand extends Command {
     const line = await this.#parse(command, command.args);
 
     const inputs: Record<string, unknown> = { ...line.flags, ...line.args };
-    const guessed = guessedActionLines(this.id!, inputs);
+    const guessed = guessedActionLines(this.id!, inputs, Object.keys(command.flags ?? {}));
     if (guessed.length > 0) await this.confirm(guessed, 'Continue as typed?', { mayAsk: this.canAsk && !inputs.yes });
     return line as never;
   }

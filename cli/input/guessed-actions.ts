@@ -43,26 +43,37 @@ const NEW_VALUES: readonly NewValue[] = [
 
 /** With one of these flags, a command creates nothing. */
 const CREATES_NOTHING = ['dry-run', 'check', 'remove'];
+/** The inputs in which a flag's name counts as a guessed action. As a name it is plausible: `mt create_group team`. */
+const PATH_INPUTS = ['directory', 'destination_path', 'pattern'];
 
 /**
  * Explains a guessed action, and names the commands that were probably meant.
  * @param inputs the parsed arguments and flags.
+ * @param flags the names of the command's own flags, which people also type without dashes.
  * @returns no line if there is no such word.
  */
-export function guessedActionLines(command: string, inputs: Readonly<Record<string, unknown>>): string[] {
+export function guessedActionLines(
+  command: string,
+  inputs: Readonly<Record<string, unknown>>,
+  flags: readonly string[],
+): string[] {
   if (CREATES_NOTHING.some((flag) => inputs[flag] === true)) return [];
 
   for (const row of NEW_VALUES.filter((candidate) => candidate.command === command)) {
     const typed = [inputs[row.input]].flat().filter((value) => typeof value === 'string');
-    const word = typed.find((value) => intentOf(value) !== undefined && !row.understands?.test(value));
+    const isFlag = (value: string): boolean => PATH_INPUTS.includes(row.input) && flags.includes(value);
+    const word = typed.find((value) => isFlag(value) || (intentOf(value) && !row.understands?.test(value)));
     if (word === undefined) continue;
+
+    const sentence = noActionSentence(command, word, row.meaning);
+    if (isFlag(word)) return [sentence, `Did you mean the flag --${word}? See: mt help ${command}`];
 
     const intent = intentOf(word);
     const meant = [row.query];
     if (intent === 'end' && row.end) meant.unshift(row.end);
     else if (intent !== 'query') meant.unshift(`help ${command}`);
     const lines = meant.map((line) => `mt ${line.replace('GROUP', () => printable(String(inputs.group_id)))}`);
-    return [noActionSentence(command, word, row.meaning), `Did you mean: ${lines.join(', or ')}`];
+    return [sentence, `Did you mean: ${lines.join(', or ')}`];
   }
   return [];
 }

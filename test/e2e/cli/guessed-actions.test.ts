@@ -101,6 +101,27 @@ test(
   }, 1),
 );
 
+test(
+  'a flag without its dashes is not taken as a path unasked, and an action is not advised as a group',
+  inWorld(async (world) => {
+    await world.startTrackers();
+    const { ann } = await world.people('ann');
+    const stderrOf = async (line: string) =>
+      (await declining(line.split(' '), { socket: ann.socket, env: world.env, cwd: ann.dir })).stderr;
+    assert.not.match(await stderrOf('create_group team'), QUESTION);
+
+    for (const line of ['top_folder move', 'keep team versions', 'sync team undo', 'sync team pause']) {
+      const word = line.split(' ').at(-1)!;
+      assert.match(await stderrOf(line), `the flag --${word}?`);
+      safety.not.ok(existsSync(ann.path(word)), line);
+    }
+
+    assert.match(await stderrOf('sync status'), /mean:\s+mt sync$/m);
+    assert.match(await stderrOf('sync pause'), '--pause');
+    assert.match(await stderrOf('sync team'), 'mt sync team <directory>');
+  }, 1),
+);
+
 testOrSkip(
   test,
   'the word keeps its released meaning after a yes, and in a script with a warning',
