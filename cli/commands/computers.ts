@@ -17,6 +17,15 @@ import {
 } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
+const STEPS_AFTER_RETIREMENT = [
+  'A computer that is already retired cannot be reported as stolen. Take these steps instead:',
+  '  mt change_password',
+  '  mt invitations      # then mt revoke_invitation for each',
+  '  mt link <group_id>  # then --revoke for each of yours',
+  'Ask whoever invited you to revoke that invitation too.',
+];
+const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen. That cannot be added afterwards.';
+
 export default class Computers extends BaseCommand {
   static override description = `Lists your computers, or a group's, and retires one that is lost or gone.
 
@@ -70,6 +79,7 @@ Your own computer is also logged out. The owner and admins can retire another me
       listCommand,
       forgetCommand: `${listCommand} --forget`,
       hint,
+      ifUnlisted: flags.stolen ? STEPS_AFTER_RETIREMENT : [],
     });
     const { computer_id, user_id, name } = computer;
     const isOwn = own.some((one) => one.computer_id === computer_id);
@@ -95,6 +105,7 @@ Your own computer is also logged out. The owner and admins can retire another me
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
       previewed = onlyCopiesLines(only_copies, computer);
       const effects = flags.stolen ? [THEFT_TEXT] : [];
+      if (isOwn && !flags.stolen && this.canAsk) effects.push(THEFT_HINT);
       await this.confirm([...inUse, ...effects, ...previewed], 'Retire it?', { mayAsk: true });
     }
 
@@ -119,7 +130,7 @@ Your own computer is also logged out. The owner and admins can retire another me
           ['Invitations that have ended', theft.ended_invitations],
         ]),
       );
-      lines.push('If the thief may know your password: mt change_password');
+      lines.push('Now change your password, because a login with it undoes the retirement: mt change_password');
     }
     this.done({ computer_id, user_id, name, still_in: [], ...result }, lines.join('\n'));
   }

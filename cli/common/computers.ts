@@ -48,6 +48,8 @@ interface Choice {
   readonly listCommand: string;
   readonly forgetCommand: string;
   readonly hint?: string;
+  /** Further lines of advice for a computer that is not listed. */
+  readonly ifUnlisted?: readonly string[];
 }
 
 /**
@@ -56,7 +58,7 @@ interface Choice {
  */
 export function chooseComputer(
   typed: string,
-  { listed, own = [], listCommand, forgetCommand, hint = '' }: Choice,
+  { listed, own = [], listCommand, forgetCommand, hint = '', ifUnlisted = [] }: Choice,
 ): ComputerRow {
   const wanted = typed.trim().normalize().toLowerCase();
   const byId = [...listed, ...own].find(({ computer_id }) => computer_id === wanted);
@@ -66,7 +68,7 @@ export function chooseComputer(
     throw new MtError(
       'NO_SUCH_COMPUTER',
       `No computer has the id or name "${printable(typed)}"`,
-      `${hint}List them with: ${listCommand}`,
+      [`${hint}List them with: ${listCommand}`, ...ifUnlisted].join('\n'),
     );
   }
   const choices = named.map((one) => {

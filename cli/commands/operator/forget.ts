@@ -43,6 +43,7 @@ The app passwords that it made end, and its links are suspended, except plain on
       listed,
       listCommand: `mt operator computers ${user_id}`,
       forgetCommand: `mt operator forget ${user_id}`,
+      ifUnlisted: flags.stolen ? stepsAfterRetirement(user_id) : [],
     });
     const { computer_id, name } = computer;
     const plan = await this.change(flags, (fields) =>
@@ -57,8 +58,17 @@ The app passwords that it made end, and its links are suspended, except plain on
         ['Invitations that have ended', plan.ended_invitations],
       ]),
       ...onlyCopyLines(plan),
-      ...(flags.stolen ? [`If the thief may know the password: mt operator reset_password ${user_id}`] : []),
+      flags.stolen
+        ? `Now reset the password, because a login with it undoes the retirement: mt operator reset_password ${user_id}`
+        : 'Without --stolen, the invitations and plain links of its user still work.',
     ];
     this.done({ computer_id, user_id, name, ...plan }, lines.join('\n'));
   }
+}
+
+function stepsAfterRetirement(userId: string): string[] {
+  return [
+    "A computer that is already retired cannot be reported as stolen. To stop its user's logins, invitations and links:",
+    ...['reset_password', 'suspend', 'resume'].map((action) => `  mt operator ${action} ${userId}`),
+  ];
 }

@@ -102,7 +102,7 @@ function RetireDialog({ computer }: { computer: ComputerRow }) {
                 `that ${name} has made or used stops working`,
                 `that ${name} has made or used stop working`,
               ]),
-              stolen && `${name}’s password still works. If the thief may know it, reset it too.`,
+              stolen && `${name}’s password still works. Reset it afterwards.`,
             ]}
           />
           <OnlyCopies copies={plan} consequence="and will be unavailable to colleagues" />

@@ -133,8 +133,7 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
       <p>
         {isOwn ? 'It will be logged out.' : `It will lose access to ${groupName(groupId!)}.`} Its files no longer count
         as copies until {returnConditionText(computer, 'somebody logs in on it again')}. The files on its disk stay
-        there. App passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
-        {isOwn ? '' : ' in this group'} are suspended if they show later changes or take uploads.
+        there.
       </p>
       {isOwn && (
         <label class="check">
@@ -142,7 +141,14 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
           It was stolen, or somebody else may have used it
         </label>
       )}
-      {isStolen && <p>{THEFT_TEXT} Change your password afterwards.</p>}
+      {isStolen ? (
+        <p>{THEFT_TEXT} Change your password afterwards.</p>
+      ) : (
+        <p>
+          App passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
+          {isOwn ? '' : ' in this group'} are suspended if they show later changes or take uploads.
+        </p>
+      )}
       {!isOwn && (
         <p>
           <b>It keeps access to its other groups, and their app passwords still work.</b> If it was stolen,{' '}

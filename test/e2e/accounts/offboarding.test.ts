@@ -58,6 +58,8 @@ async function checkInvitations(ann: Daemon, laptop: Daemon): Promise<void> {
   await laptop.ok('join', inHistory.code, 'hal', 'pw-hal');
   const [stolen] = (await ann.ok('operator', 'computers', 'hal')).computers;
   assert.is((await ann.ok('operator', 'forget', 'hal', stolen.computer_id, '--stolen')).ended_invitations, 1);
+  const late = await ann.mt('operator', 'forget', 'hal', stolen.computer_id, '--stolen');
+  assert.match(late.stderr, /already retired.*reset_password hal.*suspend hal.*resume hal/s, late.stderr);
   await laptop.mt('logout');
   await forSafety(laptop.fails('INVALID_INVITATION', 'join', inHistory.code, 'finder', 'pw-finder'));
   await ann.ok('operator', 'remove', 'hal');

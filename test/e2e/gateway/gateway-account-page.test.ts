@@ -81,8 +81,10 @@ testOrSkip(
 
     await click(/^Retire /);
     await see('lab: thesis/draft.txt (version 1)');
+    await see('App passwords made on it stop working');
     await page.getByLabel('It was stolen').check();
     await see('the invitations that you have made or used');
+    await page.getByText('App passwords made on it stop working').waitFor({ state: 'detached' });
     await inspect(page, 'forget');
     await Promise.all([page.waitForResponse('**/forget_stolen_computer'), click('Retire')]);
     await page.getByRole('dialog', { name: 'Suspended links' }).getByText('lab: thesis').waitFor();

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { decodeInvitation, encodeInvitation } from '../../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
+import { RunningMt, whyNoTerminal } from '../../cli/run-mt.ts';
 import { manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, Gateway, hostIn, linkTo, type Visitor } from '../../harness/gateway.ts';
 import { BINS } from '../../harness/program.ts';
@@ -70,11 +71,23 @@ runSideBySide('the account at the gateway', [
       await desk.ok('login', 'tess', 'pw-tess');
 
       await ann.fails('FORBIDDEN', 'computers', group, '--forget', computer_id, '--stolen');
+      if (!whyNoTerminal) {
+        const plain = new RunningMt(['computers', '--forget', computer_id], {
+          socket: desk.socket,
+          env: world.env,
+          terminal: true,
+        });
+        await plain.shows('Retire it?');
+        plain.type('n\r');
+        assert.match((await plain.done).stdout, '--stolen');
+      }
       const { stdout } = await desk.mt('computers', '--forget', computer_id, '--stolen');
-      assert.match(stdout, /plan\.txt.*logged out: 1.*ended: 1.*mt change_password/s, stdout);
+      assert.match(stdout, /plan\.txt.*logged out: 1.*ended: 1.*Now change your password.*mt change_password/s, stdout);
       await laptop.fails('INVALID_INVITATION', 'join', code, 'thief', 'pw-thief');
       safety.is(await errorOf(thiefsBrowser, 'list_groups', {}), 'NOT_LOGGED_IN');
       safety.is(await gateway.visitor().status(new URL(url).pathname), 404);
+      const late = await desk.mt('computers', '--forget', computer_id, '--stolen');
+      assert.match(late.stderr, /already retired.*mt change_password.*mt invitations.*mt link/s, late.stderr);
 
       // The browser that reports a theft stays logged in.
       const { computers } = await desk.ok<Result<ControlApi, 'list_computers'>>('computers');
