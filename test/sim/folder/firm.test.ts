@@ -13,6 +13,7 @@ import { takeDirectory } from './top-folder.ts';
 const test = suite('a firm');
 
 for (let seed = 0; seed < 36; seed++) test(`story ${seed}`, firmStoryOf(seed));
+test("a former root's .gitignore keeps an unseen file from another group", firmStoryOf(511));
 for (let seed = 0; seed < 10; seed++) test(`story ${seed} of an archived group`, archiveStoryOf(seed));
 
 /** Bob's daemon is off while he is removed, works in his directory, and is admitted again. */

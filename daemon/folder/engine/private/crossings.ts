@@ -30,8 +30,8 @@ export class Crossings {
   readonly #marked: PathRecords<Pick<Stat, 'birth'> & { readonly path: string }>;
   /** The entries that were marked at their arrival. The other folder's record must not outlast a confirmation here. */
   readonly #adopted: PathRecords<true>;
-  /** The directories that were this folder's root before its present one, by `rootKey`. */
-  readonly #formerRoots: PathRecords<true>;
+  /** The directories that were this folder's root before its present one, by `rootKey`, with their patterns. */
+  readonly #formerRoots: PathRecords<Origin>;
 
   constructor(space: FolderContext, gitignores: GitignoreFiles, privateFiles: PrivateFiles) {
     this.#space = space;
@@ -53,7 +53,8 @@ export class Crossings {
   onRoot(root: Stat | null): void {
     const { progress } = this.#space.db;
     const key = rootKey(root);
-    if (progress.root !== undefined && progress.root !== key) this.#formerRoots.set(progress.root, true);
+    if (progress.root !== undefined && progress.root !== key)
+      this.#formerRoots.set(progress.root, this.#origin('', [...this.#gitignores.records.all.keys()]));
     // An earlier release may have left a folder with rows and no recorded root.
     const isNew = progress.root === undefined ? !this.#space.trees.hasBelow('') : progress.root !== key;
     if (isNew) progress.isRootNew = true;
@@ -155,12 +156,19 @@ export class Crossings {
     if (row) return this.originAt(row.path);
 
     const asRoot = rootKey({ inode: directory.inode, birth: directory.ctime });
-    const wasRoot = asRoot === this.#space.db.progress.root || this.#formerRoots.all.has(asRoot);
-    return this.#departed.all.get(identityKey(directory)) ?? (wasRoot ? this.originAt('') : undefined);
+    const isRoot = asRoot === this.#space.db.progress.root;
+    return (
+      this.#departed.all.get(identityKey(directory)) ?? (isRoot ? this.originAt('') : this.#formerRoots.all.get(asRoot))
+    );
   }
 
   originAt(path: string): Origin {
-    const gitignores = directoriesAbove(join(path, UNREAD)).flatMap((directory) => {
+    return this.#origin(path, directoriesAbove(join(path, UNREAD)));
+  }
+
+  /** @param directories those whose .gitignore patterns the origin includes. */
+  #origin(path: string, directories: readonly string[]): Origin {
+    const gitignores = directories.flatMap((directory) => {
       const patterns = this.#gitignores.beforeAll(directory);
       return patterns ? [[directory, patterns] as const] : [];
     });
