@@ -89,6 +89,30 @@ test(
 
 for (const seed of [1, 2, 3, 4]) {
   test(
+    `a mass move into the folder of a user who has just become a reader waits as a move, and ends the guard's hold (seed ${seed})`,
+    scripted(
+      { 'd/f': 'f', 'd/g': 'g' },
+      async (script) => {
+        const firm = new Firm(script, seed);
+        using _ = { [Symbol.dispose]: () => firm.close() };
+        const [home, other] = firm.groups;
+        await firm.rest();
+        other.sim.trackers.setRole('bob', 'reader');
+        firm.move(home, 'd', other, 'd');
+        // Lets the guard decide before the other folder has refused the files.
+        other.bob.computer.isFrozen = true;
+        await home.sim.drain();
+        await firm.rest();
+        assert.equal(
+          { listed: listing(home.ann), waiting: waitingAt(script).sort(), held: home.bob.status().held },
+          { listed: 'd/f d/g', waiting: ['d/f', 'd/g'], held: null },
+        );
+      },
+      100,
+    ),
+  );
+
+  test(
     `a file that was just saved waits with the directory that moves into a reader's folder (seed ${seed})`,
     scripted({ 'd/f': 'f', 'd/g': 'g' }, async (script) => {
       const firm = new Firm(script, seed);

@@ -59,7 +59,8 @@ export class OutgoingMoves {
     for (const [path, before] of this.#held) {
       if (clock.isSliceOver()) await this.#space.pause();
       const row = trees.get(path);
-      const isHeld = row.base && !row.local && (row.state === 'waiting' || row.state === 'problem');
+      // The guard may have held the deletion while its verdict was pending.
+      const isHeld = row.base && !row.local && ['waiting', 'problem', 'held'].includes(row.state);
       if (isHeld && isSameVerdict(before, this.#judge(row))) continue;
       this.#held.delete(path);
       if (isHeld) trees.setState(path, 'dirty');
