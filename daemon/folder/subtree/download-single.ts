@@ -86,10 +86,11 @@ async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<
     return { ...upToDateResult({ ...content, ...file }, version ?? wanted.version ?? 1), warning };
   }
 
-  // A last copy is not replaced by an earlier version, nor without --update by an unrelated file of the same name.
+  // A last copy is not replaced by an earlier version. An unrelated file of the same name needs --update, because the
+  // trackers may list a holder that has overwritten its copy.
   const candidate = { ...found, path: pathOfFileName(file_name) };
   const isSuperseded = version === null && (update || (await isListedVersion(candidate.path, content, call)));
-  const isDispensable = isSuperseded || (await findHeldElsewhere([found], call)).size > 0;
+  const isDispensable = isSuperseded || (update && (await findHeldElsewhere([found], call)).size > 0);
   if (isDispensable && (await findKnownVersions([candidate], { source: '', update }, call)).size > 0)
     return await call.transfers.download(request, { ...call, placement: { replaces: [content.hash] } });
 
