@@ -148,7 +148,7 @@ test(
     // The second round is the next run of a job, after the data has changed.
     for (const labels of ['one', 'two']) {
       await job.type(scriptOf('Joining unattended', 1));
-      await job.type(scriptOf('Downloading a snapshot'));
+      for (const index of [0, 1]) await job.type(scriptOf('Downloading a snapshot', index));
       safety.is(await job.type('cat data/labels.csv data/images/1.png'), 'one\ncat\n');
       await job.type(scriptOf('Downloading the current files'));
       safety.is(await job.type('cat labels.csv images/1.png'), `${labels}\ncat\n`);

@@ -229,6 +229,9 @@ class Simulation {
       const { downloads } = await daemon.ok<{ downloads: { state: string }[] }>('show_downloads');
       return downloads.every(({ state }) => state !== 'downloading');
     });
+    // A kill between creating a part file and recording its download leaves the empty file, as the manual says.
+    for (const [path, text] of Object.entries(filesIn(place.root)))
+      if (!place.isSnapshot && path.endsWith('.part') && text === '') fs.rmSync(join(place.root, path));
     await this.#download(place, daemon, true);
   }
 
