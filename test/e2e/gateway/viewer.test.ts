@@ -156,6 +156,8 @@ test.before(async () => {
 });
 test.after(async () => {
   trap.close();
+  // A daemon that is killed would leave its decoder working on a huge picture.
+  await a?.member.program.stop();
   await browser?.close();
   await world.close();
 });
