@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { CallForwarder } from '../../../../cluster/node/presence/calls.ts';
 import type { Channels } from '../../../../cluster/node/transport/channels.ts';
 import type { PeerCall } from '../../../../codec/tracker/reach.ts';
-import { until } from '../../../harness/until.ts';
+import { withClock } from '../../../harness/mock-clock.ts';
 
 const test = suite('calls between trackers');
 const seen = (host: string) => ({ host, port: 18_000 });
@@ -34,21 +34,23 @@ for (const [old, now] of [
   [0, 1],
   [1, 0],
 ] as const) {
-  test(`a daemon that left tracker ${old + 1}, which has not noticed, is called at tracker ${now + 1}`, async () => {
-    const { trackers, delivered, listen } = twoTrackers();
-    const cameMs = performance.now();
-    const forget = listen(old, '192.0.2.1');
-    await until('a moment passed', () => performance.now() - cameMs > 5, { everyMs: 5 });
-    listen(now, '192.0.2.2');
-    for (const tracker of trackers) {
-      assert.equal(await tracker.call('ann', call), seen('192.0.2.2'));
-      assert.ok(delivered.splice(0).includes('192.0.2.2'));
-    }
-    forget();
-    for (const tracker of trackers) assert.equal(await tracker.call('ann', call), seen('192.0.2.2'));
-    assert.equal(delivered, ['192.0.2.2', '192.0.2.2']);
-    assert.is(await trackers[0]!.call('bob', call), null);
-  });
+  test(
+    `a daemon that left tracker ${old + 1}, which has not noticed, is called at tracker ${now + 1}`,
+    withClock(async (elapse) => {
+      const { trackers, delivered, listen } = twoTrackers();
+      const forget = listen(old, '192.0.2.1');
+      elapse(5);
+      listen(now, '192.0.2.2');
+      for (const tracker of trackers) {
+        assert.equal(await tracker.call('ann', call), seen('192.0.2.2'));
+        assert.ok(delivered.splice(0).includes('192.0.2.2'));
+      }
+      forget();
+      for (const tracker of trackers) assert.equal(await tracker.call('ann', call), seen('192.0.2.2'));
+      assert.equal(delivered, ['192.0.2.2', '192.0.2.2']);
+      assert.is(await trackers[0]!.call('bob', call), null);
+    }),
+  );
 }
 
 test.run();
