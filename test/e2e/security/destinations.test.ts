@@ -200,10 +200,10 @@ test(
       await bob.fails('DESTINATION_EXISTS', 'download_file', 'lab', 'f', 'real', ...force);
     }
     rmSync(at('real', 'f'), { recursive: true });
-    // Devices, and directories that are none.
-    for (const destination of ['/dev/null', '/dev/full', '/proc/self/mem']) {
-      await bob.fails('DESTINATION_EXISTS', 'download_file', 'lab', 'f', destination);
-    }
+    // A special file, and directories that are none.
+    execFileSync('mkfifo', [at('fifo')]);
+    await bob.fails('DESTINATION_EXISTS', 'download_file', 'lab', 'f', 'fifo');
+    safety.ok(lstatSync(at('fifo')).isFIFO());
     await bob.fails('PATH_NOT_FOUND', 'download_file', 'lab', 'f', join('victim', 'precious', 'deeper'));
     await bob.fails('PATH_NOT_FOUND', 'download_file', 'lab', 'f', join('nowhere', 'f'));
     safety.not.ok(existsSync(at('nowhere')));
