@@ -5,7 +5,6 @@ import { spawnSync } from 'node:child_process';
 import type { Interfaces } from '@oclif/core';
 import type { Command } from '@oclif/core/command';
 import { CommandHelp } from '@oclif/core/help';
-import type { ErrorCode } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { groupByExit } from '../common/error-sets.ts';
@@ -13,6 +12,7 @@ import { unknownAction } from '../common/parent-command.ts';
 import { columnsOf, print } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
 import { mtArguments } from '../server/run-mt.ts';
+import { causeHelp, isCauseName } from './cause-guide.ts';
 import {
   actionSummaries,
   CORE_COMMANDS,
@@ -75,7 +75,7 @@ class MtCommandHelp extends CommandHelp {
 }
 
 /**
- * Prints to stdout: a list of commands, everything about a command, an action or a daemon, or what an error code means.
+ * Prints to stdout: a list of commands, everything about a command, an action or a daemon, or what an error means.
  * @throws MtError USAGE when there is no such command
  */
 export async function printHelp([word, action]: readonly string[]): Promise<void> {
@@ -86,15 +86,23 @@ export async function printHelp([word, action]: readonly string[]): Promise<void
   const program = /^(?:mt-)?(peerd|trackerd)$/.exec(word)?.[1];
   if (program) return printProgramHelp(action === undefined ? [program] : [program, action]);
   const name = commandNamed(word);
-  if (!name && isErrorCode(word.toUpperCase())) {
-    print(process.stdout, errorHelp(word.toUpperCase() as ErrorCode));
-    return;
-  }
-  if (!name) throw unknownCommand(word, { before: 'help ' });
+  if (!name) return printErrorHelp(word);
+
   const { actions } = await loadCommand(name);
   if (actions.length === 0 || action === undefined) return printCommandHelp(name);
   if (!actions.includes(action)) throw unknownAction(`help ${name}`, actions, action);
   return printCommandHelp(`${name} ${action}`);
+}
+
+/** Explains an error code or a cause. A word such as `locked` is both, and gets both explanations. */
+function printErrorHelp(word: string): void {
+  const code = word.toUpperCase();
+  const cause = word.toLowerCase();
+  const explanations: string[] = [];
+  if (isErrorCode(code)) explanations.push(errorHelp(code));
+  if (isCauseName(cause)) explanations.push(causeHelp(cause));
+  if (explanations.length === 0) throw unknownCommand(word, { before: 'help ' });
+  print(process.stdout, explanations.join('\n\n'));
 }
 
 /** Runs a daemon with --help. The daemons are separate bundles, so each prints its own. */
@@ -118,6 +126,7 @@ async function printCommandHelp(name: string): Promise<void> {
   } as unknown as Command.Loadable;
   process.stdout.write(`${new MtCommandHelp(loadable, command, actions).generate()}\n`);
   if (actions.length > 0) print(process.stdout, `\nOne action, with its flags: mt help ${name} <action>`);
+  if (isCauseName(name)) print(process.stdout, `\n${causeHelp(name)}`);
 }
 
 /** Adds its name to each definition. oclif's help needs that field, which only its manifest would set. */

@@ -24,6 +24,13 @@ const test = suite('mt help and completion');
 const folder = mkdtempSync(join(tmpdir(), 'mt-help-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
+test('mt help explains a cause, also one that has the name of an error code or a command', async () => {
+  const help = async (word) => (await mt(['help', word])).stdout;
+  assert.match(await help('raisable'), /A configured limit is reached.*mt trackerd limits/s);
+  assert.match(await help('locked'), /LOCKED \(exit 5\).*<user> has locked it/s);
+  assert.match(await help('snapshot'), /USAGE.*because the snapshot <snapshot> has this version/s);
+});
+
 test('every command says what it does, with an example and its errors', async () => {
   for (const [name, command] of await loadAllCommands()) {
     assert.ok(summaryOf(command.description).length > 5, name);
