@@ -100,6 +100,15 @@ test('every source path that a page names exists', () => {
   assert.equal(missing, []);
 });
 
+test('the manual names no source file, because packages have none', () => {
+  // They do have the systemd units in bin/.
+  const manual = pages.filter((page) => page.startsWith('docs/'));
+  const named = manual.flatMap((page) =>
+    found(page, /`((?:cli|cluster|codec|daemon|test)\/(?!bin\/)[\w./@-]*)`/g).map((path) => `${page}: ${path}`),
+  );
+  assert.equal(named, []);
+});
+
 test('every command and flag of mt that a page names exists', async () => {
   const unknown: string[] = [];
   for (const page of pages) {
