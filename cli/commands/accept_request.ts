@@ -3,7 +3,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, userArg } from '../input/arguments.ts';
 
-export default class AcceptRequest extends BaseCommand {
+export default class AcceptRequest extends BaseCommand<'accept_request'> {
   static override description = 'Accepts a request to join a group. The owner and admins can do this.';
   static override examples = ['mt accept_request lab bob'];
   static override args = { group_id: groupArg, user_id: userArg };

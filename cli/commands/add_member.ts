@@ -9,7 +9,7 @@ import { explicitGroupArg, userArg } from '../input/arguments.ts';
 import { guestPastLine } from '../render/guests.ts';
 import { olderComputersWarning } from '../render/older-computers.ts';
 
-export default class AddMember extends BaseCommand {
+export default class AddMember extends BaseCommand<'add_member'> {
   static override description = `Adds somebody who has an account to a group. The owner and admins can do this.
 
 The person is a member at once, and is told who added them. Somebody without an account needs an invitation: mt invite.

@@ -11,7 +11,7 @@ import { describeAppRights } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
 
-export default class AppPassword extends BaseCommand {
+export default class AppPassword extends BaseCommand<'app_password'> {
   static override description = `Makes a password for one WebDAV app.
 
 It opens one group, or one directory of it, through the gateway (mt gateway), and never allows more than you may do. It is printed once. It ends when your own password changes, and when this computer is retired. mt computers lists it, and --forget ends it.`;

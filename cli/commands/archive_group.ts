@@ -4,7 +4,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 
-export default class ArchiveGroup extends BaseCommand {
+export default class ArchiveGroup extends BaseCommand<'archive_group'> {
   static override description = `Makes a finished group read-only, or reopens it.
 
 Its members can still read and search it, and nothing is deleted from any computer. For the owner and the admins.`;

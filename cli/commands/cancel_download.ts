@@ -4,7 +4,7 @@ import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class CancelDownload extends BaseCommand {
+export default class CancelDownload extends BaseCommand<'cancel_download'> {
   static override description = `Cancels a download.
 
 The part that was fetched is deleted. A complete download only leaves the list: its file stays on the disk.`;

@@ -11,7 +11,7 @@ import { RemoteTree } from '../read/remote-tree.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion } from '../render/units.ts';
 
-export default class Cat extends BaseCommand {
+export default class Cat extends BaseCommand<'cat'> {
   static override description = `Writes a file of the group, or a range of it, to standard output.
 
 Only the pieces that it needs are fetched, and every byte is verified first. The file is not saved or shared. On a terminal, control characters are shown as "?".`;

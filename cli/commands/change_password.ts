@@ -5,7 +5,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { describeOtherLogins, otherLoggedInComputers } from '../common/still-logged-in.ts';
 import { readPasswordChange, tryPassword } from '../input/passwords.ts';
 
-export default class ChangePassword extends BaseCommand {
+export default class ChangePassword extends BaseCommand<'change_password'> {
   static override description = `Changes your password.
 
 You are asked for the present password once and for the new one twice. The terminal does not show what you type.

@@ -4,7 +4,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg, userArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class ChangePublisher extends BaseCommand {
+export default class ChangePublisher extends BaseCommand<'change_publisher'> {
   static override description =
     'Hands a file over to another member. They can then publish new versions of it, restore and remove it. The owner, admins and the present publisher can do this.';
   static override examples = ['mt change_publisher lab node.tar bob'];

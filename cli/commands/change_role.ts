@@ -6,7 +6,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
 import { groupArg, userArg } from '../input/arguments.ts';
 
-export default class ChangeRole extends BaseCommand {
+export default class ChangeRole extends BaseCommand<'change_role'> {
   static override description =
     `Makes somebody an admin, a member or a reader of a group. The owner and admins can do this.
 

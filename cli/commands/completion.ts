@@ -4,7 +4,7 @@ import { printable } from '../../codec/ids.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { BaseCommand } from '../common/base-command.ts';
 
-export default class Completion extends BaseCommand {
+export default class Completion extends BaseCommand<'completion'> {
   static override description =
     'Prints a completion script for your shell. With it, Tab completes commands, flags, groups, files and users.';
   static override examples = [

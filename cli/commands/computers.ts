@@ -26,7 +26,7 @@ const STEPS_AFTER_RETIREMENT = [
 ];
 const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen. That cannot be added afterwards.';
 
-export default class Computers extends BaseCommand {
+export default class Computers extends BaseCommand<'computers'> {
   static override description = `Lists your computers, or a group's, and retires one that is lost or gone.
 
 Browsers and app passwords are listed too. Nobody waits for a retired computer or counts its copies. No file changes or leaves the group because of that, and the files whose newest version only that computer had are named. A new login on it undoes the retirement.

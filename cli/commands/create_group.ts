@@ -11,7 +11,7 @@ import { nextFolderLines } from '../common/next-folder.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { quoteForShell } from '../render/quoted.ts';
 
-export default class CreateGroup extends BaseCommand {
+export default class CreateGroup extends BaseCommand<'create_group'> {
   static override description = `Creates a group. You become its owner and its first member.
 
 With --team, the group is set up for a shared folder: every member may edit every file, and hidden files sync too. The server stores it, unless you add --no-store. Without --team, only a file's publisher, the owner and admins may change the file.`;

@@ -5,7 +5,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
 import { readPassword } from '../input/passwords.ts';
 
-export default class CreateUser extends BaseCommand {
+export default class CreateUser extends BaseCommand<'create_user'> {
   static override description = `Creates an account. Afterwards, log in with mt login.
 
 You are asked for a password of at least 8 characters, twice. A common one is refused. The terminal does not show what you type.`;

@@ -8,7 +8,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { assignDisplayName } from '../server/registration.ts';
 
-export default class DisplayName extends BaseCommand {
+export default class DisplayName extends BaseCommand<'display_name'> {
   static override description = `Shows or sets the name that people see: yours, a group's or the server's.
 
 A display name has up to 64 characters, in any script. Commands still take the id. No two groups have the same name.

@@ -27,7 +27,7 @@ const LEVEL_COLUMNS = 9;
 /** The checks whose warnings mean that something does not work, such as a missing certificate or backup. */
 const OF_SERVER = ['server', 'backup', 'gateway'];
 
-export default class Doctor extends BaseCommand {
+export default class Doctor extends BaseCommand<'doctor'> {
   static override description = `Checks this computer, and says how to fix what is broken.
 
 It looks at the daemon, your login, the trackers, the clocks, the port that other members use, the gateway, disk space, open files, keys, hashing, the HEIC decoder, shares, folders, and files that only one computer has. It lists the ports that must be open, and for whom. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;

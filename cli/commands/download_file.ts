@@ -17,7 +17,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { ProgressBar } from '../render/progress.ts';
 import { formatSize, parseVersion, plural, shortHash } from '../render/units.ts';
 
-export default class DownloadFile extends BaseCommand {
+export default class DownloadFile extends BaseCommand<'download_file'> {
   static override description =
     `Fetches a file or a directory from the members who have it. Each piece is checked as it arrives, and you share it from then on.
 

@@ -13,7 +13,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { ProgressBar } from '../render/progress.ts';
 import { formatSize, plural } from '../render/units.ts';
 
-export default class DownloadSnapshot extends BaseCommand {
+export default class DownloadSnapshot extends BaseCommand<'download_snapshot'> {
   static override description =
     `Writes exactly the files of a snapshot into a new or empty directory, which does not sync.
 

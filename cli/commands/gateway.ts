@@ -4,7 +4,7 @@ import { MtError } from '../../codec/errors.ts';
 import { BaseCommand } from '../common/base-command.ts';
 
 /** Only describes the command. The launchers start daemon/gateway/main.ts for it. */
-export default class Gateway extends BaseCommand {
+export default class Gateway extends BaseCommand<'gateway'> {
   static override description = `Serves the groups to phones and browsers, and the links of mt link.
 
 Run it on a computer that stays on. Members log in to its page or use WebDAV, with nothing installed. It has no rights of its own, needs no daemon, and runs until it gets SIGTERM or Ctrl-C.`;

@@ -20,7 +20,7 @@ type Page = Result<ControlApi, 'history'>;
 
 const FOLLOW_MS = 1_000;
 
-export default class History extends BaseCommand {
+export default class History extends BaseCommand<'history'> {
   static override description = `Shows the history of a group, oldest first. Only members can see it.
 
 It tells who published, replaced, renamed, restored or removed a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event, fetches included. The trackers keep a group's events for 30 days.`;
@@ -88,7 +88,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
       return this.printResult({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
     for (;;) {
       const { events } = page;
-      const lines = this.globals.json ? events.map((event) => JSON.stringify(withPath(event))) : linesOf(events);
+      const lines = this.globals.json ? events.map((event) => this.jsonOf(withPath(event))) : linesOf(events);
       if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
       await sleep(FOLLOW_MS);
       page = await read(file_name, page.cursor);

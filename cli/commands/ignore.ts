@@ -22,7 +22,7 @@ import {
 } from '../render/ignore-rules.ts';
 import { table } from '../render/table.ts';
 
-export default class Ignore extends BaseCommand {
+export default class Ignore extends BaseCommand<'ignore'> {
   static override description = `Lists or changes the rules for paths that do not sync.
 
 Rules use .gitignore syntax. Quote them, so that your shell does not expand them. A path on disk inside the folder becomes the rule for that path. It says how many paths a new rule matches, and warns if none. Ignoring a path never deletes it, here or in the group.

@@ -7,7 +7,7 @@ import { groupIdsOf } from '../render/people.ts';
 import { table } from '../render/table.ts';
 import { formatTime } from '../render/units.ts';
 
-export default class Invitations extends BaseCommand {
+export default class Invitations extends BaseCommand<'invitations'> {
   static override description =
     'Lists your invitations that still work. mt invite shows each code only once, and nobody keeps it.';
   static override examples = ['mt invitations', 'mt invitations lab'];

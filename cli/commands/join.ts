@@ -53,7 +53,7 @@ const CODE_UNUSED =
 const SCRIPT_ON_SERVER =
   'On the server, a script creates an account with mt trackerd users add <user_id>, and then runs mt login <user_id>. Both take --password-stdin.';
 
-export default class Join extends OtpCommand {
+export default class Join extends OtpCommand<'join'> {
   static override description =
     `Joins with an invitation code. You need nothing else on this computer than mini-torrent.
 

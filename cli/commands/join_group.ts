@@ -3,7 +3,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 
-export default class JoinGroup extends BaseCommand {
+export default class JoinGroup extends BaseCommand<'join_group'> {
   static override description =
     'Asks to join a group. Its owner or an admin accepts or rejects your request; after a rejection you may ask again. mt list_groups shows the answer.';
   static override examples = ['mt join_group lab'];

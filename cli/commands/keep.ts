@@ -12,7 +12,7 @@ import { formatSize } from '../render/units.ts';
 
 const COUNT_MAX = 999_999;
 
-export default class Keep extends BaseCommand {
+export default class Keep extends BaseCommand<'keep'> {
   static override description =
     `Keeps a copy of a group's files in a directory. Members can then fetch them while their publishers are offline. It receives every file and every new version until mt unkeep. Local changes in the directory are neither overwritten nor published.
 

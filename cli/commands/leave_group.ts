@@ -5,7 +5,7 @@ import { LeavingCommand } from '../common/leaving-command.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { lastMemberSentence } from '../render/accounts.ts';
 
-export default class LeaveGroup extends LeavingCommand {
+export default class LeaveGroup extends LeavingCommand<'leave_group'> {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.
 
 If you own the group, the member who joined first becomes its owner. A guest never does, so you cannot leave guests alone in it. If you are the last member, the group ends, with its Trash and its history.

@@ -4,7 +4,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { formatLimit } from '../render/units.ts';
 
-export default class Limits extends BaseCommand {
+export default class Limits extends BaseCommand<'limits'> {
   static override description = `Shows or sets how fast this computer may send and receive.
 
 A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520; Mbit means 1,000,000 bits per second. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.`;

@@ -60,7 +60,7 @@ const UPLOAD_BARE_BYTES_MIN = 1_000;
 const OF_NEW_LINK = ['days', 'newest', 'live', 'upload', 'password-stdin', 'max-files', 'max-size', 'qr'] as const;
 const WITHOUT_PATH = ['revoke', 'resume', 'extend', 'allow'] as const;
 
-export default class Link extends BaseCommand {
+export default class Link extends BaseCommand<'link'> {
   static override description = `Makes a link for somebody without an account.
 
 The link shows a file or a directory as it is now, to anybody who has its address. It needs a gateway (mt gateway), and a computer with the content must be online. The address is printed once. Without a path, the command lists the group's links.`;

@@ -22,7 +22,7 @@ const REMOVAL_COLUMNS = ['removed by', { left: 'removed', whole: true }];
 
 type Removals = ReadonlyMap<string | null, { readonly user_id: string; readonly at: number }>;
 
-export default class ListFiles extends BaseCommand {
+export default class ListFiles extends BaseCommand<'list_files'> {
   static override description = `Lists the files of a group. Only members can see them.
 
 A name that ends with a slash is a directory; its size is that of all files in it. Seeders are the computers that can send the file now.`;

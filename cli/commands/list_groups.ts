@@ -4,7 +4,7 @@ import { READ_ERRORS } from '../common/error-sets.ts';
 import { namedTable, withDisplayNames } from '../render/named-table.ts';
 import { announcementsOf, isRecent } from '../render/people.ts';
 
-export default class ListGroups extends BaseCommand {
+export default class ListGroups extends BaseCommand<'list_groups'> {
   static override description = 'Lists all groups, yours first, with their owners and whether you are a member.';
   static override examples = ['mt list_groups', 'mt list_groups lab'];
   static override args = {

@@ -4,7 +4,7 @@ import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { lockTable } from '../render/locks.ts';
 
-export default class ListLocks extends BaseCommand {
+export default class ListLocks extends BaseCommand<'list_locks'> {
   static override description = 'Lists the locked files of a group, and who holds each lock.';
   static override examples = ['mt list_locks lab'];
   static override args = { group_id: groupArg };

@@ -5,7 +5,7 @@ import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { namedTable, withDisplayNames } from '../render/named-table.ts';
 
-export default class ListMembers extends BaseCommand {
+export default class ListMembers extends BaseCommand<'list_members'> {
   static override description = 'Lists the members of a group and shows who is online. Only members can see this.';
   static override examples = ['mt list_members lab'];
   static override args = { group_id: groupArg };

@@ -5,7 +5,7 @@ import { READ_ERRORS } from '../common/error-sets.ts';
 import { namedTable, withDisplayNames } from '../render/named-table.ts';
 import { formatTime } from '../render/units.ts';
 
-export default class ListRequests extends BaseCommand {
+export default class ListRequests extends BaseCommand<'list_requests'> {
   static override description =
     'Lists the users who ask to join your groups, or one of them. The owner and admins of a group see them, and answer with mt accept_request or mt reject_request.';
   static override examples = ['mt list_requests', 'mt list_requests lab'];

@@ -5,7 +5,7 @@ import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 
-export default class ListSeeders extends BaseCommand {
+export default class ListSeeders extends BaseCommand<'list_seeders'> {
   static override description = 'Lists the members who can send you a file now. Some may have only a part of it.';
   static override examples = ['mt list_seeders lab node.tar'];
   static override args = { group_id: groupArg, file_name: pathArg };

@@ -5,7 +5,7 @@ import { groupArg } from '../input/arguments.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime, plural, shortHash } from '../render/units.ts';
 
-export default class ListSnapshots extends BaseCommand {
+export default class ListSnapshots extends BaseCommand<'list_snapshots'> {
   static override description =
     "Lists a group's snapshots, oldest first. Copies are the computers that have every file of a snapshot, online or not.";
   static override examples = ['mt list_snapshots lab'];

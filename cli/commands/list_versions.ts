@@ -6,7 +6,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime } from '../render/units.ts';
 
-export default class ListVersions extends BaseCommand {
+export default class ListVersions extends BaseCommand<'list_versions'> {
   static override description = `Lists the versions of a file, newest first. Only members can see them.
 
 For each version it shows the publisher and how many computers have it. As long as somebody has an earlier version, you can fetch it with mt download_file --version, or make it the newest one again with mt restore_file.`;

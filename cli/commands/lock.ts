@@ -8,7 +8,7 @@ import { LockCommand, lockArgs } from '../common/lock-command.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
 
-export default class Lock extends LockCommand {
+export default class Lock extends LockCommand<'lock'> {
   static override description = `Locks a file, so that only you can change it.
 
 It returns once you hold the lock and the newest version is in this computer's folder. Everybody else's copy becomes read-only. Run it again to renew the lock, and mt unlock to end it.`;

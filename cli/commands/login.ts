@@ -8,7 +8,7 @@ import { otpFlag } from '../input/otp.ts';
 import { readPassword } from '../input/passwords.ts';
 import { describePendingRequests } from '../render/units.ts';
 
-export default class Login extends OtpCommand {
+export default class Login extends OtpCommand<'login'> {
   static override description = `Logs in on this computer. Everything that you shared from here before is shared again.
 
 You are asked for your password, and on a new computer for your second factor, if you have one. You stay logged in until mt logout, even after a restart. You can be logged in on several computers at once.`;

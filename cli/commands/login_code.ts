@@ -4,7 +4,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { formatTime } from '../render/units.ts';
 
-export default class LoginCode extends BaseCommand {
+export default class LoginCode extends BaseCommand<'login_code'> {
   static override description = `Prints a code with which you log in on another computer, or in a browser.
 
 There you type mt join <code> or open its web address, and give your password. It replaces the code of an authenticator app. It works once, for one hour, and only for your account. It ends when you log out here or change your password.`;

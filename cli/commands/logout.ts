@@ -1,7 +1,7 @@
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 
-export default class Logout extends BaseCommand {
+export default class Logout extends BaseCommand<'logout'> {
   static override description = `Logs out on this computer.
 
 It stops sharing your files. When you log in again, it shares them again.`;

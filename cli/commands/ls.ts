@@ -22,7 +22,7 @@ const COLUMNS = [
   { right: 'copies' },
 ];
 
-export default class Ls extends BaseCommand {
+export default class Ls extends BaseCommand<'ls'> {
   static override description = `Lists all groups, or one directory of a group with sizes and copies.
 
 Without a group it is short for mt list_groups. A group without a path shows its top directory at a terminal, and is short for mt list_files in a pipe or with --json. A directory's size and files are totals, and its copies are the least of any file below it. Copies are the computers that have a file, online or not.`;

@@ -16,7 +16,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 /** Programs repeat a failed read, so the same warning is printed once in this time. */
 const WARNING_PAUSE_MS = 30_000;
 
-export default class Mount extends BaseCommand {
+export default class Mount extends BaseCommand<'mount'> {
   static override description = `Shows a group as a read-only drive, until you press Ctrl-C.
 
 Nothing is fetched until a program reads it, so the group may be larger than this disk. On Linux it needs rclone and fuse3. Without a directory it only prints an address for any WebDAV client on this computer.`;

@@ -4,7 +4,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 
-export default class PauseDownload extends BaseCommand {
+export default class PauseDownload extends BaseCommand<'pause_download'> {
   static override description = 'Pauses a download. Nothing is lost: mt resume_download continues where it stopped.';
   static override examples = ['mt pause_download lab node.tar'];
   static override args = { group_id: groupArg, file_name: pathArg };

@@ -4,7 +4,7 @@ import { SelectionCommand } from '../common/selection-command.ts';
 import { withPathSuggestion } from '../input/near-paths.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 
-export default class Pin extends SelectionCommand {
+export default class Pin extends SelectionCommand<'pin'> {
   static override description = `Keeps files or directories on this computer.
 
 It adds them to the folder's selection, leaves the rest of it alone, and waits until they are in their places in the folder. From then on they sync. If they do not fit on the disk, nothing changes.

@@ -7,7 +7,7 @@ import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { readPassword } from '../input/passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class HttpProxy extends BaseCommand {
+export default class HttpProxy extends BaseCommand<'proxy'> {
   static override description = `Shows or sets the HTTP proxy through which this computer reaches the server.
 
 The setting applies at once, and stays after a restart. A daemon that starts with HTTPS_PROXY stores that proxy too. The direct route is tried as well, so the setting can stay when a laptop leaves that network.`;

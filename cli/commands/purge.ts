@@ -13,7 +13,7 @@ import { hasDocument } from '../server/files.ts';
 
 const LISTED_MAX = 10;
 
-export default class Purge extends BaseCommand {
+export default class Purge extends BaseCommand<'purge'> {
   static override description = `Makes a removed file or directory unrecoverable. Only the owner can do this.
 
 Its versions leave the listings, and every computer deletes them from its archive and cache, an offline one when it returns. First remove the path with mt remove_file, and any snapshot that contains it.

@@ -3,7 +3,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, userArg } from '../input/arguments.ts';
 
-export default class RejectRequest extends BaseCommand {
+export default class RejectRequest extends BaseCommand<'reject_request'> {
   static override description =
     'Rejects a request to join a group. The owner and admins can do this, and the user may ask again.';
   static override examples = ['mt reject_request lab bob'];

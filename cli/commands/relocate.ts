@@ -5,7 +5,7 @@ import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class Relocate extends BaseCommand {
+export default class Relocate extends BaseCommand<'relocate'> {
   static override description = `Tells the daemon where a shared file is now, after you moved or renamed it.
 
 The daemon reads the file once. If its content is the same, it is shared from its new place. You rarely need this command: the daemon finds files by itself that were moved nearby. mt show_shares lists those that are missing.`;

@@ -8,7 +8,7 @@ import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { plural } from '../render/units.ts';
 
-export default class RemoveFile extends BaseCommand {
+export default class RemoveFile extends BaseCommand<'remove_file'> {
   static override description =
     `Removes a file or a directory from a group for everyone. The owner, admins and the publisher can do this.
 
@@ -30,7 +30,7 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
     const { args } = await this.parseLine(RemoveFile);
     const group_id = requireId('group', args.group_id);
     const { path, fileName: file_name, isDirectory } = await this.readPath(group_id, args.file_name);
-    const report = (more: object, what: string, typed: string): void =>
+    const report = (more: { path?: string; files?: number }, what: string, typed: string): void =>
       this.done(
         { group_id, file_name, ...more },
         `Removed ${escapeForTerminal(what)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(typed)}`,

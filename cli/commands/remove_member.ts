@@ -7,7 +7,7 @@ import { openInvitationsWarning } from '../common/open-invitations.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
 import { lastGroupSentence } from '../render/accounts.ts';
 
-export default class RemoveMember extends LeavingCommand {
+export default class RemoveMember extends LeavingCommand<'remove_member'> {
   static override description =
     `Removes a member from a group. The owner and admins can do this; only the owner removes an admin.
 

@@ -5,7 +5,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { requireSnapshotName } from '../input/moment.ts';
 
-export default class RemoveSnapshot extends BaseCommand {
+export default class RemoveSnapshot extends BaseCommand<'remove_snapshot'> {
   static override description =
     'Removes a snapshot, so that its earlier versions expire like any others. Its maker, the owner and admins can do this.';
   static override examples = ['mt remove_snapshot lab submitted'];

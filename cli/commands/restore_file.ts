@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
+import type { Answer } from '../answers/answer-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -16,7 +17,7 @@ interface Target {
   readonly isDirectory: boolean;
 }
 
-export default class RestoreFile extends BaseCommand {
+export default class RestoreFile extends BaseCommand<'restore_file'> {
   static override description =
     `Brings back an earlier version of a file, or a removed file. For a directory, it brings back all files, links and empty directories that were removed from it, and for a slash alone all of the group. In a synced folder you can also give the path on disk.
 
@@ -117,7 +118,7 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     return true;
   }
 
-  async #report<T extends { group_id: string }>(json: T, path: string, sentence: string): Promise<void> {
+  async #report(json: Answer<'restore_file'>, path: string, sentence: string): Promise<void> {
     const suspended = await suspendedLinksAround(this.rpc.bind(this), json.group_id, path);
     this.done({ ...json, ...suspended.json }, [sentence, ...suspended.lines].join('\n'));
   }

@@ -4,7 +4,7 @@ import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class ResumeDownload extends BaseCommand {
+export default class ResumeDownload extends BaseCommand<'resume_download'> {
   static override description = 'Continues a download that was paused or that failed.';
   static override examples = ['mt resume_download lab node.tar'];
   static override args = { group_id: groupArg, file_name: pathArg };

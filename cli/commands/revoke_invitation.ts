@@ -6,7 +6,7 @@ import { printable } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 
-export default class RevokeInvitation extends BaseCommand {
+export default class RevokeInvitation extends BaseCommand<'revoke_invitation'> {
   static override description =
     'Cancels an invitation. Nobody can join with its code any more. People who already joined stay. The owner and admins can cancel every invitation into their group, and an operator any.';
   static override examples = ['mt revoke_invitation 3f9a01c2b7de'];

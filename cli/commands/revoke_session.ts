@@ -8,7 +8,7 @@ import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
 import { revokedAppPasswordLines } from '../render/computers.ts';
 
-export default class RevokeSession extends BaseCommand {
+export default class RevokeSession extends BaseCommand<'revoke_session'> {
   static override description =
     'Logs you out of another computer, such as a lost laptop. Its transfers end at once, and it is retired as with mt computers --forget.';
   static override examples = ['mt revoke_session 0f1e2d3c4b5a69788796a5b4c3d2e1f0'];

@@ -21,7 +21,7 @@ interface Scope {
   readonly to: Moment;
 }
 
-export default class Rewind extends BaseCommand {
+export default class Rewind extends BaseCommand<'rewind'> {
   static override description =
     `Returns a group's files, or one directory, to an earlier moment. It undoes edits, deletions, renames and new files, for every member.
 

@@ -15,7 +15,7 @@ import { formatDuration, formatLimit, formatSize, formatTime, percentOf, plural 
 
 type ScrubStatus = Result<ControlApi, 'scrub_status'>;
 
-export default class Scrub extends BaseCommand {
+export default class Scrub extends BaseCommand<'scrub'> {
   static override description = `Checks the files here for damage, and repairs them from the group.
 
 The daemon does this by itself, slowly, in the background. Without arguments, this command shows how far it is. With a group and a file, it checks that file now. Damaged pieces are no longer sent to anybody, and are fetched again from other members.`;

@@ -11,7 +11,7 @@ const COLUMNS = [
   { left: '', whole: true },
 ];
 
-export default class Sessions extends BaseCommand {
+export default class Sessions extends BaseCommand<'sessions'> {
   static override description =
     'Lists the computers where you are logged in. You can log out of any of them from here with mt revoke_session.';
   static override examples = ['mt sessions'];

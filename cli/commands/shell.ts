@@ -3,7 +3,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { describeOnlyHere, describePendingRequests } from '../render/units.ts';
 
-export default class Shell extends BaseCommand {
+export default class Shell extends BaseCommand<'shell'> {
   static override description =
     `Opens a prompt for several commands in a row. There you leave out the mt before each command.
 

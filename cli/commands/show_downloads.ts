@@ -6,7 +6,7 @@ import { withPath } from '../input/group-paths.ts';
 import { downloadLine } from '../render/downloads.ts';
 import { columnsOf } from '../render/screen.ts';
 
-export default class ShowDownloads extends BaseCommand {
+export default class ShowDownloads extends BaseCommand<'show_downloads'> {
   static override description = `Lists your downloads, and says why one does not move.
 
 [D] is downloading, [C] complete, [P] paused, and [E] has failed. 1 MB is 1,048,576 bytes.`;

@@ -9,7 +9,7 @@ import { formatSize } from '../render/units.ts';
 
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
-export default class ShowKept extends BaseCommand {
+export default class ShowKept extends BaseCommand<'show_kept'> {
   static override description =
     `Lists the groups that this computer keeps, and their state. With --json it lists the synced folders too.
 

@@ -8,7 +8,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { withSlashes } from '../render/paths.ts';
 import { table } from '../render/table.ts';
 
-export default class ShowShares extends BaseCommand {
+export default class ShowShares extends BaseCommand<'show_shares'> {
   static override description =
     `Lists the single files that you share from this computer, and their state. The files of a synced folder are listed only if they are damaged, with --only-here, and with --json.
 

@@ -9,7 +9,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { snapshotNotes, snapshotWarnings } from '../render/snapshot-gaps.ts';
 import { formatSize, plural } from '../render/units.ts';
 
-export default class Snapshot extends BaseCommand {
+export default class Snapshot extends BaseCommand<'snapshot'> {
   static override description =
     `Names the group's files as they are now. The members' computers retain these versions for as long as the snapshot exists.
 

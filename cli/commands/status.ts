@@ -21,7 +21,7 @@ type DaemonStatus = Result<ControlApi, 'status'>;
 /** The timeout after which the daemon returns the gateway's last known URL. */
 const GATEWAY_MS_MAX = 1_000;
 
-export default class Status extends BaseCommand {
+export default class Status extends BaseCommand<'status'> {
   static override description =
     'Shows the state of this computer and its folders. It also works when no tracker answers.';
   static override examples = ['mt status', 'mt status --json'];

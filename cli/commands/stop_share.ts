@@ -4,7 +4,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class StopShare extends BaseCommand {
+export default class StopShare extends BaseCommand<'stop_share'> {
   static override description = `Stops sharing a file. The file stays on your disk.
 
 If nobody else shares it, it leaves the group. If you had replaced a version that another member's folder still shows, that version becomes current again.`;

@@ -8,7 +8,7 @@ import { onlyCopyListLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
 import { storedSentence } from '../render/stored.ts';
 
-export default class Store extends BaseCommand {
+export default class Store extends BaseCommand<'store'> {
   static override description = `Says whether the server stores a team group.
 
 A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. Without the last word, it shows what holds now.`;

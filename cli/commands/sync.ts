@@ -45,7 +45,7 @@ interface SelectionFlags {
   readonly skip?: string[] | undefined;
 }
 
-export default class Sync extends BaseCommand {
+export default class Sync extends BaseCommand<'sync'> {
   static override description =
     `Syncs a folder with a group in both directions. With only a group, it shows that folder's status, problems, conflict copies, ignored paths and the other computers. Without arguments, it lists the synced folders.
 
@@ -379,6 +379,6 @@ function withGuessedAction(error: unknown, word: string): unknown {
   return new MtError(error.code, error.message, `${noActionSentence('sync', word, 'a group')} Did you mean: ${meant}`);
 }
 
-function syncedRow({ mode: _, notes, ...row }: FolderRow): object {
+function syncedRow({ mode: _, notes, ...row }: FolderRow): Omit<FolderRow, 'mode' | 'notes'> & { notes?: string[] } {
   return notes.length === 0 ? row : { ...row, notes };
 }

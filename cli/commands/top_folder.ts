@@ -8,7 +8,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { describeFinding, firstSyncWarnings } from '../render/first-sync.ts';
 import { topFolderText } from '../render/top-folder.ts';
 
-export default class TopFolder extends BaseCommand {
+export default class TopFolder extends BaseCommand<'top_folder'> {
   static override description =
     `Lets your team groups appear in one directory. Each gets a synced folder there, also those that you join later. Without arguments, it shows the top folder and the groups that wait.
 

@@ -2,7 +2,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { table } from '../render/table.ts';
 
-export default class TrackerStatus extends BaseCommand {
+export default class TrackerStatus extends BaseCommand<'tracker_status'> {
   static override description = `Shows the state of every tracker.
 
 term, last, commit and applied are numbers of the trackers' common log. lag says how many entries a tracker still has to catch up. You need no login for this, and it also works when most trackers are down.`;

@@ -3,7 +3,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, userArg } from '../input/arguments.ts';
 
-export default class TransferOwnership extends BaseCommand {
+export default class TransferOwnership extends BaseCommand<'transfer_ownership'> {
   static override description =
     'Makes another member the owner of a group. Only the present owner can do this, and stays a member.';
   static override examples = ['mt transfer_ownership lab bob'];

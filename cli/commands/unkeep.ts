@@ -5,7 +5,7 @@ import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { quoteForShell } from '../render/quoted.ts';
 
-export default class Unkeep extends LeavingCommand {
+export default class Unkeep extends LeavingCommand<'unkeep'> {
   static override description = `Stops keeping a group's files. No new ones are fetched.
 
 The files stay on this computer, and stay shared. mt stop_share ends that.

@@ -3,7 +3,7 @@ import { LOCK_ERRORS } from '../common/error-sets.ts';
 import { LockCommand, lockArgs } from '../common/lock-command.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class Unlock extends LockCommand {
+export default class Unlock extends LockCommand<'unlock'> {
   static override description = 'Publishes your last edit of a locked file, then ends the lock.';
   static override examples = ['mt unlock lab budget.ods'];
   static override args = lockArgs;

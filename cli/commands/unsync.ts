@@ -4,7 +4,7 @@ import { LeavingCommand } from '../common/leaving-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class Unsync extends LeavingCommand {
+export default class Unsync extends LeavingCommand<'unsync'> {
   static override description = `Stops syncing a group's folder. Changes are no longer sent or received.
 
 The files stay on this computer, and members can still fetch them from it. mt stop_share ends that.

@@ -4,7 +4,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class Unwatch extends BaseCommand {
+export default class Unwatch extends BaseCommand<'unwatch'> {
   static override description = `Stops watching a directory. New files in it are no longer shared.
 
 Files that were already shared stay shared. mt stop_share ends that.`;

@@ -18,7 +18,7 @@ type Shared = Result<ControlApi, 'upload_file'>;
 /** Enough for a keeper to be notified of a small file and to fetch it. */
 const KEEPERS_MS_MAX = 2_500;
 
-export default class UploadFile extends BaseCommand {
+export default class UploadFile extends BaseCommand<'upload_file'> {
   static override description =
     `Shares a file or a directory with a group. It stays where it is; members fetch it from your computer.
 
@@ -91,7 +91,7 @@ In the end it says how many others have all of it, so you know when you can clos
       return this.printResult({ ...shared, ...found }, () => '');
     }
     this.done(shared, sentenceOf(shared, isNewer));
-    if (copies !== null) this.done({}, describeOtherCopies(await this.#wait(shared, copies, this.timeoutMs)));
+    if (copies !== null) this.done(shared, describeOtherCopies(await this.#wait(shared, copies, this.timeoutMs)));
     else if (!this.globals.quiet) await this.#printCopies(shared);
   }
 
@@ -101,7 +101,7 @@ In the end it says how many others have all of it, so you know when you can clos
       if (isMtError(error, 'INTERRUPTED')) throw error;
       return null;
     });
-    if (found) this.done({}, describeOtherCopies(found));
+    if (found) this.done(shared, describeOtherCopies(found));
   }
 
   #wait({ group_id, file_name }: Shared, copies: number | null, timeout_ms: number): Promise<ShareCopyCounts> {

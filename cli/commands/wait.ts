@@ -5,7 +5,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg, hasFlag } from '../input/arguments.ts';
 
-export default class Wait extends BaseCommand {
+export default class Wait extends BaseCommand<'wait'> {
   static override description = `Waits until a group's folder is up to date.
 
 It scans the folder, then returns once this computer has published all its changes and has everything that the group had at that moment. Ignored and deselected paths do not count, nor do files that exceed a keeper's --room.

@@ -9,7 +9,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { quoteForShell } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
 
-export default class Watch extends BaseCommand {
+export default class Watch extends BaseCommand<'watch'> {
   static override description =
     `Publishes every file in a directory and its subdirectories to a group, and keeps doing so. Without arguments, it lists the watched directories.
 

@@ -14,7 +14,7 @@ import type { PermanentPage } from '../desktop/address/permanent-page.ts';
 import type { Monitor } from '../desktop/monitor.ts';
 import type { RunningPage } from '../desktop/web/server.ts';
 
-export default class Web extends BaseCommand {
+export default class Web extends BaseCommand<'web'> {
   static override description = `Opens a page for your groups, files and members in the browser.
 
 The page runs on this computer, until you press Ctrl-C. Only the address that this command prints opens it, so do not pass that address on. To have the page always there, at the same address: mt daemon start --web.`;

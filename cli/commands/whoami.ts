@@ -2,7 +2,7 @@ import { HOW_TO_LOG_IN } from '../../codec/errors.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 
-export default class Whoami extends BaseCommand {
+export default class Whoami extends BaseCommand<'whoami'> {
   static override description = 'Prints your user name. If nobody is logged in, it prints nothing to stdout.';
   static override examples = ['mt whoami', 'mt whoami --json'];
   static override errors = DAEMON_ERRORS;

@@ -1,7 +1,9 @@
 // What `mt archive_group` and `mt operator archive_group` share.
+
 import * as Flags from '@oclif/core/flags';
 import type { ArchivingReport } from '../../codec/tracker/archiving-api.ts';
 import { archivingWarnings } from '../../codec/tracker/archiving-text.ts';
+import type { Answer } from '../answers/answer-types.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export const ARCHIVING_FLAGS = {
@@ -14,7 +16,7 @@ export function archivingAnswer(
   group_id: string,
   archived: boolean,
   report: ArchivingReport,
-): { json: object; text: string } {
+): { json: Answer<'archive_group'>; text: string } {
   const outcome = archived
     ? `${group_id} is archived. Its members can read and search it, and nobody can change it`
     : `${group_id} is open again. Files that were created or edited meanwhile wait for confirmation on their computers`;

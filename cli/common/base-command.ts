@@ -1,5 +1,6 @@
 // The common part of all commands: the flags, one connection to the daemon, and the two forms of output. The result
 // goes to stdout and everything else to stderr.
+
 import { dirname, sep } from 'node:path';
 import type { Config, Interfaces } from '@oclif/core';
 import { Command } from '@oclif/core/command';
@@ -16,6 +17,7 @@ import { joinUnits } from '../../codec/text/typed-size.ts';
 import { WARNING_PREFIX } from '../../codec/text/warning.ts';
 import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
+import type { Answer, CommandName, Declared } from '../answers/answer-types.ts';
 import { ControlClient, type ControlMethod } from '../client/control-client.ts';
 import { folderRoots } from '../client/folders.ts';
 import { socketPath } from '../client/socket-path.ts';
@@ -41,7 +43,7 @@ export type HelpSection = 'ACCOUNT' | 'FOLDERS' | 'UNDO' | 'GROUPS' | 'ONE_WAY' 
 
 /** One of our oclif command classes, with the fields that the help and the shell read. */
 export interface MtCommandClass {
-  new (argv: string[], config: Config): BaseCommand;
+  new (argv: string[], config: Config): Pick<BaseCommand<never>, keyof BaseCommand<never>>;
   description?: string;
   args: Interfaces.ArgInput;
   flags: Interfaces.FlagInput;
@@ -63,7 +65,8 @@ export interface ParsedLine<T extends MtCommandClass> {
 
 const DEFAULT_TIMEOUT_SECONDS = '10';
 
-export abstract class BaseCommand extends Command {
+/** `N` is the command's own name, which selects its answer in cli/answers/. */
+export abstract class BaseCommand<N extends CommandName> extends Command {
   static override baseFlags = {
     json: Flags.boolean({ description: 'Print one JSON document, for programs', helpGroup: 'GLOBAL' }),
     quiet: Flags.boolean({
@@ -271,8 +274,13 @@ export abstract class BaseCommand extends Command {
     }
   }
 
+  /** Serializes an answer, for a command that writes its lines itself. */
+  protected jsonOf<const J extends Answer<N>>(json: Declared<J, N>): string {
+    return JSON.stringify(json);
+  }
+
   /** Prints the command's result: `json` with --json, otherwise `text()`. */
-  protected printResult(json: object, text: () => string): void {
+  protected printResult<const J extends Answer<N>>(json: Declared<J, N>, text: () => string): void {
     if (this.globals.json) process.stdout.write(`${JSON.stringify(json)}\n`);
     else {
       const shown = text();
@@ -281,13 +289,13 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Prints a result that users copy, so it is never truncated to the terminal's width. */
-  protected printVerbatim(json: object, text: string): void {
+  protected printVerbatim<const J extends Answer<N>>(json: Declared<J, N>, text: string): void {
     process.stdout.write(`${this.globals.json ? JSON.stringify(json) : text}\n`);
   }
 
   /** Prints the confirmation of a command that has no other result. Silent with --quiet. */
-  protected done(json: object, sentence: string): void {
-    this.printResult(json, () => (this.globals.quiet ? '' : sentence));
+  protected done<const J extends Answer<N>>(json: Declared<J, N>, sentence: string): void {
+    this.printResult<J>(json, () => (this.globals.quiet ? '' : sentence));
   }
 
   /** Prints a remark on stderr, except with --json or --quiet. */

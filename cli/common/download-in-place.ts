@@ -1,8 +1,10 @@
 // `mt download_file` inside the group's synced folder, without a destination. The folder fetches the entry to its own
 // path, since a copy anywhere else in the folder would be published as a duplicate.
+
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
+import type { Answer } from '../answers/answer-types.ts';
 import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 
@@ -26,7 +28,7 @@ export interface InPlaceRequest {
 export async function downloadInPlace(
   rpc: DaemonRpc,
   request: InPlaceRequest,
-): Promise<{ json: object; text: string } | null> {
+): Promise<{ json: Answer<'download_file'>; text: string } | null> {
   const { group_id, path, detach } = request;
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
   const [entry] = (await unlessTooOld(rpc('list_entries', { group_id, ...query })))?.entries ?? [];
@@ -47,7 +49,7 @@ export async function downloadInPlace(
   );
   if (files === 0 && entry.kind === 'file') return null; // it is only on this disk
   const details = entry.file ? { version: entry.file.version, sha1: entry.file.sha1 } : { files };
-  const json = {
+  const json: Answer<'download_file'> = {
     group_id,
     file_name: fileNameOfPath(path),
     path,

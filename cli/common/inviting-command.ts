@@ -38,7 +38,7 @@ export const INVITE_FLAGS = {
 };
 
 /** The base class of the commands that create and print an invitation. */
-export abstract class InvitingCommand extends OperatorCommand {
+export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operator invite'> {
   /** Makes the invitation with `request`, and prints it. */
   protected async invite(
     args: Interfaces.InferredArgs<typeof INVITE_ARGS>,

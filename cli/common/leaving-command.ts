@@ -3,6 +3,7 @@
 
 import * as Flags from '@oclif/core/flags';
 import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
+import type { Answer, CommandName, Declared } from '../answers/answer-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { lastCopiesSentence } from '../render/computers.ts';
 import { plural } from '../render/numbers.ts';
@@ -19,7 +20,7 @@ interface Departure {
 }
 
 /** The base class of the commands that withdraw computers from a group. It prompts before a last copy is lost. */
-export abstract class LeavingCommand extends BaseCommand {
+export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<N> {
   static override flags = {
     yes: Flags.boolean({ description: 'Do not ask about files that no other computer has' }),
   };
@@ -50,14 +51,14 @@ export abstract class LeavingCommand extends BaseCommand {
   }
 
   /** Prints the result, and warns of last copies that the prompt did not show. */
-  protected printDeparture<T extends { only_copies?: readonly OnlyCopy[] | null | undefined }>(
-    result: T,
+  protected printDeparture<J extends Answer<N> & { only_copies?: readonly OnlyCopy[] | null | undefined }>(
+    result: Declared<J, N>,
     sentence: string,
     { isMember, yes }: { isMember: boolean; yes: boolean },
   ): void {
     const lines = linesOf(result.only_copies ?? [], isMember, this.aboutLastCopies);
     const isNew = lines.length > 0 && lines.join() !== this.#previewed.join();
-    this.done(result, [sentence, ...(isNew ? lines : [])].join('\n'));
+    this.done<J>(result, [sentence, ...(isNew ? lines : [])].join('\n'));
     if (result.only_copies === null) this.warning('The trackers could not tell which files no other computer has.');
     else if (isNew && !yes && this.aboutLastCopies === null)
       this.warning(`${plural(result.only_copies!.length, 'file')} had no other copy. The answer names each.`);

@@ -1,5 +1,7 @@
 // The common part of `mt lock` and `mt unlock`.
+
 import { requireId } from '../../codec/ids.ts';
+import type { CommandName } from '../answers/answer-types.ts';
 import { groupArg, hasFlag, pathArg } from '../input/arguments.ts';
 import { BaseCommand } from './base-command.ts';
 
@@ -13,7 +15,7 @@ interface LockRequest {
 }
 
 /** The base class of `mt lock` and `mt unlock`. */
-export abstract class LockCommand extends BaseCommand {
+export abstract class LockCommand<N extends CommandName> extends BaseCommand<N> {
   /** Builds the request from the arguments. `args.path` is in the group, or on this disk. */
   protected async lockRequest(args: { group_id: string; path: string }): Promise<LockRequest> {
     const group_id = requireId('group', args.group_id);

@@ -1,4 +1,5 @@
 import { MtError } from '../../codec/errors.ts';
+import type { CommandName } from '../answers/answer-types.ts';
 import { VERSION } from '../client/version.ts';
 import { readDocument } from '../server/files.ts';
 import type { OffsiteContext } from '../server/offsite/lock.ts';
@@ -8,7 +9,7 @@ import { RESTART_COMMANDS } from '../server/status.ts';
 import { BaseCommand, type MtCommandClass, type ParsedLine } from './base-command.ts';
 
 /** The base class of the actions of `mt offsite`. */
-export abstract class OffsiteCommand extends BaseCommand {
+export abstract class OffsiteCommand<N extends CommandName> extends BaseCommand<N> {
   protected override async parseLine<T extends MtCommandClass>(command: T): Promise<ParsedLine<T>> {
     const line = await super.parseLine(command);
     // Off-site copies use the server's own daemon.

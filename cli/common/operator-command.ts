@@ -1,8 +1,10 @@
 // The base of the actions of `mt operator`: listings in pages, the question before a change, and the second factor's
 // code.
+
 import * as Flags from '@oclif/core/flags';
 import { isMtError } from '../../codec/errors.ts';
 import { pagesOf } from '../../codec/pages.ts';
+import type { CommandName } from '../answers/answer-types.ts';
 import { otpFlag, requireCodeLength } from '../input/otp.ts';
 import { CHANGE_ERRORS, READ_ERRORS } from './error-sets.ts';
 import { OtpCommand } from './otp-command.ts';
@@ -23,7 +25,7 @@ export const ACTION_ERRORS = [...CHANGE_ERRORS, 'FORBIDDEN', 'PROTOCOL_VERSION',
 export const OTP_ERRORS = ['SECOND_FACTOR_NEEDED', 'TOO_MANY_ATTEMPTS'] as const;
 
 /** The base class of the actions of `mt operator`. It adds paging and confirmation prompts. */
-export abstract class OperatorCommand extends OtpCommand {
+export abstract class OperatorCommand<N extends CommandName> extends OtpCommand<N> {
   /** Returns the rows of all pages of a listing. */
   protected async listAll<P extends { next: string | null }, T>(
     readPage: (after: string | null) => Promise<P>,

@@ -4,6 +4,7 @@ import { decodeInvitation } from '../../codec/auth/invitation.ts';
 import { hasCause } from '../../codec/causes/causes.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
+import type { CommandName } from '../answers/answer-types.ts';
 import { joinOtpWords, requireCodeLength } from '../input/otp.ts';
 import { askLine } from '../input/passwords.ts';
 import { print } from '../render/screen.ts';
@@ -19,7 +20,7 @@ export interface Credentials {
 }
 
 /** The base class of the commands that may prompt for a second-factor code. */
-export abstract class OtpCommand extends BaseCommand {
+export abstract class OtpCommand<N extends CommandName> extends BaseCommand<N> {
   override execute(): Promise<void> {
     this.argv = joinOtpWords(this.argv);
     return super.execute();

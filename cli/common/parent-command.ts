@@ -7,7 +7,7 @@ import { nearestAction } from '../input/did-you-mean.ts';
 import { BaseCommand, type MtCommandClass } from './base-command.ts';
 
 /** A command that only groups subcommands. Run by itself, it fails with a usage error. */
-export abstract class ParentCommand extends BaseCommand {
+export abstract class ParentCommand extends BaseCommand<never> {
   /** Throws the usage error. `argv[0]`, if present, is the unknown action. */
   override async run(): Promise<never> {
     const { actions } = this.constructor as unknown as MtCommandClass;

@@ -1,7 +1,9 @@
 // The common part of `mt pin` and `mt free`.
+
 import * as Args from '@oclif/core/args';
 import { SELECTED_PATHS_MAX } from '../../codec/control/folder-api.ts';
 import { MtError } from '../../codec/errors.ts';
+import type { CommandName } from '../answers/answer-types.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { plural } from '../render/numbers.ts';
@@ -9,7 +11,7 @@ import { BaseCommand } from './base-command.ts';
 import { READ_ERRORS } from './error-sets.ts';
 
 /** The base class of `mt pin` and `mt free`, which choose the paths that a folder keeps on this disk. */
-export abstract class SelectionCommand extends BaseCommand {
+export abstract class SelectionCommand<N extends CommandName> extends BaseCommand<N> {
   static override args = {
     group_id: groupArg,
     path: Args.string({

@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import type { CommandName } from '../answers/answer-types.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import type { RunningDaemonInfo } from '../server/backup.ts';
 import { BaseCommand } from './base-command.ts';
@@ -7,7 +8,7 @@ import { BaseCommand } from './base-command.ts';
 export const NO_AT_LOGIN = { 'no-at-login': Flags.boolean({ hidden: true }) };
 
 /** The base class of the actions of `mt server` that query the daemon. */
-export abstract class ServerCommand extends BaseCommand {
+export abstract class ServerCommand<N extends CommandName> extends BaseCommand<N> {
   protected async folderPaths(): Promise<string[]> {
     return (await this.daemon())?.folders.map(({ path }) => path) ?? [];
   }

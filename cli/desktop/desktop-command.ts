@@ -1,8 +1,9 @@
 import { toMtError } from '../../codec/errors.ts';
+import type { CommandName } from '../answers/answer-types.ts';
 import { BaseCommand } from '../common/base-command.ts';
 
 /** The base class of the actions of `mt desktop`. */
-export abstract class DesktopCommand extends BaseCommand {
+export abstract class DesktopCommand<N extends CommandName> extends BaseCommand<N> {
   /** What installing and uninstalling need of the command. */
   protected get context() {
     return { socket: this.socket!, signal: this.signal, timeoutMs: this.timeoutMs, warn: this.warning.bind(this) };

@@ -199,8 +199,8 @@ function withoutSymlinks(path: string): string {
 }
 
 /** Adds the path in the group to a listing's row. */
-export function withPath<R extends { file_name: string | null }>(row: R): R & { path: string | null } {
-  return { ...row, path: row.file_name === null ? null : pathOfFileName(row.file_name) };
+export function withPath<R extends { file_name: string | null }>(row: R): R & { path: string | R['file_name'] } {
+  return { ...row, path: row.file_name === null ? row.file_name : pathOfFileName(row.file_name) };
 }
 
 /**

@@ -180,7 +180,9 @@ export function comparisonLines(groupId: string, comparison: DirectoryComparison
 }
 
 /** Returns the output of `mt sync --dry-run --json`. Each file counts once. */
-export function comparisonJson({ findings }: DirectoryComparison): object {
+export function comparisonJson({
+  findings,
+}: DirectoryComparison): Record<ComparisonFinding['kind'], number> & { examples: ComparisonFinding[] } {
   const counts = { equal: 0, new: 0, different: 0, elsewhere: 0, unchecked: 0 };
   for (const { kind, files } of findings) counts[kind] += files;
   return { ...counts, examples: findings.filter(({ kind }) => kind !== 'equal') };

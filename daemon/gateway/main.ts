@@ -1,6 +1,7 @@
 // Entry point of `mt gateway`: parses the command line, starts the gateway (gateway.ts), and stops it on a signal.
 
 import { isWildcard } from '../../codec/auth/tracker-info.ts';
+import type { GatewayAnswer } from '../../codec/control/gateway-answers.ts';
 import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/lifecycle.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
@@ -30,13 +31,14 @@ async function main(): Promise<void> {
   if (args.stranded) {
     const { scope } = args.stranded;
     const rows = await runStranded(args.dataDir, args.stranded);
-    return printAnswer(`${args.json ? JSON.stringify({ [scope]: rows }) : describeStranded(rows, scope)}\n`);
+    const answer = scope === 'spooled' ? { spooled: rows } : { stranded: rows };
+    return printAnswer(`${args.json ? jsonOf(answer) : describeStranded(rows, scope)}\n`);
   }
   const packages = args.packages && new PackageDirectory(args.packages.path);
   if (args.packages?.isTyped && args.atLogin !== false) await requireIntactPackages(packages!);
   if (args.atLogin === null) return await run(await withTermsAgreement(args), packages);
   const text = setAtLogin(await withTermsAgreement(args), process.env);
-  printAnswer(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);
+  printAnswer(`${args.json ? jsonOf({ at_login: args.atLogin }) : text}\n`);
 }
 
 async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {
@@ -60,10 +62,14 @@ async function run(args: GatewayArguments, packages: PackageDirectory | null): P
 
 function readyText({ json, acme }: GatewayArguments, { url, port, notice, certificate }: RunningGateway): string {
   const fingerprint = certificate()?.fingerprint;
-  if (json) return JSON.stringify({ url, fingerprint, ...(acme && { port, notice }) });
+  if (json) return jsonOf({ url, fingerprint, ...(acme && { port, notice }) });
   // Nobody needs to compare a certificate that a CA has signed.
   const more = acme ? notice : fingerprint && `The SHA-256 fingerprint of its certificate: ${fingerprint}`;
   return `mt gateway ready on ${url}${more ? `\n${more}` : ''}`;
+}
+
+function jsonOf(answer: GatewayAnswer): string {
+  return JSON.stringify(answer);
 }
 
 main().catch((error: unknown) => exitWith(error, 'mt gateway', words.includes('--json') ? process.stdout : null));

@@ -10,7 +10,7 @@ import { startAtLogin } from '../../common/at-login.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 
-export default class DaemonStart extends BaseCommand {
+export default class DaemonStart extends BaseCommand<'daemon start'> {
   static override description = `Starts the daemon in the background.
 
 It returns as soon as the daemon is ready. Without arguments, it starts the daemon as it was started last.`;

@@ -7,7 +7,7 @@ import { formatDuration } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import DaemonStart from './start.ts';
 
-export default class DaemonStatus extends BaseCommand {
+export default class DaemonStatus extends BaseCommand<'daemon status'> {
   static override description = "Shows the daemon's version, process and directories, and whether it starts at login.";
   static override examples = ['mt daemon status'];
   static override args = ignoredArgs(DaemonStart.args);

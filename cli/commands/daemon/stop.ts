@@ -9,7 +9,7 @@ import { ignoredArgs, ignoredFlags } from '../../input/definitions.ts';
 import { querySupervisor } from '../../server/socket.ts';
 import DaemonStart from './start.ts';
 
-export default class DaemonStop extends BaseCommand {
+export default class DaemonStop extends BaseCommand<'daemon stop'> {
   static override description = 'Stops the daemon cleanly. Running downloads continue at the next start.';
   static override examples = [
     'mt daemon stop',

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 import { DesktopCommand } from '../../desktop/desktop-command.ts';
 
-export default class DesktopInstall extends DesktopCommand {
+export default class DesktopInstall extends DesktopCommand<'desktop install'> {
   static override description = `Installs the program in your home directory, and adds it to the menus.
 
 It replaces an earlier version that runs, and leaves your files and your account alone.`;

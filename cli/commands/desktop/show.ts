@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 import { DesktopCommand } from '../../desktop/desktop-command.ts';
 
-export default class DesktopShow extends DesktopCommand {
+export default class DesktopShow extends DesktopCommand<'desktop show'> {
   static override description = 'Opens a file of a synced folder on the page, with its link, versions and lock.';
   static override examples = ['mt desktop show ~/lab/plan.txt'];
   static override args = {

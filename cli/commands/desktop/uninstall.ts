@@ -1,7 +1,7 @@
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 import { DesktopCommand } from '../../desktop/desktop-command.ts';
 
-export default class DesktopUninstall extends DesktopCommand {
+export default class DesktopUninstall extends DesktopCommand<'desktop uninstall'> {
   static override description = 'Stops and removes the program. Your files and your account stay.';
   static override examples = ['mt desktop uninstall'];
   static override errors = [...DAEMON_ERRORS, 'NEEDS_ATTENTION', 'DISK_FULL', 'PERMISSION'] as const;

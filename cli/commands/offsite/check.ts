@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { CHECK_PARTS, checkOffsite } from '../../server/offsite/maintenance.ts';
 
-export default class OffsiteCheck extends OffsiteCommand {
+export default class OffsiteCheck extends OffsiteCommand<'offsite check'> {
   static override description = 'Reads data back from the repository, and looks for damage.';
   static override examples = ['mt offsite check --all'];
   static override flags = {

@@ -6,7 +6,7 @@ import { formatTime, plural } from '../../render/units.ts';
 import type { Copy } from '../../server/offsite/copies.ts';
 import { type ForgetPlan, forgetBefore } from '../../server/offsite/maintenance.ts';
 
-export default class OffsiteForget extends OffsiteCommand {
+export default class OffsiteForget extends OffsiteCommand<'offsite forget'> {
   static override description = 'Deletes old copies. That cannot be undone.';
   static override examples = ['mt offsite forget --before 7d'];
   static override flags = {

@@ -7,7 +7,7 @@ import { requireSettings, resticOf } from '../../server/offsite/record.ts';
 import { Restic } from '../../server/offsite/restic.ts';
 import { readRecoveryFile } from '../../server/offsite/variables.ts';
 
-export default class OffsiteList extends OffsiteCommand {
+export default class OffsiteList extends OffsiteCommand<'offsite list'> {
   static override description = 'Lists the copies in the repository.';
   static override examples = [
     'mt offsite list',

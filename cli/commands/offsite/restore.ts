@@ -7,7 +7,7 @@ import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { columnsOf } from '../../render/screen.ts';
 import { restoredText, restoreOffsite } from '../../server/offsite/restore.ts';
 
-export default class OffsiteRestore extends OffsiteCommand {
+export default class OffsiteRestore extends OffsiteCommand<'offsite restore'> {
   static override description = `Brings back the server and its folders, on a new computer.
 
 It needs only the recovery file and the repository. The exit number is 9 if files are missing.`;

@@ -7,7 +7,7 @@ import { statusText } from '../../server/offsite/status.ts';
 /** A file on a closed laptop delays a copy by at most this. */
 const WAIT_MS_MAX = 600_000;
 
-export default class OffsiteRun extends OffsiteCommand {
+export default class OffsiteRun extends OffsiteCommand<'offsite run'> {
   static override description = `Makes a copy now.
 
 It first waits for the folders for up to 10 minutes, or for --timeout. The exit number is 9 if the copy lacks files.`;

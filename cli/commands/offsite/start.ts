@@ -10,7 +10,7 @@ import { outsideCredentials, parseRepositoryAddress } from '../../server/offsite
 import { KEEP_DAYS, type StartOptions, startOffsite } from '../../server/offsite/start.ts';
 import { querySupervisor } from '../../server/socket.ts';
 
-export default class OffsiteStart extends OffsiteCommand {
+export default class OffsiteStart extends OffsiteCommand<'offsite start'> {
   static override description = `Makes the server send a copy to a repository daily, starting now.
 
 It writes the recovery file, without which nothing can be restored.`;

@@ -2,7 +2,7 @@ import { EXIT_OF } from '../../../codec/errors.ts';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { isOverdue, offsiteStatus, statusText } from '../../server/offsite/status.ts';
 
-export default class OffsiteStatus extends OffsiteCommand {
+export default class OffsiteStatus extends OffsiteCommand<'offsite status'> {
   static override description = `Shows when the last copy was made, and what it lacks.
 
 The exit number is 9 if there is no complete copy of the last 48 hours.`;

@@ -3,7 +3,7 @@ import { readIntactDocument, removeDocument, writeDocument } from '../../server/
 import { ownSeries } from '../../server/offsite/record.ts';
 import { offsiteStatus } from '../../server/offsite/status.ts';
 
-export default class OffsiteStop extends OffsiteCommand {
+export default class OffsiteStop extends OffsiteCommand<'offsite stop'> {
   static override description = 'Stops the daily copies. Those that exist stay.';
   static override examples = ['mt offsite stop'];
   static override errors = ['DAEMON_UNREACHABLE', 'DISK_FULL', 'PERMISSION'] as const;

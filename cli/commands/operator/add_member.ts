@@ -7,7 +7,7 @@ import { explicitGroupArg, userArg } from '../../input/arguments.ts';
 import { guestPastLine } from '../../render/guests.ts';
 import { olderComputersWarning } from '../../render/older-computers.ts';
 
-export default class OperatorAddMember extends OperatorCommand {
+export default class OperatorAddMember extends OperatorCommand<'operator add_member'> {
   static override description = `Adds an account to any group, or gives a member another role.
 
 The group's history shows it, also when you add yourself.`;

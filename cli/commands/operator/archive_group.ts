@@ -3,7 +3,7 @@ import { ARCHIVING_FLAGS, archivingAnswer } from '../../common/archiving.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg } from '../../input/arguments.ts';
 
-export default class OperatorArchiveGroup extends OperatorCommand {
+export default class OperatorArchiveGroup extends OperatorCommand<'operator archive_group'> {
   static override description = 'Makes any group read-only, or reopens it.';
   static override examples = ['mt operator archive_group sales', 'mt operator archive_group sales --off'];
   static override args = { group_id: explicitGroupArg };

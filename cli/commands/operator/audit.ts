@@ -27,7 +27,7 @@ const FORMATS: Readonly<Record<'text' | 'csv' | 'json', Format>> = {
   },
 };
 
-export default class OperatorAudit extends OperatorCommand {
+export default class OperatorAudit extends OperatorCommand<'operator audit'> {
   static override description = `Shows the audit trail, oldest first.
 
 It has logins, every change of access, and downloads through the gateway. Paths are shown only in your own groups. The export ends with the log's head, against which mt trackerd verify --expect checks the trackers' data later.`;

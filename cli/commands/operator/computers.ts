@@ -3,7 +3,7 @@ import { requireId } from '../../../codec/ids.ts';
 import { computersTable } from '../../common/computers.ts';
 import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
 
-export default class OperatorComputers extends OperatorCommand {
+export default class OperatorComputers extends OperatorCommand<'operator computers'> {
   static override description = "Lists everybody's computers, browsers and app passwords.";
   static override examples = ['mt operator computers', 'mt operator computers bob'];
   static override args = { user_id: Args.string({ ignoreStdin: true, description: 'Only those of this account' }) };

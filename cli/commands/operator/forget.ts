@@ -8,7 +8,7 @@ import { userArg } from '../../input/arguments.ts';
 import { computerLabelOf } from '../../render/computers.ts';
 import { escapeForTerminal } from '../../render/escape.ts';
 
-export default class OperatorForget extends OperatorCommand {
+export default class OperatorForget extends OperatorCommand<'operator forget'> {
   static override description = `Retires somebody's computer from every group, and logs it out.
 
 The app passwords that it made end, and its links are suspended, except plain ones. Nothing is erased from its disk.`;

@@ -2,7 +2,7 @@ import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.t
 import { table } from '../../render/table.ts';
 import { formatSize } from '../../render/units.ts';
 
-export default class OperatorGroups extends OperatorCommand {
+export default class OperatorGroups extends OperatorCommand<'operator groups'> {
   static override description = 'Lists every group, and how much of it the server has.';
   static override examples = ['mt operator groups'];
   static override errors = [...LISTING_ERRORS] as const;

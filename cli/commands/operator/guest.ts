@@ -4,7 +4,7 @@ import { guestChangeLine } from '../../../codec/tracker/guest-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 
-export default class OperatorGuest extends OperatorCommand {
+export default class OperatorGuest extends OperatorCommand<'operator guest'> {
   static override description = `Makes an account a guest, who sees only their own groups.
 
 Its links, invitations and requests to join end. So does any ordinary invitation that it used. An owner, an admin or an operator cannot be a guest.`;

@@ -4,7 +4,7 @@ import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.t
 import { table } from '../../render/table.ts';
 import { formatTime } from '../../render/units.ts';
 
-export default class OperatorLinks extends OperatorCommand {
+export default class OperatorLinks extends OperatorCommand<'operator links'> {
   static override description = `Lists every link.
 
 It shows no link's address, and paths only in your own groups.`;

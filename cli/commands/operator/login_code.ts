@@ -2,7 +2,7 @@ import { requireId } from '../../../codec/ids.ts';
 import { ACTION_ERRORS, loginLines, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 
-export default class OperatorLoginCode extends OperatorCommand {
+export default class OperatorLoginCode extends OperatorCommand<'operator login_code'> {
   static override description = `Makes a login code for somebody who has no second factor at hand.
 
 The account keeps its password, its app and its logins. Make sure who asks, before you hand the code over.`;

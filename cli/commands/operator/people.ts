@@ -3,7 +3,7 @@ import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.t
 import { table } from '../../render/table.ts';
 import { formatTime } from '../../render/units.ts';
 
-export default class OperatorPeople extends OperatorCommand {
+export default class OperatorPeople extends OperatorCommand<'operator people'> {
   static override description = 'Lists every account, with its groups.';
   static override examples = ['mt operator people'];
   static override errors = [...LISTING_ERRORS] as const;

@@ -4,7 +4,7 @@ import { removalLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 
-export default class OperatorRemove extends OperatorCommand {
+export default class OperatorRemove extends OperatorCommand<'operator remove'> {
   static override description = `Removes an account for good.
 
 The successor gets the groups that it owns. Without one, each passes to its longest-standing member, or ends. Its links pass to each group's owner, suspended. The invitations that it has used end. The answer names the other open invitations, and the files that only its computers have.`;

@@ -3,7 +3,7 @@ import { countLines, invitationLines, onlyCopyLines } from '../../../codec/track
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
 
-export default class OperatorRemoveMember extends OperatorCommand {
+export default class OperatorRemoveMember extends OperatorCommand<'operator remove_member'> {
   static override description = `Removes a member from any group.
 
 It needs a code and --yes only if no other computer has some of the member's files.`;

@@ -12,7 +12,7 @@ import {
 import { userArg } from '../../input/arguments.ts';
 import { readPassword } from '../../input/passwords.ts';
 
-export default class OperatorResetPassword extends OperatorCommand {
+export default class OperatorResetPassword extends OperatorCommand<'operator reset_password'> {
   static override description = `Gives an account a new password, and logs it out everywhere.
 
 It prints the password once, and its user chooses another at the next login. The account keeps its authenticator app.`;

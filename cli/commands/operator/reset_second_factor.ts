@@ -9,7 +9,7 @@ import {
 } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 
-export default class OperatorResetSecondFactor extends OperatorCommand {
+export default class OperatorResetSecondFactor extends OperatorCommand<'operator reset_second_factor'> {
   static override description = `Removes an account's authenticator app, and logs it out everywhere.
 
 It is for a lost phone. Make sure who asks, before you hand the login code over.`;

@@ -2,7 +2,7 @@ import { requireId } from '../../../codec/ids.ts';
 import { ACTION_ERRORS, loginLines, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 
-export default class OperatorResume extends OperatorCommand {
+export default class OperatorResume extends OperatorCommand<'operator resume'> {
   static override description = `Lets a suspended account in again.
 
 Its user logs in again on each computer, and resumes the links.`;

@@ -4,7 +4,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { linkIdSchema } from '../../../codec/tracker/link-api.ts';
 import { ACTION_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
 
-export default class OperatorRevokeLink extends OperatorCommand {
+export default class OperatorRevokeLink extends OperatorCommand<'operator revoke_link'> {
   static override description = 'Ends any link.';
   static override examples = ['mt operator revoke_link 3f9a01c2b7de'];
   static override args = {

@@ -5,7 +5,7 @@ import { healthFacts } from '../../render/health.ts';
 import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime } from '../../render/units.ts';
 
-export default class OperatorStatus extends BaseCommand {
+export default class OperatorStatus extends BaseCommand<'operator status'> {
   static override description = `Shows the server's health, from any computer.
 
 It has the warnings of mt server status, the disk, the certificate, the backup, the store and the off-site copy. Health that is older than three minutes is unknown.`;

@@ -2,7 +2,7 @@ import { requireId } from '../../../codec/ids.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg } from '../../input/arguments.ts';
 
-export default class OperatorStore extends OperatorCommand {
+export default class OperatorStore extends OperatorCommand<'operator store'> {
   static override description = `Lets the server store a team group that waits for it.
 
 It does not override an owner who has declined.`;

@@ -3,7 +3,7 @@ import { suspensionLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 
-export default class OperatorSuspend extends OperatorCommand {
+export default class OperatorSuspend extends OperatorCommand<'operator suspend'> {
   static override description = `Shuts an account out, and deletes nothing.
 
 Its logins, transfers, app passwords, invitations, locks and links stop. The invitations that it has used end too, and the other open ones are named. It stays in its groups. mt operator resume lets it in again, and mt operator remove ends it.`;

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../common/base-command.ts';
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 
-export default class SecondFactorNew extends BaseCommand {
+export default class SecondFactorNew extends BaseCommand<'second_factor new'> {
   static override description = `Prints a new secret for an app, for scripts.
 
 It stores nothing: mt second_factor on --password-stdin takes the secret. The second line is the address for a QR code.`;

@@ -4,7 +4,7 @@ import { OtpCommand } from '../../common/otp-command.ts';
 import { otpFlag, requireCodeLength } from '../../input/otp.ts';
 import { readPassword, tryPassword } from '../../input/passwords.ts';
 
-export default class SecondFactorOff extends OtpCommand {
+export default class SecondFactorOff extends OtpCommand<'second_factor off'> {
   static override description = `Removes your app and your recovery codes.
 
 You are asked for your password, and for the app's code or a recovery code. If the server requires a second factor, a new computer then needs a login code.`;

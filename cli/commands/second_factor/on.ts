@@ -23,7 +23,7 @@ const OPERATOR_WARNING = [
   'First run mt logout, then mt join with the code that this prints on the server: mt trackerd users operator <user_id>',
 ];
 
-export default class SecondFactorOn extends OtpCommand {
+export default class SecondFactorOn extends OtpCommand<'second_factor on'> {
   static override description = `Sets up an authenticator app, or replaces it, and prints ten recovery codes.
 
 You scan a QR code, and type your password and the app's code. Each recovery code replaces the app's code once. Replacing an app also needs the old app's code or a recovery code.

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../common/base-command.ts';
 import { READ_ERRORS } from '../../common/error-sets.ts';
 import { keyValueTable } from '../../render/table.ts';
 
-export default class SecondFactorStatus extends BaseCommand {
+export default class SecondFactorStatus extends BaseCommand<'second_factor status'> {
   static override description = 'Shows whether you have an app, and how many recovery codes are left.';
   static override examples = ['mt second_factor status'];
   static override errors = [...READ_ERRORS, 'PROTOCOL_VERSION'] as const;

@@ -6,7 +6,7 @@ import { storedOptions } from '../../server/files.ts';
 import { spooledUploads } from '../../server/spooled-uploads.ts';
 import { storeDirectoryOf } from '../../server/store.ts';
 
-export default class ServerBackup extends ServerCommand {
+export default class ServerBackup extends ServerCommand<'server backup'> {
   static override description = `Writes one file from which a lost server can be replaced.
 
 It has the accounts, groups and names of files, and no file's content. It contains the cluster key, so keep it secret.`;

@@ -3,7 +3,7 @@ import { NO_AT_LOGIN, ServerCommand } from '../../common/server-command.ts';
 import { markBackupDirectory } from '../../server/backup-marker.ts';
 import { storedOptions, writeDocument } from '../../server/files.ts';
 
-export default class ServerMark extends ServerCommand {
+export default class ServerMark extends ServerCommand<'server mark'> {
   static override description = `Accepts a new disk for the automatic backups.
 
 The server writes backups only into a directory that it has marked, so that it notices a disk that is not mounted.`;

@@ -3,7 +3,7 @@ import { NO_AT_LOGIN } from '../../common/server-command.ts';
 import { formatTime } from '../../render/units.ts';
 import { renewCertificate } from '../../server/renew.ts';
 
-export default class ServerRenew extends BaseCommand {
+export default class ServerRenew extends BaseCommand<'server renew'> {
   static override description = 'Orders a new certificate for --domain now.';
   static override examples = ['mt server renew'];
   static override flags = NO_AT_LOGIN;

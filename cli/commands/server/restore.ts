@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import { NO_AT_LOGIN, ServerCommand } from '../../common/server-command.ts';
 import { restoreServer } from '../../server/backup.ts';
 
-export default class ServerRestore extends ServerCommand {
+export default class ServerRestore extends ServerCommand<'server restore'> {
   static override description = 'Replaces a lost server from a backup, on another computer.';
   static override examples = ['mt server restore lab.backup'];
   static override args = {

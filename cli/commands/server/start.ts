@@ -45,7 +45,7 @@ const OPTION_FLAGS: Record<never, never> = Object.fromEntries(
   }),
 );
 
-export default class ServerStart extends ServerCommand {
+export default class ServerStart extends ServerCommand<'server start'> {
   static override description =
     `Starts the tracker, your daemon, the gateway and the store, and restarts a program that ends.
 

@@ -17,7 +17,7 @@ import { packageWarnings } from '../../server/packages.ts';
 import { errorSentenceOf, type FullStatus, type ProgramStatus, type StoreStatus } from '../../server/status.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
-export default class ShowServerStatus extends BaseCommand {
+export default class ShowServerStatus extends BaseCommand<'server status'> {
   static override description = `Shows the server's address, programs, store, backups and warnings.
 
 The exit number is 3 if no server runs, and 9 if a program has failed and is not restarted.`;

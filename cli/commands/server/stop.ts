@@ -6,7 +6,7 @@ import { querySupervisor } from '../../server/socket.ts';
 import { PROGRAM_NAMES } from '../../server/status.ts';
 import { stopUnit } from '../../server/systemd.ts';
 
-export default class ServerStop extends BaseCommand {
+export default class ServerStop extends BaseCommand<'server stop'> {
   static override description = 'Stops the tracker, your daemon, the gateway and the store.';
   static override examples = [
     'mt server stop',

@@ -1,0 +1,29 @@
+import * as v from 'valibot';
+import { GROUP_ANSWERS } from './group-answers.ts';
+import { computerFields, memberFields, resultOf } from './parts.ts';
+
+/** The answers of the actions of `mt operator`. A listing joins its method's pages, and so lacks `next`. */
+export const OPERATOR_ANSWERS = {
+  'operator status': v.omit(resultOf('operator_status'), ['leader']),
+  'operator people': v.omit(resultOf('operator_people'), ['next']),
+  'operator groups': v.omit(resultOf('operator_groups'), ['next']),
+  'operator computers': v.omit(resultOf('operator_computers'), ['next']),
+  'operator links': v.omit(resultOf('operator_links'), ['next']),
+  'operator audit': v.omit(resultOf('operator_audit'), ['next']),
+
+  'operator suspend': resultOf('operator_suspend'),
+  'operator resume': resultOf('operator_resume'),
+  'operator remove': resultOf('operator_remove'),
+  'operator guest': resultOf('operator_guest'),
+  'operator reset_password': resultOf('operator_reset_password'),
+  'operator reset_second_factor': resultOf('operator_reset_second_factor'),
+  'operator login_code': resultOf('operator_login_code'),
+  'operator add_member': resultOf('operator_add_member'),
+  'operator store': resultOf('operator_store'),
+
+  'operator invite': GROUP_ANSWERS.invite,
+  'operator archive_group': GROUP_ANSWERS.archive_group,
+  'operator remove_member': v.strictObject({ ...memberFields, ...resultOf('operator_remove_member').entries }),
+  'operator forget': v.strictObject({ ...computerFields, ...resultOf('operator_forget').entries }),
+  'operator revoke_link': v.strictObject({ link_id: v.string() }),
+};

@@ -1,0 +1,100 @@
+import * as v from 'valibot';
+import { GATEWAY_ANSWERS } from '../../codec/control/gateway-answers.ts';
+import { countSchema } from '../../codec/ids.ts';
+import { healthSchema } from '../../codec/tracker/health.ts';
+import { groupFields } from '../../codec/tracker/logged-commands.ts';
+import { offsiteRecordSchema } from '../server/offsite-state.ts';
+import { PROGRAM_NAMES } from '../server/status.ts';
+import { countOrNull, rowsOf, textOrNull, texts } from './parts.ts';
+
+const PROGRAM_STATES = ['running', 'restarting', 'stopped', 'failed'] as const;
+const processFields = { pid: countOrNull, restarts: countSchema, message: textOrNull };
+const health = healthSchema.entries;
+
+/** The fields that a stopped server has too. */
+const serverFields = {
+  url: textOrNull,
+  pid: countOrNull,
+  programs: rowsOf({
+    name: v.picklist(PROGRAM_NAMES),
+    state: v.picklist(PROGRAM_STATES),
+    ...processFields,
+    version: textOrNull,
+  }),
+  warnings: rowsOf({ ...health.warnings.item.entries, files: v.optional(texts) }),
+  last_backup_at: countOrNull,
+};
+
+const runningServerFields = {
+  ...serverFields,
+  version: v.string(),
+  gateway_port: countOrNull,
+  certificate_until: v.optional(countOrNull),
+  store: v.nullable(
+    v.strictObject({
+      path: v.string(),
+      state: v.picklist([...PROGRAM_STATES, 'starting', 'missing']),
+      size: countOrNull,
+      ...processFields,
+      last_end: textOrNull,
+    }),
+  ),
+  undo_days: health.undo_days,
+  undo_since: health.undo_since,
+  team_groups: v.optional(v.strictObject({ on: texts, waiting: texts })),
+  backup_dir: textOrNull,
+  backup_problem: textOrNull,
+};
+
+const offsiteStatusSchema = v.strictObject({
+  state: v.picklist(['off', 'running', 'complete', 'incomplete', 'failed']),
+  repository: textOrNull,
+  ...v.pick(offsiteRecordSchema, ['last_at', 'last_complete_at', 'oldest_at', 'checked_at', 'groups']).entries,
+  damaged: v.boolean(),
+  problem: textOrNull,
+});
+const copyFields = { copy_id: v.string(), at: countSchema };
+const restoredFields = { missing: countSchema, set_aside: countSchema };
+
+/** The answers of the commands that run on the server. */
+export const SERVER_ANSWERS = {
+  'server start': v.strictObject(runningServerFields),
+  'server status': v.strictObject({
+    ...runningServerFields,
+    ...v.pick(healthSchema, ['certificate_until', 'disk_free', 'disk_size', 'offsite']).entries,
+  }),
+  'server stop': v.strictObject({ ...serverFields, stopped: countOrNull }),
+  'server backup': v.strictObject({
+    file: v.string(),
+    last_index: countSchema,
+    last_backup_at: countSchema,
+    spooled: v.nullable(texts),
+  }),
+  'server restore': v.strictObject({
+    file: v.string(),
+    alone: v.boolean(),
+    suspended_links: countSchema,
+    steps: texts,
+    warning: v.optional(v.string()),
+  }),
+  'server mark': v.strictObject({ backup_dir: v.string() }),
+  'server renew': v.strictObject({ domain: v.string(), valid_until: countSchema }),
+
+  'offsite start': v.strictObject({ repository: v.string(), recovery_file: v.string(), created: v.boolean() }),
+  'offsite status': offsiteStatusSchema,
+  'offsite run': offsiteStatusSchema,
+  'offsite stop': v.strictObject({ ...offsiteStatusSchema.entries, stopped: v.boolean() }),
+  'offsite list': v.strictObject({
+    copies: rowsOf({ ...copyFields, complete: v.boolean(), files: countSchema, size: countSchema }),
+  }),
+  'offsite check': v.strictObject({ copy_id: v.string(), checked_at: countSchema, all: v.boolean() }),
+  'offsite forget': v.strictObject({ forgotten: countSchema }),
+  'offsite restore': v.strictObject({
+    ...copyFields,
+    ...restoredFields,
+    groups: rowsOf({ ...groupFields, path: textOrNull, ...restoredFields, set_aside_in: textOrNull }),
+    steps: texts,
+  }),
+
+  gateway: GATEWAY_ANSWERS,
+};
