@@ -25,10 +25,11 @@ RUN if command -v apt-get >/dev/null; then \
 RUN mkdir -p /etc/ssh/ssh_config.d \
  && printf '%s\n' 'IdentityFile /data/ssh_key' 'IdentityFile ~/.ssh/id_ed25519' 'IdentityFile ~/.ssh/id_ecdsa' 'IdentityFile ~/.ssh/id_rsa' \
       'UserKnownHostsFile /data/ssh_known_hosts ~/.ssh/known_hosts' > /etc/ssh/ssh_config.d/mini-torrent.conf
-# Monitoring listens on the container's own loopback: it is for the health check, and for who shares the network namespace.
+# Monitoring listens on loopback unless MT_METRICS_HOST is set, since the container may share the host's network.
 ENV NODE_ENV=production \
     XDG_STATE_HOME=/data \
     XDG_RUNTIME_DIR=/run/mini-torrent \
+    MT_FALLBACK_TMPDIR=/data/tmp \
     MT_TRACKERD_METRICS_PORT=9464 \
     MT_PEERD_METRICS_PORT=9464 \
     MT_GATEWAY_METRICS_PORT=9464
@@ -41,6 +42,7 @@ COPY --from=build /src/daemon/bin ./daemon/bin
 COPY --from=build /src/cluster/bin ./cluster/bin
 COPY --from=build /src/codec/bin ./codec/bin
 RUN ln -s /app/cli/bin/mt.cjs /usr/local/bin/mt \
+ && ln -s /app/cli/bin/mt-healthcheck.cjs /usr/local/bin/mt-healthcheck \
  && ln -s /app/daemon/bin/mt-peerd.cjs /usr/local/bin/mt-peerd \
  && ln -s /app/cluster/bin/mt-trackerd.cjs /usr/local/bin/mt-trackerd \
  && mkdir -p /data /key /config /run/mini-torrent \
@@ -48,7 +50,6 @@ RUN ln -s /app/cli/bin/mt.cjs /usr/local/bin/mt \
  && chmod 700 /data /key /run/mini-torrent
 USER 1000:1000
 VOLUME /data
-HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=3 \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:9464/healthz').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
+HEALTHCHECK --interval=30s --timeout=5s --start-period=60s --retries=3 CMD ["mt-healthcheck"]
 # Exec form: the program itself is process 1 and gets SIGTERM.
 CMD ["mt", "--help"]

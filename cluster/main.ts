@@ -23,6 +23,7 @@ import { startAtLogin, stopAtLogin } from './process/at-login.ts';
 import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './process/cluster-key.ts';
 import { lockDataDir } from './process/data-dir.ts';
 import { limitHeapGrowth } from './process/heap.ts';
+import { allowedGroupOf, tightenOwnKey } from './process/key-access.ts';
 import { readLastStart, recordStart } from './process/last-start.ts';
 import { foundOwnCluster, nextStepsText, noteLocalAddress, wildcardAddress } from './process/own-cluster.ts';
 import { beginRegistration, reportRegistrationChanges } from './process/registration.ts';
@@ -63,6 +64,10 @@ async function runAlsoAtLogin(args: TrackerArguments): Promise<void> {
 }
 
 async function runTracker(args: TrackerArguments): Promise<void> {
+  const log = createLog(args.logLevel, { tracker: args.number });
+  if (IS_SUPERVISED && tightenOwnKey(args.clusterKey))
+    log.warn({ file: args.clusterKey }, 'the cluster key was open to its group, and is private now');
+
   if (args.isOwn) await foundOwnCluster(args);
   const info = readTrackerInfo(args.trackerInfoFile, args.trackerInfoShown);
   const listen = args.listen ?? (args.isOwn ? await wildcardAddress(info) : info.addresses[args.number - 1]);
@@ -76,7 +81,6 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   }
   const key = loadClusterKey(args.clusterKey, info, args.dataDir);
   const unlock = lockDataDir(args, info.addresses.length);
-  const log = createLog(args.logLevel, { tracker: args.number });
   noteKey(args, log);
   const fatal = exitOnUncaught(log, 'the tracker cannot go on');
   holdYoungGeneration();
@@ -120,8 +124,9 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     state?.directories.clearCache();
     for (const table of state?.storage.tables ?? []) table.clearCache();
   });
-  const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, supervisor);
-  if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
+  const monitored = { supervisor, dataDir: args.dataDir, health: server?.health };
+  const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, monitored);
+  if (monitor) log.info({ host: monitor.host, port: monitor.port }, 'metrics are served');
   const close = async () => {
     relay?.close();
     await Promise.all([supervisor.stop(), monitor?.close()]);
@@ -150,8 +155,11 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   await notifySystemd(log, 'READY=1');
 }
 
-/** Records which key this data is served with, and warns if it is another one than before. */
+/** Records which key this data is served with, and warns if a group can read it, or if it has changed. */
 function noteKey({ dataDir, clusterKey }: TrackerArguments, log: Logger): void {
+  const group = allowedGroupOf(clusterKey);
+  if (group !== null) log.warn({ file: clusterKey }, `the cluster key can be read by group ${group}`);
+
   const key_fingerprints = fingerprintsOfPem(readKeyFile(clusterKey)!);
   const before = readLastStart(dataDir)?.key_fingerprints;
   if (before && !sharesKey(before, key_fingerprints)) {

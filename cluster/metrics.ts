@@ -1,8 +1,12 @@
-// A tracker's Prometheus metrics: its role in the cluster, its disk's speed and its connections. They never name a user
-// or a group.
+// A tracker's Prometheus metrics: its role in the cluster, its disk, its connections, and the health of its
+// `mt server`. They never name a user or a group.
+import { statfs } from 'node:fs/promises';
 import { createMetrics, type Metrics } from '../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../codec/service/monitor.ts';
+import { blockBytesOf, freeBytes } from '../codec/system/files/disks.ts';
+import type { Health } from '../codec/tracker/health.ts';
 import type { EngineStatus } from './node/replication/engine.ts';
+import type { ServerHealth } from './node/server/server-health.ts';
 import { copyMetrics } from './state/queries/copy-queries.ts';
 import type { Supervisor } from './supervisor.ts';
 import { VERSION } from './usage.ts';
@@ -11,13 +15,22 @@ const ROLES: readonly EngineStatus['role'][] = ['leader', 'follower', 'candidate
 /** In seconds, from a fast SSD to a failing disk. */
 const COMMIT_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
 
+interface Monitored {
+  readonly supervisor: Supervisor;
+  readonly dataDir: string;
+  /** Only under `mt server`. */
+  readonly health: ServerHealth | undefined;
+}
+
 /**
  * Starts the metrics and health server, which responds even before the cluster has formed.
  * @throws MtError ADDRESS_IN_USE
  */
-export async function monitorTracker(port: number, supervisor: Supervisor): Promise<Monitor> {
+export async function monitorTracker(port: number, { supervisor, dataDir, health }: Monitored): Promise<Monitor> {
   const metrics = await createMetrics(VERSION);
   describeTracker(metrics, supervisor);
+  describeDisk(metrics, dataDir);
+  if (health) describeServer(metrics, health);
   return startMonitor({ port, registry: metrics.registry, whyNotReady: () => whyNotReady(supervisor) });
 }
 
@@ -35,7 +48,7 @@ function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Sup
   const number = (name: string, help: string, of: (status: EngineStatus) => number) =>
     gauge(name, help, () => {
       const now = status();
-      return now && of(now);
+      return now ? of(now) : 0;
     });
   gaugeBy('role', 'mt_tracker_role', '1 for the role that this tracker has', () => {
     const role = status()?.role;
@@ -71,4 +84,42 @@ function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Sup
   gaugeBy('link', 'mt_tracker_keepers', 'Daemons that keep the files of groups', () => numbers().keepers);
   const commits = histogram('mt_tracker_commit_seconds', 'Time until a batch is durable (fsync)', COMMIT_BUCKETS);
   supervisor.onCommit = (elapsedMs) => commits.observe(elapsedMs / 1000);
+}
+
+function describeDisk({ gauge }: Metrics, dataDir: string): void {
+  gauge('mt_tracker_disk_free_bytes', "Free space on the data directory's disk", () =>
+    statfs(dataDir).then(freeBytes, () => null),
+  );
+  gauge('mt_tracker_disk_size_bytes', "Size of the data directory's disk", async () => {
+    const stats = await statfs(dataDir).catch(() => null);
+    return stats?.blocks ? stats.blocks * blockBytesOf(stats) : null;
+  });
+}
+
+function describeServer({ gauge, gaugeBy }: Metrics, cache: ServerHealth): void {
+  gaugeBy('code', 'mt_server_warnings', 'Warnings of mt server status', async () => {
+    // One sample always exists, so that a server without warnings differs from one that is not scraped.
+    const counts: Record<string, number> = { HEALTH_UNKNOWN: 0 };
+    for (const { code } of (await cache.getForScrape()).warnings) counts[code] = (counts[code] ?? 0) + 1;
+    return counts;
+  });
+
+  const add = (name: string, help: string, of: (health: Health) => number | null): void =>
+    gauge(name, help, async () => {
+      const health = await cache.getForScrape();
+      const isKnown = health.version !== null;
+      return isKnown ? of(health) : null;
+    });
+  add('mt_server_disk_free_bytes', "Free space on the store's disk", ({ disk_free }) => disk_free);
+  add('mt_server_disk_size_bytes', "Size of the store's disk", ({ disk_size }) => disk_size);
+  add(
+    'mt_server_last_backup_timestamp_seconds',
+    'Unix time of the last backup; 0: none',
+    ({ last_backup_at }) => (last_backup_at ?? 0) / 1000,
+  );
+  add(
+    'mt_server_last_offsite_timestamp_seconds',
+    'Unix time of the last complete off-site copy; 0: none',
+    ({ offsite }) => (offsite.last_complete_at ?? 0) / 1000,
+  );
 }

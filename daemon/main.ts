@@ -52,7 +52,7 @@ async function run(args: DaemonArguments): Promise<void> {
     tryReload(log, () => reload(daemon, log));
     enterDirectory(args.dataDir);
   });
-  if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
+  if (monitor) log.info({ host: monitor.host, port: monitor.port }, 'metrics are served');
   // `mt daemon start` must never take the store for the user's daemon.
   if (args.storeDirectory === null) rememberStart(args, log);
   process.stdout.write(`mt-peerd ready on ${formatAddress(daemon.address)}, socket ${daemon.socket}\n`);

@@ -25,7 +25,7 @@ Run it on a computer that stays on. Members log in to its page or use WebDAV, wi
       Object.entries(GATEWAY_OPTIONS).map(([name, option]) => [
         name,
         option.kind === 'switch'
-          ? Flags.boolean({ description: option.description })
+          ? Flags.boolean({ description: option.description, allowNo: name === 'plain-http' })
           : Flags.string({ description: option.description, helpValue: option.value }),
       ]),
     ),

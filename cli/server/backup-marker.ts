@@ -25,7 +25,7 @@ export function markBackupDirectory(directory: string, roots: readonly string[] 
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     replaceFileSync(join(directory, BACKUP_MARKER), TEXT, { isDurable: true });
   } catch (cause) {
-    throw fileError(cause, `The backup directory ${directory} cannot be written`);
+    throw fileError(cause, `The backup directory ${directory} cannot be written`, directory);
   }
 }
 

@@ -1,6 +1,6 @@
 // Reads the server's health for its tracker. It runs `mt server status`, so operators get the same warnings as a shell,
-// and a hung disk cannot stop the supervisor. It runs only at an operator's request, and writes no file, so it works on
-// a full disk.
+// and a hung disk cannot stop the supervisor. It runs only for an operator's request or a scrape, and writes no file,
+// so it works on a full disk.
 import { type Health, WARNING_LENGTH_MAX, WARNINGS_REPORTED_MAX } from '../../codec/tracker/health.ts';
 import { runMt } from './run-mt.ts';
 import type { FullStatus, ServerWarning } from './status.ts';
@@ -27,12 +27,10 @@ export class HealthReader {
     const status = await runMt<FullStatus>(words, { signal: AbortSignal.timeout(STATUS_MS_MAX) });
     if (!known) this.#packages = { atMs, warnings: status.warnings.filter(({ code }) => code === 'PACKAGES') };
     const { version, disk_free, disk_size, certificate_until, last_backup_at, store, offsite } = status;
-    const warnings = [...status.warnings, ...(known ?? [])]
-      .slice(0, WARNINGS_REPORTED_MAX)
-      .map(({ files: _files, ...warning }) => ({
-        ...warning,
-        message: warning.message.slice(0, WARNING_LENGTH_MAX).toWellFormed(),
-      }));
+    const warnings = limitWarnings([...status.warnings, ...(known ?? [])]).map(({ files: _files, ...warning }) => ({
+      ...warning,
+      message: warning.message.slice(0, WARNING_LENGTH_MAX).toWellFormed(),
+    }));
     return {
       at,
       version,
@@ -47,4 +45,11 @@ export class HealthReader {
       offsite,
     };
   }
+}
+
+/** Returns the warnings that fit a report, in order. The first of each code stays, since an alert may depend on it. */
+export function limitWarnings(warnings: readonly ServerWarning[]): ServerWarning[] {
+  const unseenCodes = new Set(warnings.map(({ code }) => code));
+  let spareCount = WARNINGS_REPORTED_MAX - unseenCodes.size;
+  return warnings.filter(({ code }) => unseenCodes.delete(code) || spareCount-- > 0);
 }

@@ -9,7 +9,9 @@ import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { parseRate, parseUndoDays } from '../../codec/text/typed-size.ts';
 import { UNDO_DAYS_MIN } from '../../codec/undo-period.ts';
 import type { ServerOptions } from './documents.ts';
-import { oppositesOf, REACH_OPTIONS } from './reach-options.ts';
+import { log } from './log.ts';
+import { flagsOf } from './messages.ts';
+import { REACH_OPTIONS } from './reach-options.ts';
 import { STORE_OFF } from './store.ts';
 
 const { 'tracker-info': _trackers, 'cluster-key': _key, ...GATEWAYS } = GATEWAY_OPTIONS;
@@ -33,6 +35,7 @@ export const SERVER_OPTIONS = {
   },
   ...REACH_OPTIONS,
   ...GATEWAYS,
+  'no-plain-http': { kind: 'switch', description: 'Serve HTTPS again, after --plain-http' },
   'data-dir': { ...GATEWAYS['data-dir'], description: "The gateway's keys, cache and uploads" },
   config: { kind: 'path', value: 'FILE', description: "TOML with the gateway's options (default: mt-gateway.toml)" },
 } as const;
@@ -89,6 +92,23 @@ export function mergeOptions(stored: ServerOptions, typed: ServerOptions, unset:
   // Without the option the store would keep its period, so it is reset instead.
   if (dropped.includes('undo-days') && 'undo-days' in stored) kept['undo-days'] = String(UNDO_DAYS_MIN);
   return { ...kept, ...typed };
+}
+
+/** Logs the options that were not typed now. A flag that is deleted from a compose file stays in force. */
+export function logInheritedOptions(options: ServerOptions, typed: ServerOptions): void {
+  const inherited = flagsOf(options).filter(({ option }) => !Object.hasOwn(typed, option));
+  if (inherited.length === 0) return;
+  const flags = inherited.map(({ text }) => text).join(' ');
+  log('info', `stored options are in use: ${flags}. To drop one: --unset OPTION`);
+}
+
+/** Returns the stored switches that the typed ones replace. @throws MtError USAGE */
+function oppositesOf(typed: ServerOptions): string[] {
+  return NAMES.filter((name) => typed[name] === true).map((name) => {
+    const opposite = name.startsWith('no-') ? name.slice('no-'.length) : `no-${name}`;
+    if (typed[opposite]) throw new MtError('USAGE', `--${name} and --${opposite} do not go together`, 'Give one.');
+    return opposite;
+  });
 }
 
 function parseTrackerListen(text: string): string {

@@ -1,7 +1,6 @@
 // The options of `mt server start` about how members reach it. The tracker gets them as variables, which can also turn
 // off what its configuration file turns on.
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
-import { MtError } from '../../codec/errors.ts';
 
 type Options = Readonly<Record<string, string | true>>;
 
@@ -17,17 +16,6 @@ export const REACH_OPTIONS = {
   },
   'no-tunnel': { kind: 'switch', description: 'Offer the tracker only on its own port' },
 } as const;
-
-/** Returns the stored options that these typed options replace. @throws MtError USAGE */
-export function oppositesOf(typed: Options): string[] {
-  return Object.keys(REACH_OPTIONS)
-    .filter((name) => typed[name] === true)
-    .map((name) => {
-      const opposite = name.startsWith('no-') ? name.slice('no-'.length) : `no-${name}`;
-      if (typed[opposite]) throw new MtError('USAGE', `--${name} and --${opposite} do not go together`, 'Give one.');
-      return opposite;
-    });
-}
 
 /** Converts the relay and tunnel options to the tracker's environment variables. */
 export function reachVariables(options: Options): NodeJS.ProcessEnv {

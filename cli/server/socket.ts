@@ -1,4 +1,5 @@
 // The supervisor's lock and socket. A connection gets the status as one line, and may send `stop`.
+// cli/bin/mt-healthcheck.cjs reads that line too.
 //
 // Supervisors of 0.5.0 and 0.6.0 take no lock: each listens under a new name, and only then looks for other sockets.
 // This one does that too, so of two that start at once, at least one sees the other.

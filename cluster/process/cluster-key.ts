@@ -1,4 +1,4 @@
-// Reads the cluster key file and checks that no other user can read it. On loopback the first start makes the key;
+// Reads the cluster key file and checks who else can read it. On loopback the first start makes the key;
 // elsewhere `init` does. If several trackers start at once they agree on one key, because the file appears complete and
 // only once.
 import { randomBytes } from 'node:crypto';
@@ -20,9 +20,10 @@ import { MtError } from '../../codec/errors.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { syncDirectorySync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
-import { isKeyOpenToOthers, makePrivateCommand, makePrivateFile } from '../../codec/system/files/private.ts';
+import { makePrivateFile } from '../../codec/system/files/private.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 import { type ClusterKey, clusterKeyOf } from '../node/transport/tls.ts';
+import { requireProtectedKey } from './key-access.ts';
 import { hasData, readLastStart } from './last-start.ts';
 
 /**
@@ -152,17 +153,11 @@ export function writeClusterKey(path: string, pem: string): boolean {
 
 /**
  * Returns a key file's text, or null if it does not exist.
- * @throws MtError PERMISSION if anyone but its owner may read it.
+ * @throws MtError PERMISSION if more users may read it than key-access.ts allows.
  */
 export function readKeyFile(path: string): string | null {
   try {
-    if (isKeyOpenToOthers(path)) {
-      throw new MtError(
-        'PERMISSION',
-        `Other users of this computer can read the cluster key ${path}`,
-        `Run: ${makePrivateCommand(path)}`,
-      );
-    }
+    requireProtectedKey(path);
     return decodeText(readFileSync(path));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;

@@ -24,7 +24,7 @@ export function lockDataDir(args: Place, trackerCount: number): () => void {
   try {
     release = lockPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });
   } catch (cause) {
-    throw isMtError(cause) ? cause : fileError(cause, `The data directory ${dataDir} cannot be used`);
+    throw isMtError(cause) ? cause : fileError(cause, `The data directory ${dataDir} cannot be used`, dataDir);
   }
   if (!release) throw locked(args, trackerCount);
   return release;

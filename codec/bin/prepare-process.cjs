@@ -13,4 +13,20 @@ module.exports = function prepareProcess() {
   // Without a listener, SIGUSR1 opens Node's debugger on a TCP port, where any local user can run code in this process.
   process.on('SIGUSR1', function ignore() {});
   require('node:net').setDefaultAutoSelectFamilyAttemptTimeout(ADDRESS_ATTEMPT_MS_MAX);
+  if (process.env.MT_FALLBACK_TMPDIR) ensureTemporaryDirectory(process.env.MT_FALLBACK_TMPDIR);
 };
+
+/** Points TMPDIR at `fallback` if the temporary directory cannot be written, as in a read-only container. */
+function ensureTemporaryDirectory(fallback) {
+  var fs = require('node:fs');
+  try {
+    fs.accessSync(require('node:os').tmpdir(), fs.constants.W_OK);
+  } catch (_) {
+    process.env.TMPDIR = fallback;
+    try {
+      fs.mkdirSync(fallback, { recursive: true, mode: 0o700 });
+    } catch (_) {
+      // Most commands need no temporary file, and the others report the error.
+    }
+  }
+}

@@ -23,7 +23,7 @@ export const GATEWAY_OPTIONS = {
   listen: {
     kind: 'text',
     value: 'IP:PORT',
-    description: `Where browsers connect; plain HTTP only on loopback (default: every address, port ${GATEWAY_PORT_DEFAULT})`,
+    description: `Where browsers connect; loopback gets plain HTTP (default: every address, port ${GATEWAY_PORT_DEFAULT})`,
   },
   url: { kind: 'text', value: 'URL', description: 'The address that people use, such as that of a proxy' },
   cert: {
@@ -36,6 +36,10 @@ export const GATEWAY_OPTIONS = {
     kind: 'text',
     value: 'IP',
     description: "Take visitors' addresses from the X-Forwarded-For of this proxy or network; commas separate several",
+  },
+  'plain-http': {
+    kind: 'switch',
+    description: 'Serve plain HTTP, and only to the proxies of --trust-proxy; needs an https:// --url',
   },
   packages: {
     kind: 'path',

@@ -36,6 +36,8 @@ export async function createMetrics(version: string): Promise<Metrics> {
       async collect() {
         const samples = await read();
         this.reset();
+        // The library resets a metric without labels to 0.
+        if (samples === null) this.remove({});
         for (const [labels, value] of samples ?? []) (this as Gauge<string>).inc({ ...labels }, value);
       },
     });

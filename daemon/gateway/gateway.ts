@@ -96,7 +96,9 @@ export async function startGateway(
   const identity = await loadIdentity(files.identity);
   const host = publicHostOf(args);
   const renewer = args.acme && new Renewer(args.acme, args.dataDir, log);
-  let certificate = renewer?.certificate ?? (await certificateFor(args, host, files.certificate));
+  let certificate = args.isPlainHttp
+    ? null
+    : (renewer?.certificate ?? (await certificateFor(args, host, files.certificate)));
   const name = certificate && args.url === null ? hostNamedBy(certificate, host) : host;
   const warnAbout = ({ parsed }: Certificate): void => {
     for (const problem of certificateProblems(parsed, name, Date.now()))
@@ -134,7 +136,7 @@ export async function startGateway(
   const browsers = new Browsers({ client, trackers, peers, log });
   const links = new Links({ client, peers, log });
 
-  const server = new HttpServer({ certificate, proxies: args.proxies, log });
+  const server = new HttpServer({ certificate, proxies: args.proxies, isForProxiesOnly: args.isPlainHttp, log });
   const listening = await listenForBrowsers(server, args);
   const { port, notice } = listening;
   const url = args.url ?? new URL(`${certificate ? 'https' : 'http'}://${formatAddress({ host: name, port })}`).origin;

@@ -52,7 +52,7 @@ async function run(args: GatewayArguments, packages: PackageDirectory | null): P
     args.metricsPort === null ? null : await monitorGateway(args.metricsPort, packageJson.version, gateway);
   stopOnSignal(log, () => Promise.all([monitor?.close(), gateway.close()]), fatal);
   onReloadSignal(() => gateway.reloadCertificate());
-  if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
+  if (monitor) log.info({ host: monitor.host, port: monitor.port }, 'metrics are served');
   await gateway.announced;
   const finds_address = args.url === null && !args.tls && (args.listen === null || isWildcard(args.listen.host));
   reportToSupervisor({ data_dir: args.dataDir, finds_address, version: packageJson.version });

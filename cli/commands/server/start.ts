@@ -27,7 +27,7 @@ import { requireSecondFactor } from '../../server/factor-policy.ts';
 import { hasDocument, matchesStoredOptions, storedOptions } from '../../server/files.ts';
 import { launchInBackground, launchInForeground } from '../../server/launch.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
-import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options.ts';
+import { logInheritedOptions, mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options.ts';
 import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
 import { serverRunningError } from '../../server/socket.ts';
@@ -129,6 +129,7 @@ It returns when they are ready. The store keeps every team group. The first star
     const isNew = isFounding();
     const launch = { options, ...(flags.yes && { is_confirmed: true }) };
     if (foreground) {
+      logInheritedOptions(merged, typed);
       if (atLogin !== undefined) this.note(this.#setAtLogin(atLogin));
       this.exitNumber = await launchInForeground(launch, this.globals.json);
       return;
@@ -164,7 +165,7 @@ It returns when they are ready. The store keeps every team group. The first star
       mkdirSync(path, { recursive: true, mode: 0o700 });
       accessSync(path, constants.W_OK);
     } catch (cause) {
-      throw fileError(cause, `The store's directory ${path} cannot be used`);
+      throw fileError(cause, `The store's directory ${path} cannot be used`, path);
     }
   }
 

@@ -7,6 +7,8 @@ import { HEALTH_AGE_MS_MAX, type Health, unknownHealth } from '../../../codec/tr
 const FRESH_MS = 10_000;
 /** Up to this age, the cached health is returned at once and refreshed in the background. */
 const USABLE_MS = 45_000;
+/** As FRESH_MS, for scrapes, which never stop. */
+const SCRAPE_FRESH_MS = 60_000;
 const WAIT_MS_MAX = 5_000;
 
 /** Caches the health that `mt server` reports. Health that is too old is returned as unknown. */
@@ -23,8 +25,16 @@ export class ServerHealth {
     this.#nowMs = nowMs;
   }
 
-  async get(waitMsMax = WAIT_MS_MAX): Promise<Health> {
-    if (this.#reading === null && this.#since(this.#triedAtMs) >= FRESH_MS) this.#reading = this.#refresh();
+  get(waitMsMax = WAIT_MS_MAX): Promise<Health> {
+    return this.#get({ freshMs: FRESH_MS, waitMsMax });
+  }
+
+  getForScrape(): Promise<Health> {
+    return this.#get({ freshMs: SCRAPE_FRESH_MS, waitMsMax: WAIT_MS_MAX });
+  }
+
+  async #get({ freshMs, waitMsMax }: { freshMs: number; waitMsMax: number }): Promise<Health> {
+    if (this.#reading === null && this.#since(this.#triedAtMs) >= freshMs) this.#reading = this.#refresh();
     if (this.#ageMs > USABLE_MS) await Promise.race([this.#reading, sleep(waitMsMax, null, { ref: false })]);
     return this.#ageMs > HEALTH_AGE_MS_MAX ? unknownHealth(this.#last?.at ?? null) : this.#last!;
   }

@@ -1,6 +1,6 @@
 // The default paths of the three programs: where they store their files and find each other. All of them use the same
 // rules. It changes nothing on the disk.
-import { readFileSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
 import { MtError } from '../../errors.ts';
@@ -105,10 +105,13 @@ export function runtimeDir({ XDG_RUNTIME_DIR: folder }: NodeJS.ProcessEnv): stri
   return folder && isAbsolute(folder) && !isForeign(folder) ? resolve(folder) : null;
 }
 
-/** Returns the control socket in the runtime directory, which is the default; null without such a directory. */
+/** Returns the control socket in the runtime directory, which is the default; null if it cannot be there. */
 export function runtimeSocket(env: NodeJS.ProcessEnv): string | null {
   const folder = runtimeDir(env);
-  return folder && join(folder, 'mini-torrent', 'peerd.sock');
+  if (folder === null) return null;
+  const own = join(folder, 'mini-torrent');
+  // A read-only container cannot create the directory. A client may well have an existing one mounted read-only.
+  return isReadOnly(folder) && !existsSync(own) ? null : join(own, 'peerd.sock');
 }
 
 /**
@@ -125,6 +128,15 @@ function isForeign(folder: string): boolean {
     return HAS_MODES && statSync(folder).uid !== ownUid();
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
+}
+
+function isReadOnly(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS';
   }
 }
 

@@ -4,6 +4,7 @@ import { because, withCause } from '../../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { errnoOf, isOutOfSpace, isPrivacyRefusal } from '../../../codec/system/base/errno.ts';
 import { CAN_UNLINK_OPEN } from '../../../codec/system/files/open-files.ts';
+import { ownershipAdvice } from '../../../codec/system/files/ownership.ts';
 
 /** Windows reports the same error for a file that another program has open. */
 const HOW_TO_FREE = CAN_UNLINK_OPEN ? undefined : 'If another program has it open, close it there.';
@@ -109,7 +110,9 @@ export function isUnknownError(cause: unknown): boolean {
 /** Returns the error for a failure on the daemon's own data. `what` is the start of the message. */
 export function stateError(what: string, cause: unknown): MtError {
   const code = errnoOf(cause) || 'unknown error';
-  return new MtError(isDiskFull(cause) ? 'DISK_FULL' : 'PERMISSION', `${what} (${code})`, undefined, { cause });
+  return new MtError(isDiskFull(cause) ? 'DISK_FULL' : 'PERMISSION', `${what} (${code})`, ownershipAdvice(cause), {
+    cause,
+  });
 }
 
 /** Reports whether `cause` is a system error, such as ENOENT or EIO. */

@@ -23,11 +23,20 @@ import {
   TIMEOUTS,
   UPLOAD_BYTES_PER_WINDOW_MIN,
 } from './limits.ts';
-import { isPlainHttp, plainHttpResponse } from './plain-http.ts';
+import { isPlainHttp, plainHttpResponse, refuseNonProxy } from './plain-http.ts';
 import { isForTunnel, type Tunnel } from './tunnel.ts';
 
 /** The ALPN protocol with which a certificate authority validates a name (RFC 8737 §6.2). */
 const ACME_PROTOCOL = 'acme-tls/1';
+
+interface HttpServerOptions {
+  /** null for plain HTTP. */
+  readonly certificate: Certificate | null;
+  readonly proxies: readonly Network[];
+  /** Refuses every request that does not come from one of the proxies. */
+  readonly isForProxiesOnly?: boolean;
+  readonly log: Logger;
+}
 
 interface Connection {
   readonly name: string;
@@ -55,6 +64,7 @@ export class HttpServer {
   readonly statusCounts = new Map<number, number>();
   readonly #server: Server;
   readonly #isProxy: (address: string) => boolean;
+  readonly #isForProxiesOnly: boolean;
   readonly #log: Logger;
   readonly #admission = new Admission(CONNECTIONS);
   readonly #connections = new Map<string, Connection>();
@@ -65,11 +75,8 @@ export class HttpServer {
   #url = '';
   #hasTunnel = false;
 
-  constructor({
-    certificate,
-    proxies,
-    log,
-  }: { certificate: Certificate | null; proxies: readonly Network[]; log: Logger }) {
+  constructor({ certificate, proxies, isForProxiesOnly = false, log }: HttpServerOptions) {
+    this.#isForProxiesOnly = isForProxiesOnly;
     this.#isProxy = networkMatcherOf(proxies);
     this.#log = log;
     const options = {
@@ -80,7 +87,8 @@ export class HttpServer {
       // An upload may take hours. Its pace is checked instead.
       requestTimeout: 0,
       // Other offers to upgrade, such as Java's to HTTP/2, are ordinary requests.
-      shouldUpgradeCallback: (request: IncomingMessage) => this.#hasTunnel && isForTunnel(request),
+      shouldUpgradeCallback: (request: IncomingMessage) =>
+        this.#hasTunnel && isForTunnel(request) && this.#mayServe(request),
     };
     this.#server = certificate ? this.#createTlsServer(options, certificate) : createServer(options);
     this.#server.on('connection', (socket: Socket) => this.#admit(socket));
@@ -115,7 +123,8 @@ export class HttpServer {
       if (!connection || ++connection.requestCount > 2) return void request.socket.destroy();
       // RFC 9112 §3.2.2: the request target may be an absolute URL.
       request.url = request.url!.replace(/^https?:\/\/[^/?]*\/?/i, '/');
-      const begin = () => void handler(this.#exchangeOf(request, response, connection, expectsContinue));
+      const respond = this.#mayServe(request) ? handler : (exchange: Exchange) => refuseNonProxy(exchange, url);
+      const begin = () => void respond(this.#exchangeOf(request, response, connection, expectsContinue));
       if (response.socket) begin();
       else response.once('socket', () => process.nextTick(begin));
     };
@@ -263,6 +272,10 @@ export class HttpServer {
         watched.readSinceMs = performance.now();
       },
     };
+  }
+
+  #mayServe({ socket }: IncomingMessage): boolean {
+    return !this.#isForProxiesOnly || this.#isProxy(canonical(socket.remoteAddress ?? ''));
   }
 
   #visitorOf(request: IncomingMessage): string {

@@ -9,7 +9,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { type Address, printable } from '../../../codec/ids.ts';
 import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
-import { loadSettings } from '../../../codec/service/settings.ts';
+import { loadSettings, type Settings } from '../../../codec/service/settings.ts';
 import { IS_SUPERVISED } from '../../../codec/service/supervised.ts';
 import { defaultTrackerInfoPath, stateDir } from '../../../codec/system/base/default-paths.ts';
 import { joinUnits, parseCacheSize, parseQuota } from '../../../codec/text/typed-size.ts';
@@ -27,6 +27,8 @@ export interface GatewayArguments {
   readonly tls: { readonly certFile: string; readonly keyFile: string } | null;
   readonly acme: AcmeArguments | null;
   readonly proxies: readonly Network[];
+  /** Whether the proxies get plain HTTP on any address, and nobody else is served. */
+  readonly isPlainHttp: boolean;
   /**
    * The directory of installers. With `isTyped`, a person has just named it, so a fault in it is an error instead of a
    * warning.
@@ -87,6 +89,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     tls: certFile && keyFile ? { certFile, keyFile } : null,
     acme,
     proxies: settings.read('trust-proxy', parseProxies) ?? [],
+    isPlainHttp: plainHttpOf(settings),
     packages: packages === undefined ? null : { path: packages, isTyped },
     trackerInfoFile,
     clusterKeyFile: settings.get('cluster-key') ?? null,
@@ -111,6 +114,19 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
 
 export function defaultDataDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'gateway');
+}
+
+/** Reads `--plain-http`, which is safe only behind a proxy that serves HTTPS. @throws MtError USAGE */
+function plainHttpOf(settings: Settings<Name>): boolean {
+  if (!settings.isOn('plain-http')) return false;
+
+  const conflicting = (['domain', 'cert'] as const).find((name) => settings.get(name) !== undefined);
+  if (conflicting) throw usage(`--plain-http and --${conflicting} do not go together`);
+  if (settings.get('trust-proxy') === undefined)
+    throw usage("--plain-http needs --trust-proxy, with the proxy's address or network");
+  if (!settings.read('url', parseGatewayUrl)?.startsWith('https:'))
+    throw usage("--plain-http needs --url, with the proxy's https:// address");
+  return true;
 }
 
 function strandedOf(flags: ReturnType<typeof parse>): StrandedArguments | null {

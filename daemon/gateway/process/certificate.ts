@@ -24,7 +24,7 @@ export interface Certificate {
   readonly fingerprint: string;
 }
 
-/** Loads the configured or the self-signed certificate. @returns null for plain HTTP, which only loopback gets. */
+/** Loads the configured or the self-signed certificate. @returns null for loopback, which gets plain HTTP. */
 export async function certificateFor(
   { tls, listen, acme }: Pick<GatewayArguments, 'tls' | 'listen' | 'acme'>,
   host: string,
