@@ -25,4 +25,13 @@ test('every released metric of the process keeps its name', async () => {
   );
 });
 
+test('a gauge whose value is unknown has no sample, instead of 0', async () => {
+  const { gauge, registry } = await createMetrics('1.0.0');
+  let value: number | null = null;
+  gauge('free_bytes', 'Free space', () => value);
+  assert.not.match(await registry.metrics(), /^free_bytes/m);
+  value = 7;
+  assert.match(await registry.metrics(), /^free_bytes 7$/m);
+});
+
 test.run();

@@ -21,7 +21,7 @@ function setUp() {
     using _alive = setInterval(() => {}, 1_000);
     return (await health.get(1)).warnings.map(({ code }) => code);
   };
-  return { supervisor, codes };
+  return { supervisor, health, codes };
 }
 
 test('a crowd of operators causes one reading', async () => {
@@ -29,6 +29,15 @@ test('a crowd of operators causes one reading', async () => {
   assert.equal((await Promise.all(Array.from({ length: 50 }, codes))).flat(), []);
   await codes();
   assert.is(supervisor.readCount, 1);
+});
+
+test('a scrape every 15 s causes one reading a minute', async () => {
+  const { supervisor, health } = setUp();
+  for (let scrape = 0; scrape < 12; scrape++) {
+    assert.equal((await health.getForScrape()).warnings, []);
+    supervisor.nowMs += 15_000;
+  }
+  assert.is(supervisor.readCount, 3);
 });
 
 for (const behaviour of ['fails', 'hangs'] as const)
