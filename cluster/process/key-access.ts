@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
-import { HAS_MODES, ownUid } from '../../codec/system/base/users.ts';
+import { HAS_MODES, ownGid, ownUid } from '../../codec/system/base/users.ts';
 import { isKeyOpenToOthers, makePrivateCommand, makePrivateFile } from '../../codec/system/files/private.ts';
 
 const GROUP = 0o070;
@@ -17,7 +17,7 @@ export function requireProtectedKey(path: string): void {
 
   const word = shellWord(path);
   const advice = isProvidedByRoot(path)
-    ? `Run as root: chgrp ${process.getgid!()} ${word} && chmod 440 ${word}. For a Kubernetes Secret, set fsGroup and defaultMode: 0440.`
+    ? `Run as root: chgrp ${ownGid()} ${word} && chmod 440 ${word}. For a Kubernetes Secret, set fsGroup and defaultMode: 0440.`
     : `Run: ${makePrivateCommand(path)}`;
   throw new MtError('PERMISSION', `Other users of this computer can read the cluster key ${path}`, advice);
 }

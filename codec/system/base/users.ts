@@ -9,3 +9,8 @@ export const HAS_MODES = SYSTEM !== 'windows';
 export function ownUid(): number {
   return process.getuid?.() ?? 0;
 }
+
+/** The id of this user's primary group. */
+export function ownGid(): number {
+  return process.getgid?.() ?? 0;
+}

@@ -5,7 +5,7 @@ import { orNull } from '../../or-null.ts';
 import { stateDir } from '../base/default-paths.ts';
 import { errnoOf } from '../base/errno.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { HAS_MODES, ownUid } from '../base/users.ts';
+import { HAS_MODES, ownGid, ownUid } from '../base/users.ts';
 
 /**
  * Returns the `chown` that repairs a refused file operation, if another owner explains it. It names only the state
@@ -25,7 +25,7 @@ export function ownershipAdvice(cause: unknown, ownDirectory?: string): string |
   );
   if (!root) return undefined;
 
-  const command = `chown -R ${ownUid()}:${process.getgid!()} ${shellWord(root)}`;
+  const command = `chown -R ${ownUid()}:${ownGid()} ${shellWord(root)}`;
   return `This program runs as user ${ownUid()}, but ${refusing.path} belongs to user ${refusing.uid}. If it is meant for this program alone, run as root (for a container, on its volume): ${command}`;
 }
 
