@@ -107,6 +107,8 @@ export const RULES_SINCE = {
   spreadVersions: 9,
   /** `retire_stolen_computer`. */
   ownTheft: 9,
+  /** App passwords that read snapshots, and the snapshot's name in a reported download. */
+  snapshotPasswords: 9,
 } as const;
 
 /**
@@ -160,4 +162,6 @@ export const PROTOCOL_SINCE = {
   guests: 9,
   /** A download's `umask`, `warns_early`, `no_target_directory` and `exclude`. */
   downloadRecords: 10,
+  /** An earlier daemon would drop `snapshots`, and create an ordinary app password. */
+  snapshotPasswords: 10,
 } as const;

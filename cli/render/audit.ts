@@ -29,6 +29,11 @@ const through = ({ kind }: AuditEvent['detail']): string => (kind === 'app' ? ' 
 const until = ({ expires_at }: AuditEvent['detail']): string =>
   typeof expires_at === 'number' ? ` until ${new Date(expires_at).toISOString().slice(0, 10)} (UTC)` : '';
 
+function fromSnapshot({ snapshot }: AuditEvent['detail']): string {
+  if (snapshot === undefined) return '';
+  return snapshot === null ? ' from a snapshot' : ` from the snapshot ${snapshot}`;
+}
+
 function computerOf(user: string, { computer_name, computer_id }: AuditEvent['detail']): string {
   const name = computer_name ? `"${computer_name}"` : computer_id;
   return name ? `${user}'s device ${name}` : `a device of ${user}`;
@@ -88,13 +93,14 @@ const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
   link_ended: ({ path, detail }) =>
     `${detail.reason === 'suspended' ? 'suspended' : 'ended'} the link ${detail.link_id} to ${path}`,
   links_allowed: ({ group, detail }) => `set who may make links in ${group} to "${detail.allow}"`,
-  app_password_made: ({ group }) => `made an app password for ${group}`,
+  app_password_made: ({ group, detail }) =>
+    `made an app password for ${group}${detail.snapshots ? ' and its snapshots' : ''}`,
   app_password_ended: ({ user, group }) => `ended an app password of ${user} for ${group}`,
   path_purged: ({ path }) => `purged ${path}`,
   server_named: ({ detail }) => `changed the server's name ${named(detail)}`,
   gateway_changed: ({ detail }) => `set the server's address to ${detail.url ?? 'none'}`,
   limits_changed: () => "changed the server's limits or policies",
-  downloaded: ({ path, detail }) => `downloaded ${path}${through(detail)}${times(detail)}`,
+  downloaded: ({ path, detail }) => `downloaded ${path}${fromSnapshot(detail)}${through(detail)}${times(detail)}`,
   downloads_counted: ({ group, detail }) =>
     `downloaded ${plural(Number(detail.count), 'more file')} from ${group}${through(detail)}`,
 };

@@ -17,7 +17,8 @@ export function presenceOf({ online, logged_in, app_password }: ComputerRow): st
 /** Describes an app password's rights: `reads and writes lab/Photos`. @returns '' for a computer. */
 export function describeAppPassword({ app_password }: ComputerRow): string {
   if (!app_password) return '';
-  const { write, add, group_id, path } = app_password;
+  const { write, add, snapshots, group_id, path } = app_password;
+  if (snapshots) return `reads all of ${group_id} and its snapshots`;
   return `reads ${add ? 'and adds to ' : write ? 'and writes ' : ''}${path === '' ? `all of ${group_id}` : `${group_id}/${path}`}`;
 }
 

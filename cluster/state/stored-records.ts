@@ -493,9 +493,10 @@ export const RECORD_LOADERS: readonly Loader[] = [
       'count',
       'count',
       'flag',
+      'flag',
     ],
     (resolver, [, secretHash, user, group, fingerprint, computer, name, entry, firstPath, revision, ...more]) => {
-      const [isWritable, endsAt, expiresAt, usedAt, isAddOnly = false] = more;
+      const [isWritable, endsAt, expiresAt, usedAt, isAddOnly = false, readsSnapshots = false] = more;
       const app = new AppPassword({
         secretHash,
         user: resolver.user(user),
@@ -508,6 +509,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
         revision,
         isWritable,
         isAddOnly,
+        readsSnapshots,
         endsAt,
         expiresAt,
       });

@@ -53,6 +53,16 @@ export const treePageSchema = v.strictObject({ nodes: v.array(treeNodeSchema), n
 /** One page of a directory's children. */
 export type TreePage = v.InferOutput<typeof treePageSchema>;
 
+/** A node of an exact copy, in which a symlink is not replaced by its target. */
+export type ExactNode =
+  TreeNode | { readonly kind: 'link'; readonly path: string; readonly changed_at: number; readonly target: string };
+
+/** As `TreePage`, for any kind of node. */
+export interface PageOf<Node> {
+  readonly nodes: Node[];
+  readonly next: ListCursor | null;
+}
+
 export interface ByteRange {
   readonly first: number;
   readonly length: number;

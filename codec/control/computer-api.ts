@@ -87,6 +87,8 @@ export const appPasswordApi = {
       url: v.string(),
       expires_at: v.nullable(countSchema),
       add: v.optional(v.literal(true)),
+      /** With `snapshots`: the URL to which a snapshot's name is appended. */
+      snapshots_url: v.optional(v.string()),
     }),
   ),
 };

@@ -20,6 +20,7 @@ const STATUS_OF: Partial<Record<ErrorCode, number>> = {
   FORBIDDEN: 403,
   NO_SUCH_GROUP: 404,
   NO_SUCH_FILE: 404,
+  NO_SUCH_SNAPSHOT: 404,
   PATH_NOT_FOUND: 410,
   TOO_LARGE: 413,
   INTERNAL: 500,

@@ -8,7 +8,7 @@
 // A file's CRC is known only behind its bytes, in the descriptor. Streaming readers such as Java's accept a descriptor
 // only after deflated data, so the bytes are framed as stored deflate blocks (RFC 1951 §3.2.4), whose length is known
 // too.
-import type { TreeNode } from '../content/file-tree.ts';
+import type { ExactNode } from '../content/file-tree.ts';
 
 const U16_MAX = 0xffff;
 const U32_MAX = 0xffff_ffff;
@@ -22,7 +22,7 @@ const IS_UTF8 = 1 << 11;
 const DEFLATED = 8;
 
 export interface ZipEntry {
-  readonly node: TreeNode;
+  readonly node: ExactNode;
   readonly name: string;
   readonly size: number;
   /** The offset of the entry's local header. */
@@ -67,7 +67,7 @@ export function centralRecord(entry: ZipEntry, crc: number): Buffer {
   const { node, size, offset } = entry;
   const name = Buffer.from(entry.name);
   const extra = extraFields(entry, largeValuesOf(entry));
-  const mode = node.kind === 'directory' ? 0o40755 : node.executable ? 0o100755 : 0o100644;
+  const mode = modeOf(node);
   const [framed, plain] = framedSize(entry) >= U32_MAX ? [U32_MAX, U32_MAX] : [framedSize(entry), size];
   const sizes = pack([4, crc], [4, framed], [4, plain], [2, name.length], [2, extra.length], [2, 0], [2, 0], [2, 0]);
   const place = pack([2, node.kind === 'directory' ? 0x10 : 0], [2, mode], [4, Math.min(offset, U32_MAX)]);
@@ -87,6 +87,11 @@ export function endRecords(total: { count: number; entryBytes: number; directory
     pack([4, 0x0706_4b50], [4, 0], [8, entryBytes + directoryBytes], [4, 1]),
     end,
   ]);
+}
+
+function modeOf(node: ExactNode): number {
+  if (node.kind === 'file') return node.executable ? 0o100755 : 0o100644;
+  return node.kind === 'link' ? 0o120777 : 0o40755;
 }
 
 function framedSize({ size }: ZipEntry): number {

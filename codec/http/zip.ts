@@ -6,14 +6,17 @@ import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import {
   type ByteSink,
-  directoryPages,
+  type ExactNode,
   type FileNode,
   type FileTree,
+  type ListCursor,
+  type PageOf,
   type TreeNode,
   versionTagOf,
 } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
 import { leafName } from '../group-path.ts';
+import { pagesOf } from '../pages.ts';
 import { maskBidi } from '../text/bidi.ts';
 import { timeSliced } from '../time-slices.ts';
 import type { Servable } from './send-file.ts';
@@ -40,6 +43,8 @@ const RUN = { entriesMax: 250, bytesMax: 768 * 1024, fileBytesMax: 256 * 1024 } 
 /** The entries between two checks of the time slice: about 0.5 ms of work. */
 const ENTRIES_PER_TURN_CHECK = 32;
 
+export type ExactListing = (path: string, cursor: ListCursor | null, signal: AbortSignal) => Promise<PageOf<ExactNode>>;
+
 export interface ZipSource {
   /** Must be fixed at one revision. */
   readonly tree: FileTree;
@@ -48,6 +53,8 @@ export interface ZipSource {
   readonly name: string;
   /** The tree lacks files that it cannot name. */
   readonly isPartial?: boolean | undefined;
+  /** Replaces `tree.list` for an exact copy, which stores symlinks as such and changes no name below the top. */
+  readonly listExactly?: ExactListing | undefined;
   /** Fetches several small files in one batch. @returns their verified bytes. Omitted files are read from the tree. */
   readonly prefetch?: (files: readonly FileNode[], signal: AbortSignal) => Promise<ReadonlyMap<FileNode, Uint8Array>>;
 }
@@ -93,9 +100,7 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
   const total = { count: 0, entryBytes: 0, directoryBytes: 0, changedAtMs: 0 };
   for await (const entry of entriesOf(source, isAvailable, signal)) {
     const { node, name } = entry;
-    tag.update(
-      `${name}\0${node.changed_at} ${node.kind === 'file' ? `${versionTagOf(node)} ${node.executable}` : ''}\0`,
-    );
+    tag.update(`${name}\0${node.changed_at} ${contentTagOf(node)}\0`);
     total.count++;
     total.entryBytes = entryEndOffset(entry);
     total.directoryBytes += centralRecordSize(entry);
@@ -137,6 +142,16 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
   };
 }
 
+function contentTagOf(node: ExactNode): string {
+  if (node.kind === 'file') return `${versionTagOf(node)} ${node.executable}`;
+  return node.kind === 'link' ? `-> ${node.target}` : '';
+}
+
+function sizeOf(node: ExactNode): number {
+  if (node.kind === 'file') return node.size;
+  return node.kind === 'link' ? Buffer.byteLength(node.target) : 0;
+}
+
 /** Sends one entry's header, data and descriptor. @returns the CRC of its bytes. */
 async function sendEntry(
   entry: ZipEntry,
@@ -159,6 +174,8 @@ async function sendEntry(
   };
   await output.add(localHeader(entry));
   if (node.kind === 'file' && size > 0 && output.leftBytes > 0) await read(node, send);
+  // Info-ZIP stores a symlink's target as its content.
+  if (node.kind === 'link') await send(Buffer.from(node.target));
   await output.add(dataDescriptor(entry, crc));
   return crc;
 }
@@ -206,20 +223,23 @@ class Output {
 async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSignal): AsyncGenerator<ZipEntry> {
   let offset = 0;
   let visitCount = 0;
-  const entryOf = (node: TreeNode, name: string): ZipEntry => {
-    const entry = { node, name, size: node.kind === 'file' ? node.size : 0, offset };
+  const list: ExactListing = source.listExactly ?? ((...request) => source.tree.list(...request));
+  const entryOf = (node: ExactNode, name: string): ZipEntry => {
+    const entry = { node, name, size: sizeOf(node), offset };
     offset = entryEndOffset(entry);
     return entry;
   };
   async function* walk(directory: TreeNode, prefix: string): AsyncGenerator<ZipEntry> {
     yield entryOf(directory, prefix);
-    for await (const { nodes: children } of directoryPages(source.tree, directory.path, signal)) {
+    const pages = pagesOf<PageOf<ExactNode>, ListCursor>((cursor) => list(directory.path, cursor, signal));
+    for await (const { nodes: children } of pages) {
       for (const child of children) {
         if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
         if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await timeSliced(() => {});
-        if (!isIncluded(child, visitCount)) continue;
-        const name = prefix + withoutBidi(leafName(child.path));
-        if (child.kind === 'file') yield entryOf(child, name);
+        if (child.kind !== 'link' && !isIncluded(child, visitCount)) continue;
+        const leaf = leafName(child.path);
+        const name = prefix + (source.listExactly ? leaf : withoutBidi(leaf));
+        if (child.kind !== 'directory') yield entryOf(child, name);
         else yield* walk(child, `${name}/`);
       }
     }
@@ -241,7 +261,7 @@ async function* runsOf(entries: AsyncIterable<ZipEntry>): AsyncGenerator<readonl
   yield run;
 }
 
-function isSmall(node: TreeNode): node is FileNode {
+function isSmall(node: ExactNode): node is FileNode {
   return node.kind === 'file' && node.size > 0 && node.size <= RUN.fileBytesMax;
 }
 

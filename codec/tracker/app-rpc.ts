@@ -28,6 +28,8 @@ export const newAppPasswordEntries = {
    * read-only password.
    */
   add: since(RULES_SINCE.appWriters, v.optional(v.literal(true))),
+  /** The password also reads the group's snapshots. It excludes `path`, `write` and `add`. */
+  snapshots: since(RULES_SINCE.snapshotPasswords, v.optional(v.literal(true))),
   name: v.pipe(v.string(), v.maxLength(APP_NAME_LENGTH_MAX)),
   /** The password's TTL; null if it does not expire. */
   life_ms: v.nullable(v.pipe(countSchema, v.minValue(1), v.maxValue(APP_PASSWORD_TTL_MS_MAX))),
@@ -49,6 +51,8 @@ export const appPasswordRowSchema = v.strictObject({
   write: v.boolean(),
   /** The password is add-only. */
   add: v.optional(v.literal(true)),
+  /** The password also reads the group's snapshots. */
+  snapshots: v.optional(v.literal(true)),
   expires_at: v.nullable(countSchema),
 });
 
@@ -146,9 +150,18 @@ export function appMethods<R extends v.GenericSchema>(request: R) {
         expires_at: v.nullable(countSchema),
         gateway_url: gatewayUrlSchema,
         add: v.optional(v.literal(true)),
+        snapshots: v.optional(v.literal(true)),
       }),
     },
     open_app: { params: v.strictObject({ secret }), result: appViewSchema },
+    /**
+     * Protocol 10: resolves a snapshot's name for a pass. An older tracker would drop the pass's `snapshot` and serve
+     * the newest files, but it refuses this method. Nor can it know a password with this right, which needs rules 9.
+     */
+    open_snapshot: {
+      params: v.strictObject({ secret, group_id: idSchema, name: idSchema }),
+      result: v.strictObject({ user_id: idSchema, revision: countSchema, is_use_due: v.boolean() }),
+    },
     /** `path` '' is the password's directory. */
     app_stat: { params: v.strictObject({ secret, path: pathTextSchema }), result: appStatSchema },
     app_edit: {

@@ -12,7 +12,7 @@
 //   member_joined       `member_joined`.
 //   restored            `restored_to`: the time of the backup's last change. Later rows were lost with the restore.
 //   downloaded          `kind` (browser, app or link), `link_id`, `path` and `count`. There is one row for each
-//                       credential, file and hour, with the first address.
+//                       credential, file and hour, with the first address. `snapshot`, if one was read: null like `path`.
 //   downloads_counted   The same without `path`, for a credential's downloads beyond DOWNLOADS_NAMED_PER_DAY_MAX rows.
 //
 // A row about a link or a file has `path`, which is null outside the operator's own groups. The flags in `detail` are
@@ -22,8 +22,10 @@ import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
 import { HOST_LENGTH_MAX } from '../limits.ts';
+import { RULES_SINCE } from '../versions.ts';
 import { listing } from './file-reads.ts';
 import { linkIdSchema } from './link-api.ts';
+import { since } from './since.ts';
 
 /** The default retention of the audit trail. */
 export const AUDIT_DAYS_DEFAULT = 400;
@@ -71,6 +73,8 @@ const downloadSchema = v.strictObject({
    * and not valid in a group.
    */
   path: v.nullable(v.union([v.literal(''), groupPathSchema])),
+  /** The snapshot that `path` was read from. */
+  snapshot: since(RULES_SINCE.snapshotPasswords, v.optional(idSchema)),
   address: v.pipe(v.string(), v.maxLength(HOST_LENGTH_MAX)),
   /** The requests that began at the first byte. A player's further ranges add none. */
   count: v.pipe(countSchema, v.maxValue(REPORTED_COUNT_MAX)),

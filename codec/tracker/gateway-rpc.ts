@@ -67,6 +67,8 @@ const passSchema = v.strictObject({
   secret: secretOfLinkSchema,
   proof: v.nullable(sha256Schema),
   app: v.optional(v.literal(true)),
+  /** With `app`: reads this snapshot, for as long as its name has the revision that `open_snapshot` returned. */
+  snapshot: v.optional(v.strictObject({ name: idSchema, revision: countSchema })),
 });
 /** What a gateway presents to the trackers to read on behalf of a link's visitor or an app. */
 export type LinkPass = v.InferOutput<typeof passSchema>;

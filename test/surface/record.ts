@@ -284,6 +284,7 @@ async function links(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     surface.lines.add(`mt gateway ${route} ${status}`);
   }
   if (surface.commands.has('app_password')) await writes(surface, gateway, folder, inbox.bytes);
+  await jobs(surface, gateway, ann);
   if (surface.commands.has('operator')) await page(surface, gateway, ann, file.id);
   const metrics = await (await fetch(`http://127.0.0.1:${await metricsPort(gateway.program)}/metrics`)).text();
   for (const [, metric] of metrics.matchAll(/^# TYPE (mt_.+)$/gm)) surface.lines.add(`mt gateway metric ${metric}`);
@@ -311,6 +312,20 @@ async function writes(surface: Surface, gateway: Gateway, folder: Folder, upload
   note('LOCK /dav/', lock.status);
   note('UNLOCK /dav/', await app.status('UNLOCK', 'made/c', { 'lock-token': lock.token }));
   note('DELETE /dav/', await app.status('DELETE', 'made/c'));
+}
+
+/** The routes of snapshots, since release 0.9.0. */
+async function jobs(surface: Surface, gateway: Gateway, ann: Daemon): Promise<void> {
+  const made = await surface.run<{ password: string }>(ann, 'app_password space --snapshots');
+  if (!made) return;
+  for (const line of ['computers', 'snapshot space job']) await surface.run(ann, line);
+  const headers = { ...basic('', made.password), depth: '1' };
+  for (const route of ['GET job/', 'GET job/plan.txt', 'PROPFIND job/', 'GET none/']) {
+    const [method, rest] = route.split(' ') as [string, string];
+    const path = `/snapshots/space/${rest}`;
+    surface.lines.add(`mt gateway ${method} ${path} ${await gateway.visitor().status(path, { method, headers })}`);
+  }
+  await surface.run(ann, 'remove_snapshot space job');
 }
 
 /** The page's routes, since release 0.7.0. */

@@ -250,7 +250,8 @@ export type StateEvent =
       readonly reason: LinkEnd;
     } & FileParams)
   /** `fingerprint` identifies the app password's key. On revocation, abort the user's transfers under that key. */
-  | ({ readonly type: 'app_password_made' | 'app_password_ended' } & GroupParams & DaemonParams)
+  | ({ readonly type: 'app_password_ended' } & GroupParams & DaemonParams)
+  | ({ readonly type: 'app_password_made'; readonly snapshots?: true } & GroupParams & DaemonParams)
   | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & FileParams &
       UserParams)
   | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & GroupParams)

@@ -18,12 +18,14 @@ export interface AppPasswordTerms {
   readonly name: string;
   /** The entry id of its directory; 0 for the whole group. */
   readonly entry: number;
-  /** The directory's path and the group's revision at creation. The app password cannot read anything older. */
+  /** The directory's path and the group's revision at creation. Only `readsSnapshots` opens anything older. */
   readonly firstPath: string;
   readonly revision: number;
   readonly isWritable: boolean;
   /** See rules/gateway/app-adding.ts. */
   readonly isAddOnly: boolean;
+  /** It also reads the group's snapshots, whatever their age. Implies the whole group, and no writing. */
+  readonly readsSnapshots: boolean;
   /** The expiry, by `State.elapsed` and in Unix ms for display; both 0 if it does not expire. */
   readonly endsAt: number;
   readonly expiresAt: number;
@@ -47,12 +49,13 @@ export class AppPassword extends StateRecord {
 
   row(): Row {
     const { secretHash, user, group, fingerprint, computer, name, entry, firstPath, revision } = this.terms;
-    const { isWritable, isAddOnly, endsAt, expiresAt } = this.terms;
+    const { isWritable, isAddOnly, readsSnapshots, endsAt, expiresAt } = this.terms;
+    // Unset flags at the end are left out, so that a row keeps the hash that it has under earlier rules.
+    const flags = [isAddOnly, readsSnapshots];
     return [
       ...[TABLE.appPassword, secretHash, user.id, group.id, fingerprint, computer, name, entry, firstPath, revision],
       ...[isWritable, endsAt, expiresAt, this.usedAt],
-      // Other rows keep the hash that they have under rules 5.
-      ...(isAddOnly ? [true] : []),
+      ...flags.slice(0, flags.lastIndexOf(true) + 1),
     ];
   }
 }

@@ -15,6 +15,7 @@ import type { State } from '../model/state.ts';
 import { lockRowOf } from '../tree/lock-records.ts';
 import { findIgnoringCase } from '../tree/similar-names.ts';
 import type { LinkScope } from './link-queries.ts';
+import { requireSnapshot } from './timeline-queries.ts';
 
 /** The minimum interval between logged uses of an app password. */
 const USE_NOTED_MS = 3_600_000;
@@ -61,6 +62,25 @@ export function resolveAppPassword(state: State, app: AppPassword): ResolvedAppP
 export function scopeOf({ app: { terms }, root, revision }: ResolvedAppPassword): LinkScope {
   const { group, user: maker, fingerprint, secretHash: id } = terms;
   return { terms: { id, group, maker, fingerprint, mode: 'newest', path: root, isDirectory: true, revision } };
+}
+
+/**
+ * Returns the read scope of a snapshot, which equals that of a fixed link to the whole group.
+ * @param wanted with `revision`, another snapshot that has taken the name counts as absent.
+ * @throws MtError FORBIDDEN, NO_SUCH_SNAPSHOT
+ */
+export function snapshotScopeOf(
+  open: ResolvedAppPassword,
+  wanted: { readonly name: string; readonly revision?: number },
+): LinkScope {
+  const { group, readsSnapshots } = open.app.terms;
+  if (!readsSnapshots)
+    throw new MtError('FORBIDDEN', 'This app password does not read snapshots', 'Make one that has this right.');
+
+  const { name, revision } = requireSnapshot(group, wanted.name);
+  if (revision !== (wanted.revision ?? revision))
+    throw new MtError('NO_SUCH_SNAPSHOT', `The snapshot ${name} was replaced during the download`, 'Start again.');
+  return { terms: { ...scopeOf(open).terms, mode: 'fixed', revision } };
 }
 
 function mayWrite({ terms: { isWritable, group, user } }: AppPassword): boolean {
@@ -151,6 +171,7 @@ export function appRowOf(state: State, app: AppPassword): TrackedComputer {
       write: isWritable,
       expires_at: expiresAt || null,
       ...(app.terms.isAddOnly && { add: true }),
+      ...(app.terms.readsSnapshots && { snapshots: true }),
     },
   };
 }

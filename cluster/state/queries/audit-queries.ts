@@ -69,6 +69,9 @@ function keyIn(cursor: string): AuditKey {
 function rowOf(state: State, session: Session, row: StoredAuditRow): AuditRow {
   const group = state.groupsByNumber.get(row.tree);
   const isShown = group?.id === row.group_id && seesPaths(session, group);
+  const detail: AuditRow['detail'] = JSON.parse(row.detail);
+  // A snapshot's name can reveal as much as a path.
+  if (!isShown && 'snapshot' in detail) detail.snapshot = null;
   return {
     index: row.log_index,
     at: row.at,
@@ -79,7 +82,7 @@ function rowOf(state: State, session: Session, row: StoredAuditRow): AuditRow {
     user_id: row.user || null,
     group_id: row.group_id || null,
     detail: {
-      ...JSON.parse(row.detail),
+      ...detail,
       ...(row.path !== '' && { path: isShown ? row.path : null }),
       ...(row.tally !== '' && { count: row.count }),
     },

@@ -14,6 +14,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { lossesOf } from '../tree/link-losses.ts';
 import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { GuestView } from './guest-view.ts';
 import type { ContentParams } from './locating.ts';
 import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
 import { allPiecesServable } from './queries.ts';
@@ -114,10 +115,13 @@ export function listLinkDirectory(
   servablePiecesOf = allPiecesServable,
 ) {
   const revision = requireShown(state, link, params.path, params.revision);
+  const { group, maker } = link.terms;
+  // A guest makes no links, but has app passwords.
+  const guest = maker.isGuest ? new GuestView(state, group.members.get(maker.id)!) : null;
   const { entries, next } = directoryIn(
     state,
-    link.terms.group,
-    { ...params, revision },
+    group,
+    { ...params, revision, guest },
     detailsOf(params, servablePiecesOf),
   );
   return { revision, entries: entries.map(forVisitors), next };

@@ -28,8 +28,9 @@ export function appPasswordHandlers({
         .catch((error: unknown) => {
           throw isMtError(error, 'PROTOCOL_VERSION') ? needsNewerTrackers(terms) : error;
         });
-      const { user_id, expires_at, gateway_url, add } = made;
-      if (terms.add && !add) {
+      const { user_id, expires_at, gateway_url, add, snapshots } = made;
+      // An older tracker drops a right that it does not know, and creates an ordinary password.
+      if ((terms.add && !add) || (terms.snapshots && !snapshots)) {
         await client.command('retire_computer', { group_id: null, user_id, fingerprint }, callOptions({ timeout_ms }));
         throw needsNewerTrackers(terms);
       }
@@ -40,13 +41,16 @@ export function appPasswordHandlers({
         url: davUrlOf(gateway_url, terms.group_id, terms.path),
         expires_at,
         ...(add && { add }),
+        ...(snapshots && { snapshots_url: `${gateway_url}/snapshots/${terms.group_id}/` }),
       };
     },
   };
 }
 
-function needsNewerTrackers({ add }: { add?: true | undefined }): MtError {
-  const [what, release] = add ? ['An app password that only adds', '0.6.0'] : ['An app password', '0.5.0'];
+function needsNewerTrackers({ add, snapshots }: { add?: true | undefined; snapshots?: true | undefined }): MtError {
   const advice = 'Ask the people who run them to update all trackers, then make it again.';
-  return new MtError('PROTOCOL_VERSION', `${what} needs trackers of release ${release} or later`, advice);
+  const needs = (what: string, release: string): MtError =>
+    new MtError('PROTOCOL_VERSION', `${what} needs trackers of release ${release} or later`, advice);
+  if (snapshots) return needs('An app password that reads snapshots', '0.9.0');
+  return add ? needs('An app password that only adds', '0.6.0') : needs('An app password', '0.5.0');
 }

@@ -41,7 +41,7 @@ export function screenEntries<T extends SubtreeEntry>(entries: readonly T[]): { 
   const directories = new Set(['']);
   const [allowed, refusals]: [T[], Refusal[]] = [[], []];
   for (const entry of entries) {
-    const refusal = refusalOf(entry, directories);
+    const refusal = refusalOf(entry, { hasParent: directories.has(parentOf(entry.path)) });
     if (refusal) refusals.push({ path: entry.path, ...refusal });
     else allowed.push(entry);
     if (!refusal && entry.kind === 'directory') directories.add(entry.path);
@@ -49,16 +49,17 @@ export function screenEntries<T extends SubtreeEntry>(entries: readonly T[]): { 
   return { allowed, refusals };
 }
 
-function refusalOf(
-  { path, kind, target }: SubtreeEntry,
-  directories: ReadonlySet<string>,
+/** Returns why an entry may not be written, or null. */
+export function refusalOf(
+  { path, kind, target }: Pick<SubtreeEntry, 'path' | 'kind' | 'target'>,
+  { hasParent }: { readonly hasParent: boolean },
 ): Omit<Refusal, 'path'> | null {
   // Git runs the commands that `.git` names.
   const rule = fixedRuleOf(path);
   if (rule !== null) return { code: 'FORBIDDEN', reason: `${rule} is never written from a group` };
   const invalid = (reason: string): Omit<Refusal, 'path'> => ({ code: 'INVALID_NAME', reason });
   if (path.split('/').some((name) => isRefusedName(name))) return invalid('Windows does not allow its name');
-  if (!directories.has(parentOf(path))) return invalid('the group has a file with the name of one of its directories');
+  if (!hasParent) return invalid('the group has a file with the name of one of its directories');
   return kind === 'link' && !isInsideSymlink(path, target) ? invalid('the link leaves the directory') : null;
 }
 

@@ -38,6 +38,11 @@ export class Links {
     return this.#pool.has(keyOf(pass));
   }
 
+  /** Puts a pass that the trackers have accepted into the pool, for `isActive`. */
+  markActive(pass: LinkPass): Promise<void> {
+    return this.use(pass, async () => {});
+  }
+
   /**
    * Looks a link up at the trackers.
    * @returns null if the link needs its password.
@@ -132,6 +137,6 @@ export class Links {
   }
 }
 
-function keyOf({ secret, proof, app }: LinkPass): string {
-  return (app ? 'app ' : '') + hexOf(secret) + (proof ? hexOf(proof) : '');
+function keyOf({ secret, proof, app, snapshot }: LinkPass): string {
+  return JSON.stringify([app, hexOf(secret), proof && hexOf(proof), snapshot]);
 }

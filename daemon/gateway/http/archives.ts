@@ -1,7 +1,10 @@
 // Decides whether a directory's ZIP archive may be sent: it must be complete, or be exactly the partial archive that an
 // earlier error offered.
-import type { Archive, MissingFiles } from '../../../codec/http/zip.ts';
+import { type Archive, type ExactListing, type MissingFiles, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
+import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { refusalOf } from '../../folder/subtree/write-subtree.ts';
+import type { GroupTree } from '../../transfers/reader/group-tree.ts';
 import { PublicError } from './errors.ts';
 
 /**
@@ -45,6 +48,37 @@ export function requireRequestedArchive(archive: Archive, url: string): void {
   const requested = parametersOf(url).get(REST_PARAMETER);
   if (requested === shortTagOf(archive) || (requested === null && !archive.missing)) return;
   throw archive.missing ? new IncompleteArchive(archive.missing, partialArchiveUrlOf(archive, url)) : versionReplaced();
+}
+
+/**
+ * Returns an archive that unpacks to what `mt download_snapshot` writes. It is never partial.
+ * @throws MtError FORBIDDEN for an entry that the command refuses; PATH_NOT_FOUND or NO_SEEDERS for a missing file.
+ */
+export async function exactArchiveOf(
+  source: ZipSource & { readonly tree: GroupTree },
+  signal: AbortSignal,
+): Promise<Archive> {
+  const { tree, directory, name } = source;
+  const requireWritable = (path: string, { kind, target = '' }: Pick<PathRow, 'kind' | 'target'>): void => {
+    const refusal = refusalOf({ path, kind, target }, { hasParent: true });
+    if (!refusal) return;
+    const message = `The archive would contain "${maskBidi(path)}", and ${refusal.reason}`;
+    throw new PublicError('FORBIDDEN', message, 'Download another directory, or single files.');
+  };
+  requireWritable(name, directory);
+
+  // Paths count from the archive's top directory, so that no symlink leads out of it.
+  const prefixLength = directory.path === '' ? 0 : directory.path.length + 1;
+  const listExactly: ExactListing = (...request) =>
+    tree.listExactly(...request, (entry) => requireWritable(entry.path.slice(prefixLength), entry));
+  const archive = await zipOf({ ...source, listExactly }, signal);
+  if (!archive.missing) return archive;
+
+  const { count, paths, isGone } = archive.missing;
+  const files = `"${maskBidi(paths[0]!)}"${count > 1 ? ` and ${count - 1} more` : ''}`;
+  if (isGone)
+    throw new PublicError('PATH_NOT_FOUND', `No computer has ${files} of this snapshot`, 'Use another snapshot.');
+  throw new PublicError('NO_SEEDERS', `No computer that has ${files} is online`, 'Try again later.');
 }
 
 /** Returns the URL that downloads exactly this ZIP archive although it lacks files. */

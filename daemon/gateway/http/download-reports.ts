@@ -43,7 +43,8 @@ export class DownloadReports {
   }
 
   add(download: ReportedDownload): void {
-    const keyOf = ({ credential, group_id, path }: ReportedDownload) => JSON.stringify([credential, group_id, path]);
+    const keyOf = ({ credential, group_id, snapshot, path }: ReportedDownload) =>
+      JSON.stringify([credential, group_id, snapshot, path]);
     const hasCapacity = this.#pending.size < PENDING_MAX || this.#pending.has(keyOf(download));
     // One path that the trackers refuse would hide the other downloads of its report.
     const isValid = download.path === '' || v.is(groupPathSchema, download.path);

@@ -12,7 +12,7 @@ import { GroupTree, type GroupTreeOptions } from '../../transfers/reader/group-t
 import type { Reader } from '../../transfers/reader/reader.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Spool } from '../spool/spool.ts';
-import { requireRequestedArchive } from './archives.ts';
+import { exactArchiveOf, requireRequestedArchive } from './archives.ts';
 import type { DownloadReports } from './download-reports.ts';
 import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
 import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
@@ -31,7 +31,10 @@ export interface AuditedDownloader extends Downloader {
 }
 
 /** The group, revision and root directory that a request reads, and its credentials. */
-export type TreeChoice = Pick<GroupTreeOptions, 'access' | 'groupId' | 'revision' | 'root'>;
+export type TreeChoice = Pick<GroupTreeOptions, 'access' | 'groupId' | 'revision' | 'root'> & {
+  /** The name of the snapshot that `revision` belongs to. Its archives are exact copies. */
+  readonly snapshot?: string;
+};
 
 /** A file, or a directory as a ZIP archive, to send to an HTTP client. */
 export interface Download {
@@ -49,7 +52,7 @@ export interface Download {
 }
 
 /** The group and directory to which a tree's paths are relative. */
-export type TreeRoot = Pick<TreeChoice, 'groupId' | 'root'>;
+export type TreeRoot = Pick<TreeChoice, 'groupId' | 'root' | 'snapshot'>;
 type Reported = Pick<Download, 'by' | 'node'> & { readonly from: TreeRoot; readonly isPreview?: boolean };
 
 /** Returns the identity under which a member's downloads are limited and audited. */
@@ -155,7 +158,14 @@ export class Downloads {
   report({ visitor }: Exchange, { by, from, node, isPreview }: Reported, first = 0): void {
     const path = [from.root, node.path].filter(Boolean).join('/');
     const count = first === 0 ? 1 : 0;
-    const download = { credential: by.credential, group_id: from.groupId, path, address: visitor, count };
+    const download: ReportedDownload = {
+      credential: by.credential,
+      group_id: from.groupId,
+      path,
+      address: visitor,
+      count,
+    };
+    if (from.snapshot) download.snapshot = from.snapshot;
     if (isPreview) this.#reports.addPreview(download);
     else this.#reports.add(download);
   }
@@ -176,7 +186,7 @@ export class Downloads {
     const send = () =>
       whileAllowed(exchange, check, async (signal) => {
         const source: ZipSource = { tree, directory: node, name, isPartial, prefetch: (...all) => small.fetch(...all) };
-        const archive = await zipOf(source, signal);
+        const archive = await (from.snapshot ? exactArchiveOf({ ...source, tree }, signal) : zipOf(source, signal));
         requireRequestedArchive(archive, exchange.request.url!);
         if (!archive.missing) await requireUnchanged?.(archive);
         setContentHeaders(

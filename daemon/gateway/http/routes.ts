@@ -5,7 +5,7 @@
 //   /healthz         liveness                       /d/<secret>/…    its bytes, uploads
 //   /api/…           the page's API calls and       /f/<secret>/…    one version's bytes
 //                    transfers   member-routes.ts   /dav/…           WebDAV              ../dav/routes.ts
-//   /get/…           installers  package-routes.ts
+//   /get/…           installers  package-routes.ts /snapshots/…     snapshots for jobs  snapshot-routes.ts
 
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -20,6 +20,7 @@ import { CONCURRENCY, Slots } from './limits.ts';
 import { LinkRoutes } from './link-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { PackageRoutes } from './package-routes.ts';
+import { serveSnapshot } from './snapshot-routes.ts';
 
 // The headers of every response. Indexing is forbidden because a link's URL is its secret.
 const HEADERS = { ...pageHeaders({ hasForms: true }), 'x-robots-tag': 'noindex, nofollow' };
@@ -51,6 +52,7 @@ export function makeRouter(
     if (path.startsWith('/api/')) return await members.serve(exchange);
     if (/^\/[sdf]\//.test(path)) return await links.serve(exchange);
     if (/^\/get(\/|$)/.test(path)) return await packages.serve(exchange);
+    if (path.startsWith('/snapshots/')) return await serveSnapshot(context, exchange);
     if (/^\/dav(\/|$)/.test(path) || (path === '/' && ['OPTIONS', 'PROPFIND'].includes(request.method!)))
       return await dav.serve(exchange);
     const file = files.get(path);

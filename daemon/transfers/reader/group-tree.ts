@@ -6,9 +6,11 @@ import {
   type ByteRange,
   type ByteSink,
   contentGoneError,
+  type ExactNode,
   type FileNode,
   type FileTree,
   type ListCursor,
+  type PageOf,
   type TreeNode,
   type TreePage,
 } from '../../../codec/content/file-tree.ts';
@@ -97,32 +99,69 @@ export class GroupTree implements FileTree {
     return (await this.#nodeAt(then, path, walk.wait)) ?? this.#notFound(path, ` in version ${version}`);
   }
 
-  async list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
+  list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
+    return this.#list(path, cursor, signal, async (entries, place, walk) => {
+      const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, childPath(path, child))));
+      const symlinks = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
+      await forEachConcurrently(symlinks, SYMLINKS_AT_ONCE, async ([index, symlink]) => {
+        nodes[index] = await this.#targetNode(
+          symlink,
+          place,
+          childPath(path, symlink),
+          this.#walk(signal, walk.revision),
+        );
+      });
+      return nodes.filter((node) => node !== null);
+    });
+  }
+
+  /**
+   * As `list`, but a symlink stays a symlink.
+   * @param screen may throw for an entry of the group, which has its path in this tree. A bundle is one entry.
+   */
+  listExactly(
+    path: string,
+    cursor: ListCursor | null,
+    signal: AbortSignal,
+    screen: (entry: PathRow) => void,
+  ): Promise<PageOf<ExactNode>> {
+    const nodeOf = (row: PathRow): ExactNode => {
+      const shown = childPath(path, row);
+      screen({ ...row, path: shown });
+      if (row.kind !== 'link') return this.#node(row, shown);
+      return { kind: 'link', path: shown, changed_at: row.changed_at, target: row.target! };
+    };
+    return this.#list(path, cursor, signal, async (entries) => entries.map(nodeOf));
+  }
+
+  /** Lists a page of a directory or bundle. @param nodesOf converts a page of the trackers' rows. */
+  async #list<Node>(
+    path: string,
+    cursor: ListCursor | null,
+    signal: AbortSignal,
+    nodesOf: (entries: PathRow[], place: Place, walk: Walk) => Promise<Node[]>,
+  ): Promise<PageOf<Node | TreeNode>> {
     const { access, groupId } = this.#options;
     const walk = this.#walk(signal, cursor?.revision ?? this.#options.revision);
     const place = await this.#resolveTyped(path, walk);
     if (!place || (await this.#nodeAt(place, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
     const { row, inner } = place;
-    const pathOf = (child: { path: string }) => join(path, posix.basename(child.path));
     if (row.kind === 'bundle') {
       const index = await this.#indexOf(row, walk.wait);
       const children = index.children.get(inner) ?? [];
       const first = (cursor && index.entries.get(join(inner, posix.basename(cursor.from)))?.rank) ?? 0;
       const next = children[first + BUNDLE_PAGE_NODES];
       return {
-        nodes: children.slice(first, first + BUNDLE_PAGE_NODES).map((child) => this.#node(row, pathOf(child), child)),
+        nodes: children
+          .slice(first, first + BUNDLE_PAGE_NODES)
+          .map((child) => this.#node(row, childPath(path, child), child)),
         next: next ? { revision: walk.revision!, from: posix.basename(next.path) } : null,
       };
     }
     const at = { groupId, path: row.path, revision: walk.revision };
     const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
-    const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, pathOf(child))));
-    const symlinks = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
-    await forEachConcurrently(symlinks, SYMLINKS_AT_ONCE, async ([index, symlink]) => {
-      nodes[index] = await this.#targetNode(symlink, place, pathOf(symlink), this.#walk(signal, walk.revision));
-    });
     return {
-      nodes: nodes.filter((node) => node !== null),
+      nodes: await nodesOf(entries, place, walk),
       next: next === null ? null : { revision: walk.revision!, from: next },
     };
   }
@@ -232,6 +271,10 @@ export class GroupTree implements FileTree {
 /** Returns a row's availability. The requested version counts as gone if an older version stands in for it. */
 function availabilityOf({ availability, thinned }: PathRow): PathRow['availability'] {
   return availability && thinned ? 'gone' : availability;
+}
+
+function childPath(directory: string, child: { readonly path: string }): string {
+  return join(directory, posix.basename(child.path));
 }
 
 function join(directory: string, path: string): string {

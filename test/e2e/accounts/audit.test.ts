@@ -81,6 +81,22 @@ testOrSkip(
       'a download leads to its login',
     );
 
+    // The operator is no member of hr, and so sees no name of its snapshots.
+    await bob.ok('create_group', 'hr');
+    for (const group of ['lab', 'hr']) {
+      const job = await DavApp.make(gateway, new Folder(bob, group), '--snapshots');
+      for (const name of ['one', 'two']) await bob.ok('snapshot', group, name);
+      for (const name of ['one', 'two']) assert.is(await job.status('GET', `/snapshots/${group}/${name}/`), 200);
+    }
+    const snapshots = async () =>
+      (await audit()).events.flatMap(({ detail }) => ('snapshot' in detail ? [detail.snapshot] : []));
+    await until('the jobs are reported', async () => (await snapshots()).length === 4, { everyMs: 200 });
+    safety.equal(await snapshots(), ['one', 'two', null, null]);
+    assert.match(
+      (await ops.mt('operator', 'audit')).stdout,
+      /password for lab and its snapshots.*downloaded all of lab from the snapshot one with an app password/s,
+    );
+
     await ops.fails('NO_SUCH_GROUP', 'operator', 'audit', '--group', 'la');
     await ops.fails('NO_SUCH_MEMBER', 'operator', 'audit', '--user', 'bo');
     const { computers } = await ops.ok<{ computers: { computer_id: string; kind: string }[] }>(

@@ -170,6 +170,20 @@ async function walkGateway(browser: Visitor, own: string, user: string): Promise
   }
 }
 
+async function walkSnapshots({ visitor, password }: DavApp, own: string): Promise<void> {
+  const headers = { ...basic('', password), depth: '1' };
+  assert.is((await visitor.send(`/snapshots/${own}/ours/plan.txt`, { headers })).text, 'ours');
+  const places = (group: string, name: string) =>
+    ['', `${group}/`, `${group}/${name}/`, `${group}/${name}/plan.txt`].map((path) => ({ path, group_id: group }));
+  for (const method of ['OPTIONS', 'PROPFIND', 'GET', 'HEAD', 'PUT']) {
+    await compare(method, own, places, async (request) => {
+      const { path } = request as { path: string };
+      const { status, text } = await visitor.send(`/snapshots/${path}`, { method, headers });
+      return `${status} ${text}`;
+    });
+  }
+}
+
 async function admitGuest({ world, ann, group }: Scene, name: string): Promise<Daemon> {
   const { code, guest } = await ann.ok<{ code: string; guest: boolean }>('invite', group, '--guest');
   assert.is(guest, true);
@@ -186,7 +200,8 @@ runSideBySide('guests', [
       const { world, ann, group } = scene;
       const gateway = await Gateway.of(world);
       await scene.pair({ 'plan.txt': 'ours' });
-      await admitGuest(scene, 'gus');
+      await ann.ok('snapshot', group, 'ours');
+      const gus = await admitGuest(scene, 'gus');
       const tracker = world.trackerAddress(1);
       const guest = await Member.join({ tracker, address: tracker, user: 'gus', isNew: false });
       const events: unknown[] = [];
@@ -208,6 +223,7 @@ runSideBySide('guests', [
       await new Folder(ann, MARKER).sync();
 
       safety.equal(await guest.rpc.call('find_user', { user_id: 'MARKER' }), { user_id: null, similar: null });
+      await walkSnapshots(await DavApp.make(gateway, new Folder(gus, group), '--snapshots'), group);
       await walkGateway(await gateway.browserOf({ name: 'gus' }), group, 'gus');
       await stranger.ok('logout');
       await walkTracker(guest, group, tracker);

@@ -70,6 +70,24 @@ runSideBySide('removal at the gateway', [
     },
   },
   {
+    name: '14: removing a snapshot ends its stalled downloads within 5 s',
+    async run(scene) {
+      const gateway = await new Gateway(scene.world).start();
+      const [a] = await scene.join();
+      a.file('large.bin', LARGE);
+      await (await a.sync()).ok('snapshot', 's');
+      const headers = basic('', (await a.ok<{ password: string }>('app_password', '--snapshots')).password);
+      const stall = (path: string) => gateway.visitor().stall(`/snapshots/${a.group}/s/${path}`, { headers });
+      const stalled = await Promise.all(['', 'large.bin'].map(stall));
+
+      await a.ok('remove_snapshot', 's');
+      await forSafety(
+        until('none is left', async () => (await gateway.metric('downloads')) === 0, { timeoutMs: 5_000 }),
+      );
+      safety.equal(await Promise.all(stalled.map(isCutShort)), [true, true]);
+    },
+  },
+  {
     name: "4: a link's expiry ends its running downloads within 5 s",
     async run(scene) {
       const [gateway, { ann: a }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['ann'])]);

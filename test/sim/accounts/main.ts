@@ -15,17 +15,19 @@ async function runSeeds(first: number, count: number): Promise<boolean> {
   const { runHistory } = await import('./history.ts');
   const { runStaffHistory } = await import('./staff.ts');
   const { runGuestHistory } = await import('./guests.ts');
+  const { runJobHistory } = await import('./jobs.ts');
   for (let seed = first; seed < first + count; seed++) {
     try {
       await runHistory(seed);
       runStaffHistory(seed);
       runGuestHistory(seed);
+      runJobHistory(seed);
     } catch (error) {
       console.log(`seed ${seed} FAILED: ${(error as Error).message}\nAgain: npm run sim -- accounts --seed ${seed}`);
       return false;
     }
   }
-  console.log(`${count} passed, 0 failed (histories of logins, staff and guests)`);
+  console.log(`${count} passed, 0 failed (histories of logins, staff, guests and jobs)`);
   return true;
 }
 

@@ -5,6 +5,7 @@ const PROOFS = 'cluster/state/rules/accounts/factor-checks.ts';
 const ACCOUNTS = 'cluster/state/rules/accounts/accounts.ts';
 const APP = 'cluster/state/rules/accounts/second-factor.ts';
 const ACCESS = 'cluster/state/access/second-factor.ts';
+const APP_READS = 'cluster/state/queries/app-queries.ts';
 const OPERATORS = 'cluster/state/rules/cluster/admin.ts';
 
 // biome-ignore format: one row for each bug
@@ -57,6 +58,12 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ["guests: a guest's copy counts", 'cluster/state/queries/store-queries.ts', '!isGuestComputer(one)', 'true'],
   ['guests: a new guest keeps its links', OPERATORS, "endLink(tx, link, 'forfeited');", ';'],
   ['guests: a removal strands guests unasked', OPERATORS, 'successor === undefined && !yes', 'false'],
+  // Only a password with the right reads a snapshot.
+  ['jobs: every app password reads snapshots', APP_READS, 'if (!readsSnapshots)', 'if (false)'],
+  ['jobs: a download continues in a new snapshot of that name', APP_READS, 'wanted.revision ?? revision', 'revision'],
+  ['jobs: a snapshot shows the newest files', APP_READS, "mode: 'fixed'", "mode: 'newest'"],
+  ['jobs: the password may write', 'cluster/state/rules/gateway/app-passwords.ts', "isWritable || path !== ''", "path !== ''"],
+  ['jobs: a restart loses the right', 'cluster/state/model/app-passwords.ts', '[isAddOnly, readsSnapshots]', '[isAddOnly]'],
   // Somebody who was shut out stays out.
   ['staff: a suspension leaves the used invitation open', 'cluster/state/rules/cluster/suspensions.ts', 'revokeRedeemed(tx, user, state.invitations.values());', ''],
   ['staff: a theft leaves the used invitation open', 'cluster/state/rules/groups/theft.ts', 'revokeRedeemed(tx, user, state.invitations.values());', ''],
@@ -81,6 +88,7 @@ export function huntMutants(only: string): Promise<boolean> {
       'test/sim/cluster/prng.ts',
       'test/cluster/state/world.ts',
       'test/cluster/state/operator.ts',
+      'test/cluster/state/folder.ts',
     ],
     script: 'test/sim/accounts/main.ts',
     args: ['--seeds', '300'],

@@ -4,6 +4,7 @@ import { forSafety } from '../../harness/safety.ts';
 import { SEED } from '../../harness/seed.ts';
 import { runGuestHistory } from './guests.ts';
 import { runHistory } from './history.ts';
+import { runJobHistory } from './jobs.ts';
 import { runStaffHistory } from './staff.ts';
 
 const test = suite('histories of logins');
@@ -59,6 +60,16 @@ test('a guest stays a guest, gains no role, sees only its own groups, and is nev
     for (const what of await forSafety(Promise.resolve(seed).then(runGuestHistory).catch(explain))) reached.add(what);
   }
   assert.is(reached.size, 8, `only these were reached: ${[...reached]}`);
+});
+
+test('an app password reads a snapshot only with that right, and only while both exist', async () => {
+  const reached = new Set<string>();
+  for (let seed = SEED; seed < SEED + 10; seed++) {
+    const explain = (error: Error) =>
+      Promise.reject(new Error(`npm run sim -- accounts --seed ${seed}: ${error.message}`));
+    for (const what of await forSafety(Promise.resolve(seed).then(runJobHistory).catch(explain))) reached.add(what);
+  }
+  assert.equal([...reached].sort(), ['BAD_CREDENTIALS', 'FORBIDDEN', 'NO_SUCH_SNAPSHOT', 'read']);
 });
 
 test.run();

@@ -61,7 +61,7 @@ const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof EventOf<T>
   link_extended: ['link_id', 'expires_at'],
   link_ended: ['link_id', 'reason'],
   links_allowed: ['allow'],
-  app_password_made: ['fingerprint'],
+  app_password_made: ['fingerprint', 'snapshots'],
   app_password_ended: ['fingerprint'],
   path_purged: [],
   server_named: ['display_name'],
@@ -268,17 +268,19 @@ export const auditRules = {
     const writer = new Writer(state);
     const namedCounts = new Map<string, number>();
     for (const [position, download] of downloads.entries()) {
-      const { credential, group_id, path, count } = download;
+      const { credential, group_id, path, snapshot, count } = download;
       const group = state.groups.get(group_id);
       const fields = fieldsOf(download, group);
       const isLink = credential.kind === 'link';
       const ofDay = `download ${isLink ? credential.link_id : `${credential.user_id}:${credential.fingerprint}`} ${Math.floor(state.now / DAY_MS)} `;
-      const tally = `${ofDay}${Math.floor(state.now / HOUR_MS)} ${group_id} ${path}`;
+      const source = snapshot === undefined ? group_id : `${group_id}/${snapshot}`;
+      const detail = { ...fields.detail, ...(snapshot && { snapshot }) };
+      const tally = `${ofDay}${Math.floor(state.now / HOUR_MS)} ${source} ${path}`;
       const isNew = state.audit.withTally(tally) === undefined;
       const namedCount = namedCounts.get(ofDay) ?? state.audit.countTallies(ofDay);
       const isNamed = path !== null && (!isNew || namedCount < DOWNLOADS_NAMED_PER_DAY_MAX);
       namedCounts.set(ofDay, namedCount + Number(isNamed && isNew));
-      if (isNamed) writer.tally(tally, count, { ...fields, type: 'downloaded', path: path || '/' });
+      if (isNamed) writer.tally(tally, count, { ...fields, detail, type: 'downloaded', path: path || '/' });
       else writer.tally(`more ${ofDay}${group_id}`, count, { ...fields, type: 'downloads_counted' });
       if (isLink) writer.tally(totalTallyOf(credential.link_id), count, {}, { at: state.now, elapsed: state.elapsed });
       // A link's visitors are left out of the group's history, whose quota they would otherwise use up.

@@ -28,12 +28,15 @@ import { unknownGateway } from './gateway-keys.ts';
 
 /** The handler of the command that creates an app password. */
 export const appPasswordRules = {
-  create_app_password(tx, { group_id, path, write, add, name, life_ms, fingerprint, secret_hash }) {
+  create_app_password(tx, { group_id, path, write, add, snapshots, name, life_ms, fingerprint, secret_hash }) {
     const { state } = tx;
     const isAddOnly = add === true;
     const isWritable = write || isAddOnly;
     const { group, daemon } = requireCallerInGroup(tx, group_id);
     const { user } = daemon;
+    // In a snapshot, the directory's path may have held something else.
+    if (snapshots && (isWritable || path !== ''))
+      throw new MtError('INVALID_ARGUMENT', 'An app password for snapshots reads the whole group, and never writes');
     const directory = path === '' ? null : requireDirectory(state, group, path);
     const { url } = state.gateway;
     if (url === null) {
@@ -70,6 +73,7 @@ export const appPasswordRules = {
       name,
       isWritable,
       isAddOnly,
+      readsSnapshots: snapshots === true,
       entry: directory?.id ?? 0,
       firstPath: path,
       revision: group.tree?.revision ?? 0,
@@ -77,8 +81,14 @@ export const appPasswordRules = {
       expiresAt,
     };
     state.appPasswords.add(new AppPassword(terms));
-    tx.emit({ type: 'app_password_made', group_id, user_id: user.id, fingerprint });
-    return { user_id: user.id, expires_at: expiresAt || null, gateway_url: url, ...(add && { add }) };
+    tx.emit({ type: 'app_password_made', group_id, user_id: user.id, fingerprint, ...(snapshots && { snapshots }) });
+    return {
+      user_id: user.id,
+      expires_at: expiresAt || null,
+      gateway_url: url,
+      ...(add && { add }),
+      ...(snapshots && { snapshots }),
+    };
   },
 } satisfies Partial<Rules>;
 

@@ -2,10 +2,12 @@
 // does not compile until it has a row here.
 import type { GuestRead } from '../../../../cluster/node/server/guest-gate.ts';
 import { listActivity, listRecent } from '../../../../cluster/state/queries/activity-queries.ts';
+import { resolveAppPassword, snapshotScopeOf } from '../../../../cluster/state/queries/app-queries.ts';
 import { browse } from '../../../../cluster/state/queries/browse-queries.ts';
 import { listLastCopies, listOnlyCopies } from '../../../../cluster/state/queries/computer-queries.ts';
 import { listContents, listOnlyHere, overview } from '../../../../cluster/state/queries/copy-queries.ts';
 import { listSpooled } from '../../../../cluster/state/queries/link-listing.ts';
+import { listLinkDirectory } from '../../../../cluster/state/queries/link-queries.ts';
 import { listPast } from '../../../../cluster/state/queries/past-listing.ts';
 import { findEntry, followPath, listDirectory } from '../../../../cluster/state/queries/path-queries.ts';
 import { listFiles } from '../../../../cluster/state/queries/queries.ts';
@@ -52,8 +54,14 @@ export function readEverything(world: World, user: string, { paths, revisions }:
   const computer = { ...G, ...ALL, user_id: user, fingerprint: fingerprintOf(user) };
   const search = { ...G, scope: 'search', text: 'n', order: 'name', descending: false, after: null } as const;
   const rewind = { until: tree.revision, by: null };
+  const snapshotScopes = state.appPasswords
+    .of(user)
+    .flatMap((app) => tree.snapshots.map((snapshot) => snapshotScopeOf(resolveAppPassword(state, app)!, snapshot)));
 
-  const results: Record<Walked, unknown> = {
+  const results: Record<Walked | 'link_list_directory', unknown> = {
+    link_list_directory: snapshotScopes.flatMap((scope) =>
+      paths.map((path) => pages((from) => listLinkDirectory(state, scope, { path, revision: null, from }))),
+    ),
     changes: [0, ...revisions].flatMap((since) => [
       pages((after) => changes(state, actor, { ...G, since, after }, 2)),
       pages((after) => changes(state, actor, { ...G, since, after, whole_move: true })),

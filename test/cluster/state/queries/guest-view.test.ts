@@ -12,7 +12,7 @@ import { safety } from '../../../harness/safety.ts';
 import { SEED } from '../../../harness/seed.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
 import { TestFolder } from '../folder.ts';
-import { ALL, closeState, ok, World } from '../world.ts';
+import { ALL, closeState, fingerprintOf, ok, secretHashOf, World } from '../world.ts';
 import { readEverything } from './guest-reads.ts';
 
 const test = suite("a guest's view");
@@ -31,6 +31,11 @@ class Project {
     ok(this.world.run('ann', 'allow_edits', { ...G, everyone: true }));
     ok(this.world.people(user_id).runCluster('set_guest', { user_id, on: true }));
     ok(this.world.runCluster('grant_membership', { ...G, user_id, role: 'member' }));
+
+    ok(this.world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
+    const key = { secret_hash: secretHashOf(user_id), fingerprint: fingerprintOf(`job of ${user_id}`) };
+    const terms = { path: '', write: false, snapshots: true, name: 'job', life_ms: null } as const;
+    ok(this.world.run(user_id, 'create_app_password', { ...G, ...key, ...terms }));
   }
 
   remove(path: string): void {
