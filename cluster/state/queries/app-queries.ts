@@ -80,7 +80,7 @@ export function snapshotScopeOf(
   const { name, revision } = requireSnapshot(group, wanted.name);
   if (revision !== (wanted.revision ?? revision))
     throw new MtError('NO_SUCH_SNAPSHOT', `The snapshot ${name} was replaced during the download`, 'Start again.');
-  return { terms: { ...scopeOf(open).terms, mode: 'fixed', revision } };
+  return { terms: { ...scopeOf(open).terms, mode: 'fixed', revision }, isSnapshot: true };
 }
 
 function mayWrite({ terms: { isWritable, group, user } }: AppPassword): boolean {

@@ -13,7 +13,7 @@ import type { Link, LinkTerms } from '../model/gateway-records.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { lossesOf } from '../tree/link-losses.ts';
-import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { narrowScope, pathsOf, recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import { GuestView } from './guest-view.ts';
 import type { ContentParams } from './locating.ts';
 import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
@@ -26,6 +26,8 @@ export interface LinkScope {
     LinkTerms,
     'id' | 'group' | 'maker' | 'fingerprint' | 'mode' | 'path' | 'isDirectory' | 'revision'
   >;
+  /** Its listings are complete, or fail. */
+  readonly isSnapshot?: boolean;
 }
 
 /** Returns the group's link with this id. @throws MtError NO_SUCH_LINK */
@@ -124,7 +126,31 @@ export function listLinkDirectory(
     { ...params, revision, guest },
     detailsOf(params, servablePiecesOf),
   );
+  if (link.isSnapshot) requireNothingBelowFiles(state, group, { path: params.path, revision }, entries);
   return { revision, entries: entries.map(forVisitors), next };
+}
+
+/**
+ * Throws FORBIDDEN if one of a directory's files has entries below its path, which a walk would miss. Single shares can
+ * create both `a` and `a/b`.
+ */
+function requireNothingBelowFiles(
+  state: State,
+  group: Group,
+  { path, revision }: { readonly path: string; readonly revision: number },
+  rows: readonly PathRow[],
+): void {
+  const window = { since: revision, until: revision };
+  const directory = narrowScope(state, wholeTree(state, group), path, window);
+  for (const file of rows.filter(({ kind }) => kind !== 'directory')) {
+    const below = narrowScope(state, directory, file.path, window);
+    if (below.stays.length === 0) continue;
+    for (const records of pathsOf(state, below, window, '')) {
+      if (stateAt(records, revision) === null) continue;
+      const message = `The snapshot has both a file and a directory named "${file.path}"`;
+      throw new MtError('FORBIDDEN', message, 'Remove one of them, and take a new snapshot.');
+    }
+  }
 }
 
 /**

@@ -5,7 +5,12 @@ import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { payloadOfCommit } from '../../../../../cluster/state/log/commit-payload.ts';
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
 import { ticketBearerStatus } from '../../../../../cluster/state/lookups.ts';
-import { requireAppPassword, scopeOf, statForApp } from '../../../../../cluster/state/queries/app-queries.ts';
+import {
+  requireAppPassword,
+  scopeOf,
+  snapshotScopeOf,
+  statForApp,
+} from '../../../../../cluster/state/queries/app-queries.ts';
 import { listComputers, listOnlyCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
 import { findLinkEntry, linkContent, listLinkDirectory } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
@@ -374,6 +379,21 @@ test('restore_file skips an empty version only if one password wrote it and repl
     ok(world.run('ann', 'restore_file', { ...G, file_name: fileNameOfPath('top/pub/a'), version: null }));
     assert.is(toHex(statForApp(world.state, open(world), 'a').entry!.hash!), toHex(hashOf(restored)));
   }
+});
+
+test("a snapshot's listing fails if a file has entries below its path, and only then", () => {
+  const { world } = team({ path: '', write: false, snapshots: true });
+  const list = (name: string) =>
+    listLinkDirectory(world.state, snapshotScopeOf(open(world), { name }), { path: 'hr', revision: null, from: null });
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 'before' }));
+  ok(world.share('ann', 'g', fileNameOfPath('hr/pay/below')));
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 'after' }));
+
+  assert.is(list('before').entries.length, 1);
+  assert.throws(
+    () => list('after'),
+    (error: unknown) => isMtError(error, 'FORBIDDEN'),
+  );
 });
 
 test.run();
