@@ -12,7 +12,8 @@
 //   member_joined       `member_joined`.
 //   restored            `restored_to`: the time of the backup's last change. Later rows were lost with the restore.
 //   downloaded          `kind` (browser, app or link), `link_id`, `path` and `count`. There is one row for each
-//                       credential, file and hour, with the first address. `snapshot`, if one was read: null like `path`.
+//                       credential, file and hour, with the first address.
+//                       `snapshot`, if one was read. It is null where `path` is.
 //   downloads_counted   The same without `path`, for a credential's downloads beyond DOWNLOADS_NAMED_PER_DAY_MAX rows.
 //
 // A row about a link or a file has `path`, which is null outside the operator's own groups. The flags in `detail` are

@@ -2,6 +2,7 @@
 import { chmodSync, mkdtempSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import type { ComputerRow } from '../../../codec/control/computer-api.ts';
 import { shellBlocks } from '../../containers/guide.ts';
 import { contentOf, Folder, manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, Gateway, LARGE, MIB, runTool, whyNo } from '../../harness/gateway.ts';
@@ -129,6 +130,8 @@ runSideBySide('snapshots for jobs', [
       await a.member.program.stop();
       safety.is(await job.refusal('s/kept/'), 503);
 
+      const { computers } = await b.member.ok<{ computers: ComputerRow[] }>('computers');
+      assert.ok(computers.find(({ computer_id }) => computer_id === job.computer_id)!.last_seen > 0);
       await b.member.ok('computers', '--forget', job.computer_id);
       const ended = await job.visitor.send(`/snapshots/${a.group}/s/`, { headers: basic('', job.password) });
       safety.is(ended.status, 401);
