@@ -164,7 +164,7 @@ export class ControlClient {
     // A method or a field that the other side does not know: two builds of one protocol version.
     if (isMtError(error, 'PROTOCOL') && this.#daemonVersion !== VERSION) {
       return versionError(
-        `mt has version ${VERSION} and the daemon has ${this.#daemonVersion}, and they do not understand each other`,
+        `mt has version ${VERSION} and the daemon has ${this.#daemonVersion}, and they do not understand each other (${error.message})`,
       );
     }
     // Builds between two releases have the same version number.

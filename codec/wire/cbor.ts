@@ -41,14 +41,25 @@ export function decodeCbor<S extends v.GenericSchema>(
  * @throws MtError PROTOCOL naming the first invalid field, but never its value, which may be a secret.
  */
 export function checkSchema<S extends v.GenericSchema>(value: unknown, schema: S, what: string): v.InferOutput<S> {
-  const result = v.safeParse(schema, value, { abortEarly: true });
+  // `message` replaces valibot's default, which quotes the value.
+  const result = v.safeParse(schema, value, { abortEarly: true, message: 'valid' });
   if (result.success) return result.output;
   const issue = result.issues[0];
   const where = v.getDotPath(issue) ?? 'the whole';
-  throw new MtError(
-    'PROTOCOL',
-    `${what}: ${where} should be ${issue.type === 'custom' ? issue.message : (issue.expected ?? issue.type)}`,
-  );
+  throw new MtError('PROTOCOL', `${what}: ${where} is ${problemOf(issue)}`);
+}
+
+function problemOf(issue: v.BaseIssue<unknown>): string {
+  const isAboutKey = issue.path?.at(-1)?.origin === 'key' && issue.type.endsWith('object');
+  if (isAboutKey) return issue.expected === 'never' ? 'unknown' : 'missing';
+  return `malformed: it should be ${expectationOf(issue)}`;
+}
+
+function expectationOf({ type, message, expected }: v.BaseIssue<unknown>): string {
+  if (type === 'check' || type === 'custom') return message;
+  if (type === 'safe_integer') return 'an integer';
+  if (type === 'regex') return `a match for ${expected}`;
+  return type.endsWith('length') ? `of length ${expected}` : (expected ?? type);
 }
 
 /**

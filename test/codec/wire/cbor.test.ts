@@ -202,4 +202,15 @@ test('a leading U+FEFF is kept, with and without the native addon', () => {
   }
 });
 
+test('the error of a check without a message does not repeat the value', () => {
+  const schema = v.strictObject({
+    secret: v.pipe(
+      v.string(),
+      v.check((text) => text === ''),
+    ),
+  });
+  const decode = () => decodeCbor(encodeCbor({ secret: 'sesame' }), schema, 'request');
+  assert.throws(decode, /^request: secret is malformed: it should be valid$/);
+});
+
 test.run();

@@ -56,7 +56,7 @@ test('columns of different lengths, a missing one and a wrong value are refused'
     { name: ['a'], size: ['1'] },
     [],
   ]) {
-    assert.throws(() => sent(wrong), /PROTOCOL|should be/, JSON.stringify(wrong));
+    assert.throws(() => sent(wrong), /is (missing|unknown|malformed)/, JSON.stringify(wrong));
   }
 });
 
