@@ -7,6 +7,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { dictionary } from '@zxcvbn-ts/language-common';
 import { type BuildOptions, build, type PluginBuild } from 'esbuild';
 import { commitOf } from './cli/packaging/commit.ts';
+import { clientDeclarations } from './cli/reference/declarations.ts';
 import { COMMON_PASSWORDS_FILE, commonPasswordsText } from './codec/text/new-password.ts';
 
 /**
@@ -157,6 +158,24 @@ for (const folder of chosen) {
 }
 
 if (chosen.includes('cli')) await buildPage(join(root, 'cli', 'page'), join(root, 'dist', 'web'));
+if (chosen.includes('cli')) await buildClient(join(root, 'dist', 'client'));
+
+/** Builds `mini-torrent/client`: one module that imports only Node's own, and its declarations. */
+async function buildClient(outdir: string): Promise<void> {
+  const { outputFiles } = await build({
+    absWorkingDir: root,
+    entryPoints: ['cli/client/library.ts'],
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node24',
+    alias: COMMAND_LINE.alias,
+    logLevel: 'warning',
+    write: false,
+  });
+  const files = { 'index.js': outputFiles[0]!.contents, 'index.d.ts': Buffer.from(clientDeclarations()) };
+  replaceFiles(outdir, new Map(Object.entries(files)));
+}
 
 /** Both servers serve every file of `outdir`, and let browsers keep those in assets/ (codec/http/page-files.ts). */
 async function buildPage(page: string, outdir: string): Promise<void> {

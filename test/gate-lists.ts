@@ -68,6 +68,7 @@ const LONG = files(
   'cluster/persistence/released-replay',
   'codec/http/zip',
   'daemon/control/server',
+  'daemon/control/files/changes-page',
   'daemon/data-plane',
   'daemon/storage/disk/multi-buffer',
   'daemon/storage/disk/tree/tree',

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { changesSchema } from '../../codec/control/changes-api.ts';
 import { treeProgressSchema } from '../../codec/control/tree-progress.ts';
 import { countSchema } from '../../codec/ids.ts';
 import { fileFields, groupFields } from '../../codec/tracker/logged-commands.ts';
@@ -16,6 +17,7 @@ export const HISTORY_ANSWERS = {
     'Without `--follow`': v.strictObject({ events: v.array(historyEventSchema), history_since: countOrNull }),
     'With `--follow`, each line': historyEventSchema,
   },
+  changes: changesSchema,
   list_versions: resultOf('list_versions'),
   restore_file: {
     'For a file': v.strictObject({ ...fileFields, version: countSchema, ...suspendedLinksField }),

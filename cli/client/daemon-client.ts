@@ -1,6 +1,7 @@
 // One connection to the daemon for a command that runs for long, such as the page's server. It reconnects after the
 // daemon restarts.
 import type { ControlApi } from '../../codec/control/control-api.ts';
+import { MtError } from '../../codec/errors.ts';
 import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';
@@ -25,14 +26,17 @@ export class DaemonClient {
 
   /**
    * Calls one control method, connecting first if needed.
-   * @throws MtError the daemon's error, or DAEMON_UNREACHABLE.
+   * @throws MtError the daemon's error, DAEMON_UNREACHABLE or INTERRUPTED.
    */
   async rpc<M extends ControlMethod>(
     method: M,
     params: Params<ControlApi, M>,
     { signal, onEvent, unbounded = onEvent !== undefined }: DaemonCallOptions<M>,
   ): Promise<Result<ControlApi, M>> {
+    requireNotAborted(signal);
     const client = await this.#client();
+    requireNotAborted(signal);
+
     const timeoutMs = Math.max(this.timeoutMs, isPasswordCall(method, params) ? PASSWORD_CALL_MS_DEFAULT : 0);
     const options = { signal, timeoutMs, unbounded };
     return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
@@ -69,4 +73,9 @@ export class DaemonClient {
     });
     return opening;
   }
+}
+
+/** Keeps a cancelled call from being sent, since the daemon may carry out a change that it has received. */
+function requireNotAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw new MtError('INTERRUPTED', 'Interrupted');
 }

@@ -114,7 +114,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     }
     const bar = new ProgressBar(path, json || quiet || detach);
     const events = new DownloadEvents({ bar, progress, json, warn: (sentence) => this.urgentWarning(sentence) });
-    const common: Omit<Params<ControlApi, 'download_file'>, 'file_name' | 'version'> = {
+    const common: Omit<Params<ControlApi, 'download_subdirectory'>, 'path' | 'is_named'> = {
       group_id,
       destination,
       force,

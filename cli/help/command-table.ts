@@ -75,6 +75,7 @@ const TASKS: Readonly<Record<HelpSection, { readonly title: string; readonly fam
       'web',
       'link',
       'wait',
+      'changes',
       'ignore',
       ['lock unlock list_locks', 'One member at a time edits a file'],
       ['ls list_files', "Lists a group's files"],

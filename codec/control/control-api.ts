@@ -26,6 +26,7 @@ import {
   trackerStatusSchema,
 } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
+import { changesApi } from './changes-api.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
 import { kindFields, versionMethods } from './control-versions.ts';
@@ -268,6 +269,7 @@ export const controlApi = {
     }),
   ),
   ...versionMethods,
+  ...changesApi,
   list_seeders: read(
     fileFields,
     v.strictObject({
@@ -334,10 +336,10 @@ export const controlApi = {
         ...fileFields,
         /** A directory (the file keeps its name) or a file path. */
         destination: pathSchema,
-        force: v.boolean(),
-        detach: v.boolean(),
+        force: v.optional(v.boolean(), false),
+        detach: v.optional(v.boolean(), false),
         /** Fetch only from this user's daemons. */
-        peer: v.nullable(idSchema),
+        peer: v.optional(v.nullable(idSchema), null),
         ...placementFields,
         /** A destination that is up to date is no error. */
         update: v.optional(v.boolean()),

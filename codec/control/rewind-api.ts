@@ -95,7 +95,7 @@ export const rewindApi = {
       {
         ...snapshotFields,
         directory: pathSchema,
-        check: v.boolean(),
+        check: v.optional(v.boolean(), false),
         update: v.optional(v.boolean()),
         force: v.optional(v.boolean()),
         /** Patterns in .gitignore syntax. */

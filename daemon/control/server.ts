@@ -20,6 +20,7 @@ import { operatorHandlers } from './accounts/operator.ts';
 import { secondFactorHandlers } from './accounts/second-factor.ts';
 import { commandHandlers } from './base/commands.ts';
 import type { ControlContext } from './base/context.ts';
+import { changesHandlers } from './files/changes.ts';
 import { fileHandlers } from './files/files.ts';
 import { lockHandlers } from './files/locks.ts';
 import { purgeHandlers } from './files/purge.ts';
@@ -78,6 +79,7 @@ export class ControlServer {
       ...groupHandlers(context),
       ...invitationHandlers(context),
       ...fileHandlers(context),
+      ...changesHandlers(context),
       ...treeHandlers(context),
       ...rewindHandlers(context),
       ...folderHandlers(context),

@@ -15,6 +15,7 @@ import { tus } from '../harness/tus.ts';
 import { until } from '../harness/until.ts';
 import { DavApp } from '../harness/webdav.ts';
 import type { Daemon, World } from '../harness/world.ts';
+import { listClientFields } from './client-fields.ts';
 import { listPageRoutes, samplePageResponses } from './page-routes.ts';
 
 /**
@@ -34,6 +35,7 @@ export async function recordSurface(world: World): Promise<{ lines: string[]; un
   await world.startTracker(1);
   const [ann, bob] = await Promise.all([world.daemon('ann').start(), world.daemon('bob').start()]);
   await surface.readHelp(ann);
+  for (const line of listClientFields(world.bins)) surface.lines.add(line);
   for (const tour of [accounts, files, folders, teams, space, links, programs, server, endings, operator])
     await tour(surface, ann, bob);
   const unvisited = [...surface.commands].filter((name) => !surface.visited.has(name) && !NOT_IN_TOUR.includes(name));
@@ -215,6 +217,7 @@ async function teams(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     'rewind team --to first --dry-run',
     'rewind team --to first --yes',
     'history team',
+    'changes team',
     'remove_snapshot team first',
     'sync team --skip notes',
     'sync team --all',

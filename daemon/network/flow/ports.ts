@@ -4,6 +4,7 @@
 
 import type { KeyObject } from 'node:crypto';
 import type { Duplex } from 'node:stream';
+import type { InferOutput } from 'valibot';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { Address, FileRef } from '../../../codec/ids.ts';
@@ -20,7 +21,7 @@ import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
 import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';
 
-export type DownloadRequest = Params<ControlApi, 'download_file'>;
+export type DownloadRequest = InferOutput<ControlApi['download_file']['params']>;
 export type DownloadResult = Result<ControlApi, 'download_file'>;
 /** A file's metadata, its sources and a ticket, as the trackers return them. */
 export type LocatedFile = Result<TrackerApi, 'locate_file'>;

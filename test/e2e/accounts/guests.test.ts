@@ -289,6 +289,17 @@ runSideBySide('guests', [
       }
       safety.not.match(textOf(await guest.ok('list_seeders', group, 'plan.txt')), 'rival');
 
+      // A cursor is not signed, so a guest can move one back to before the purge.
+      const { cursor } = await guest.ok<{ cursor: string }>('changes', group);
+      const position = { ...JSON.parse(Buffer.from(cursor, 'base64url').toString()), since: 1, needed: 1 };
+      const earlier = Buffer.from(JSON.stringify(position)).toString('base64url');
+      const changes = textOf(await guest.ok('changes', group, '--after', earlier));
+      assert.match(changes, /"reset":false.*plan\.txt/);
+      safety.not.match(changes, 'Staff');
+      await ann.ok('create_group', 'unseen');
+      const unseen = await ann.ok<{ cursor: string }>('changes', 'unseen');
+      await guest.fails('NO_SUCH_GROUP', 'changes', 'unseen', '--after', unseen.cursor, '--follow');
+
       const tracker = scene.world.trackerAddress(1);
       const client = await Member.join({ tracker, address: tracker, user: 'greg', isNew: false });
       const feed = await client.rpc.call('changes', {

@@ -2,7 +2,7 @@
 // readme-lines.test.ts runs that page's `sh` blocks.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { runSideBySide, type Scene, settle } from '../../harness/folders.ts';
@@ -36,10 +36,10 @@ runSideBySide('the recipes', [
     name: 'a command runs after each sync, and finds the files',
     skip: whyNo('bash'),
     async run(scene) {
-      const [a, b] = await scene.pair({ 'plan.txt': 'first' });
+      const [a, b] = await scene.pair({ 'plan.txt': 'first', model: 'model' });
       const shell = shellOf(scene, b.member);
       const log = join(shell.home, 'runs');
-      shell.install('after-sync', `echo "$(cat '${b.path('plan.txt')}')" >> ~/runs`);
+      shell.install('after-sync', `echo "$(cat '${b.path('latest')}' || cat '${b.path('plan.txt')}')" >> ~/runs`);
       const lastRun = () => existsSync(log) && readFileSync(log, 'utf8').trimEnd().split('\n').at(-1);
       const script = shell.start(AFTER_SYNC);
       try {
@@ -47,6 +47,9 @@ runSideBySide('the recipes', [
         a.write({ 'plan.txt': 'second' });
         await settle(a);
         await until('it has run after the edit', () => lastRun() === 'second');
+        symlinkSync('model', a.path('latest'));
+        await settle(a);
+        await until('it has run after a new symlink', () => lastRun() === 'model');
       } finally {
         process.kill(-script.pid!, 'SIGKILL');
         await once(script, 'close');

@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import { sha1Of } from '../../harness/files.ts';
+import { checkClientExamples } from '../../harness/manual-examples.ts';
 import { type Bins, PROJECT } from '../../harness/program.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
@@ -44,7 +45,7 @@ function binsIn(folder: string): Bins {
 
 testOrSkip(
   test,
-  'a global and a local installation from a git URL share a file',
+  'a global and a local installation from a git URL share a file, and the local one has the client',
   spawnSync('git', ['--version']).status === 0 ? null : 'git is needed',
   inWorld(async (world) => {
     const url = commitSources(join(world.dir, 'repository'));
@@ -66,6 +67,8 @@ testOrSkip(
     await ann.ok('upload_file', path, 'lab');
     await bob.ok('download_file', 'lab', 'report', '.');
     safety.is(sha1Of(bob.path('report')), sha1);
+
+    await checkClientExamples(world, project, ann);
   }, 1),
 );
 

@@ -1,0 +1,191 @@
+// What other people's programs use, against real daemons: `mini-torrent/client`, the Python client and `mt changes`.
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { chmodSync, cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../../cli/client/library.ts';
+import type { ChangeRow, Changes } from '../../../codec/control/changes-api.ts';
+import { publicApi } from '../../../codec/control/public-api.ts';
+import { failsWith } from '../../harness/fails-with.ts';
+import { Folder, startFrom } from '../../harness/folders.ts';
+import { checkClientExamples, exampleOf } from '../../harness/manual-examples.ts';
+import { resultOf } from '../../harness/mt.ts';
+import { PROJECT } from '../../harness/program.ts';
+import { unpackRelease } from '../../harness/release.ts';
+import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { type Daemon, World } from '../../harness/world.ts';
+import { listClientFields } from '../../surface/client-fields.ts';
+
+const test = suite('programs');
+const PYTHON = ['python3', '/usr/bin/python3'].find((name) => spawnSync(name, ['-c', 'import cbor2']).status === 0);
+const LAB = { group_id: 'lab' };
+
+const world = new World();
+let ann: Daemon;
+let bob: Daemon;
+let client: ReturnType<typeof connect>;
+
+test.before(async () => {
+  await world.startTrackers();
+  ({ ann, bob } = await world.people('ann', 'bob'));
+  await world.group('lab', ann, bob);
+  await ann.ok('upload_file', ann.file('notes', 5).path, 'lab');
+  client = connect({ socket: bob.socket });
+});
+test.after(async () => {
+  client?.close();
+  await world.close();
+});
+
+test("the manual's examples compile and run with the tarball alone, and a misspelt name does not compile", async () => {
+  // A copy without scripts, because npm would run `prepare`, and so rebuild the programs under the other tests.
+  const source = join(world.dir, 'source');
+  for (const path of ['package.json', 'dist/client'])
+    cpSync(join(PROJECT, path), join(source, path), { recursive: true });
+  const npm = (...words: string[]) => execFileSync('npm', words, { cwd: source, encoding: 'utf8' }).trim();
+  npm('pkg', 'delete', 'scripts');
+  const tarball = join(source, npm('pack', '--silent'));
+
+  const project = join(world.dir, 'project');
+  const installed = join(project, 'node_modules', 'mini-torrent');
+  mkdirSync(installed, { recursive: true });
+  execFileSync('tar', ['xzf', tarball, '--strip-components=1', '-C', installed]);
+  await checkClientExamples(world, project, ann);
+});
+
+testOrSkip(
+  test,
+  "the manual's Python client gets a result and an error",
+  PYTHON ? null : 'Python with cbor2 is needed (install python3-cbor2)',
+  async () => {
+    const script = `${exampleOf('docs/reference/api.md', 'python')}\ncall('stop_share', group_id='lab')`;
+    const env = { ...process.env, MT_SOCKET: bob.socket };
+    const { stdout, stderr } = await resultOf(spawn(PYTHON!, ['-c', script], { env }), '');
+    assert.match(stdout, 'notes 5\n', stderr);
+    assert.match(stderr, 'stop_share request: file_name is missing');
+  },
+);
+
+test('a refused parameter is called missing, unknown or malformed, and its value is not repeated', async () => {
+  const refusals = [
+    ['stop_share', LAB, 'file_name is missing'],
+    ['changes', { ...LAB, cursor: 'x' }, 'cursor is unknown'],
+    ['stop_share', { ...LAB, file_name: 'a/b' }, 'file_name is malformed: it should be a file name'],
+    ['upload_file', { ...LAB, path: 'a' }, 'path is malformed: it should be an absolute path'],
+    ['login', { user_id: 'bob', password: 123456 }, 'password is malformed: it should be string'],
+    ['login', { user_id: 'bob', password: '' }, 'password is malformed: it should be of length >=1'],
+    ['whoami', { timeout_ms: 0.5 }, 'timeout_ms is malformed: it should be an integer'],
+    ['sync', { ...LAB, path: null, selection: { only: [] } }, 'selection.skip is missing'],
+  ] as const;
+  for (const [method, params, problem] of refusals)
+    assert.is((await failsWith('PROTOCOL', client.call(method, params))).message, `${method} request: ${problem}`);
+  await failsWith('INVALID_ARGUMENT', client.call('read_file' as never));
+});
+
+test("the released surface has the public methods' fields, and no other method", () => {
+  const lines = listClientFields(world.bins);
+  assert.ok(lines.includes('client changes.result.changes.locked_by'));
+  assert.equal(
+    lines.filter((line) => !line.includes('.')),
+    Object.keys(publicApi).map((method) => `client ${method}`),
+  );
+});
+
+test('a change that is cancelled before it is sent has no effect', async () => {
+  const stop = new AbortController();
+  const call = client.call('create_group', { group_id: 'late' }, { signal: stop.signal });
+  stop.abort();
+  await failsWith('INTERRUPTED', call);
+  assert.equal(await client.call('create_group', { group_id: 'late' }), {});
+});
+
+test("a listener's exception fails its own call, and a waiting call on that connection continues", async () => {
+  const { cursor } = await bob.ok<Changes>('changes', 'lab');
+  const waiting = client.call('changes', { ...LAB, after: cursor, wait: true });
+  const mistake = new Error('in the listener');
+  const onEvent = () => {
+    throw mistake;
+  };
+  const download = client.call('download_file', { ...LAB, file_name: 'notes', destination: bob.dir }, { onEvent });
+  assert.is(await download.catch((error: unknown) => error), mistake);
+
+  await ann.ok('upload_file', ann.file('next', 5).path, 'lab');
+  assert.is(((await waiting) as Changes).changes[0]!.path, 'next');
+});
+
+test('a folder and a snapshot need only their required parameters', async () => {
+  const group = { group_id: 'own' };
+  const folder = new Folder(bob, 'own');
+  folder.write({ 'data/a.txt': 'a' });
+  await client.call('create_group', { ...group, team: true });
+  await client.call('sync', { ...group, path: folder.root });
+  await client.call('wait_for_folder', group);
+  await client.call('snapshot', { ...group, name: 'first' });
+
+  const copy = new Folder(bob, 'own', bob.path('copy'));
+  await client.call('download_snapshot', { ...group, name: 'first', directory: copy.root });
+  await client.call('download_file', {
+    ...group,
+    file_name: 'data\u2215a.txt',
+    destination: copy.path('b.txt'),
+    update: true,
+  });
+  assert.equal([copy.read('data/a.txt'), copy.read('b.txt')], ['a', 'a']);
+});
+
+test('mt changes refuses a bad cursor, a stranger and an older daemon', async () => {
+  await world.group('closed', ann);
+  const { cursor } = await ann.ok<Changes>('changes', 'closed');
+  await ann.fails('INVALID_ARGUMENT', 'changes', 'lab', '--after', cursor);
+  await ann.fails('INVALID_ARGUMENT', 'changes', 'lab', '--after', 'r71', '--follow');
+  await bob.fails('NOT_MEMBER', 'changes', 'closed', '--after', cursor);
+
+  const old = await startFrom(world, unpackRelease('0.8.0', world.dir), world.daemon('old'));
+  await old.fails('DAEMON_VERSION', 'changes', 'lab');
+  const newer = connect({ socket: old.socket });
+  const { message } = await failsWith('DAEMON_VERSION', newer.call('list_files', {}).finally(newer.close));
+  assert.match(message, 'group_id');
+});
+
+test("mt changes --follow continues without a reset through a failover and its daemon's restart", async () => {
+  await ann.ok('create_group', 'team', '--team');
+  await bob.ok('join_group', 'team');
+  await ann.ok('accept_request', 'team', 'bob');
+  const folder = await new Folder(ann, 'team').sync();
+  await folder.ok('ignore', '.env');
+  const follower = world.spawn('mt', world.bins.mt, ['changes', 'team', '--follow', '--json', '--socket', bob.socket]);
+  const answers = (): Changes[] =>
+    follower.stdout
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line));
+  const untilRow = async (what: string, matches: (row: ChangeRow) => boolean) => {
+    await folder.ok('wait');
+    await until(what, () => answers().some(({ changes }) => changes.some(matches)));
+  };
+
+  folder.write({ model: 'weights', '.env': 'secret' });
+  await untilRow('the file', ({ path }) => path === 'model');
+  await world.killLeader(ann);
+  symlinkSync('model', folder.path('latest'));
+  await untilRow('the symlink', ({ target }) => target === 'model');
+  await bob.program.stop();
+  chmodSync(folder.path('model'), 0o755);
+  await bob.start();
+  await untilRow('the mode', ({ executable }) => executable);
+  await folder.ok('lock', 'model');
+  await untilRow('the lock', ({ locked_by }) => locked_by === 'ann');
+
+  for (const { reset, changes } of answers().slice(1)) assert.ok(!reset && changes.length > 0, follower.stdout);
+  safety.not.match(follower.stdout, '.env');
+  assert.match((await bob.mt('changes', 'team')).stdout, /^file +model \(executable\) \(locked by ann\)$/m);
+  assert.equal(await client.call('whoami'), { user_id: 'bob' }, 'the client reconnects too');
+
+  await ann.ok('remove_member', 'team', 'bob');
+  safety.is((await follower.exit()).code, 5);
+});
+
+test.run();
