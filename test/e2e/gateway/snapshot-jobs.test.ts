@@ -127,6 +127,8 @@ runSideBySide('snapshots for jobs', [
       a.write({ 'lost/b': 'overwritten' });
       await settle(a);
       for (const path of ['s/', 's/lost/b']) safety.is(await job.refusal(path), 410, path);
+      const lost = await job.visitor.send(`/snapshots/${a.group}/s/`, { headers: basic('', job.password) });
+      assert.match(lost.text, 'No computer has "lost/b"');
       await a.member.program.stop();
       safety.is(await job.refusal('s/kept/'), 503);
 
