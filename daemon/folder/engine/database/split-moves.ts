@@ -47,8 +47,17 @@ export function halvesOf(row: Row, { from, to, side, revision }: Split): { left:
  * The table of split moves. Each is stored under both of its paths. Invariant: none of these paths is below another.
  */
 export class SplitMoves extends PathRecords<Split> {
+  /** Caches at least the directories that have a split below them, for the map `of`, which a reload replaces. */
+  #above: { readonly of: ReadonlyMap<string, Split>; readonly directories: Set<string> } | null = null;
+
   constructor(db: FolderDb) {
     super(db, 'split');
+  }
+
+  override set(path: string, split: Split): void {
+    if (this.all.size === 0) this.#above = null;
+    super.set(path, split);
+    if (this.#above) addAncestors(this.#above.directories, path);
   }
 
   /** Returns the split whose old or new path is this directory, or above it. */
@@ -62,6 +71,20 @@ export class SplitMoves extends PathRecords<Split> {
   touching(directory: string): Split[] {
     const around = this.around(directory);
     if (around) return [around];
+    if (!this.#mayHaveBelow(directory)) return [];
     return [...this.all].flatMap(([path, split]) => (directory === '' || isBelow(path, directory) ? split : []));
   }
+
+  /** Saves `touching` the search of all splits, which would be quadratic when many directories have moved. */
+  #mayHaveBelow(directory: string): boolean {
+    if (this.#above?.of !== this.all) {
+      this.#above = { of: this.all, directories: new Set(['']) };
+      for (const path of this.all.keys()) addAncestors(this.#above.directories, path);
+    }
+    return this.#above.directories.has(directory);
+  }
+}
+
+function addAncestors(directories: Set<string>, path: string): void {
+  for (let above = parentOf(path); above !== ''; above = parentOf(above)) directories.add(above);
 }

@@ -18,6 +18,7 @@ import {
 } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
 import { isLegalChange, PENDING, UNDER_WAY, UNPUBLISHED } from '../../core/states.ts';
+import { Arrivals } from './arrivals.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import { KeyCache } from './key-cache.ts';
@@ -109,7 +110,7 @@ export class Trees implements TreeView {
   #hasNoProblem = false;
   /** The last result of `totals`, with SQLite's count of written rows at that time. */
   #totals: { writeCount: number; result: { files: number; bytes: number } } | null = null;
-  #arrivals: Set<string> | null = null;
+  #arrivals: Arrivals | null = null;
   /** No directory at or above this path has a problem to decide again. */
   #reviewedDirectory = '';
   #cache = new Map<string, Row>();
@@ -129,14 +130,11 @@ export class Trees implements TreeView {
     });
   }
 
-  /**
-   * The paths at which the disk or the group has a new directory, which may have been moved there. The caller deletes
-   * those that were not.
-   */
-  get arrivals(): Set<string> {
+  /** The new directories. The caller deletes those that were not moved. */
+  get arrivals(): Arrivals {
     const query = `SELECT ${PATH} FROM entries WHERE state <> 'synced' AND base IS NULL
       AND (local ->> 0 = 'directory' OR remote ->> 0 IN ('directory', 'bundle'))`;
-    this.#arrivals ??= new Set(this.#prepare(query).pluck().all() as string[]);
+    this.#arrivals ??= new Arrivals(this.#prepare(query).pluck().all() as string[]);
     return this.#arrivals;
   }
 
@@ -688,7 +686,7 @@ export class Trees implements TreeView {
     const found = this.#splitAt(row.path);
     if (found) this.#writeOut(found.plain, found.split);
     // A new plain row would be mistaken for one that has moved.
-    if (this.#splits.all.size > 0 && isPlain(row))
+    if (this.#splits.all.size > 0 && isPlain(row) && this.#splits.around(parentOf(row.path)))
       this.expand(parentOf(row.path), ({ from }) => !isBelow(row.path, from));
     if (isStored(before) && !isLegalChange(before.state, row.state))
       this.#onBug(new Error(`${row.path} changes from ${before.state} to ${row.state}`));

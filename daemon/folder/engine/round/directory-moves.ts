@@ -33,6 +33,8 @@ export class DirectoryMoves {
   readonly #guard: Guard;
   /** The trees' `changeCount` after the last run. A refused move is not sent again until that has risen. */
   #ranAt = -1;
+  /** The arrivals that are left from a search that queued a move of the user's, the next one last. */
+  #untried: string[] = [];
 
   constructor(space: Workspace, guard: Guard) {
     this.#space = space;
@@ -50,12 +52,12 @@ export class DirectoryMoves {
     // One move may free the name that another one needs.
     while (outcome === 'moved') {
       later.clear();
-      outcome = await this.#search(stepper, later, (row) => this.#followGroup(row, stepper));
-      if (outcome === 'none') outcome = await this.#search(stepper, later, (row) => this.#followUser(row, stepper));
+      outcome = await this.#searchGroupMoves(stepper, later);
+      if (outcome === 'none') outcome = await this.#searchUserMoves(stepper, later);
     }
     this.#ranAt = trees.changeCount;
     if (outcome === 'queued') return true;
-    for (const path of trees.arrivals) if (!later.has(path)) trees.arrivals.delete(path);
+    for (const path of trees.arrivals.all) if (!later.has(path)) trees.arrivals.delete(path);
     return false;
   }
 
@@ -70,14 +72,52 @@ export class DirectoryMoves {
     return isStuck;
   }
 
+  async #searchGroupMoves(stepper: Stepper, later: Set<string>): Promise<Outcome> {
+    const { trees, clock } = this.#space;
+    const { arrivals } = trees;
+    for (const path of arrivals.remote) {
+      if (clock.isSliceOver()) await stepper.pause();
+      const { local, remote } = trees.get(path);
+      if (local || !remote) arrivals.remote.delete(path);
+    }
+    const paths = arrivals.withAncestors(arrivals.remote);
+    return await this.#search(paths, stepper, later, (row) => this.#followGroup(row, stepper));
+  }
+
   /**
-   * Tries `follow` on each newly arrived directory, parents first.
+   * Each move of the user's takes a round, so the search continues where it has stopped, instead of reading every
+   * arrival again. Only a search of all of them shows that no move is left.
+   */
+  async #searchUserMoves(stepper: Stepper, later: Set<string>): Promise<Outcome> {
+    const { arrivals } = this.#space.trees;
+    const follow = (row: Row): Outcome => this.#followUser(row, stepper);
+    while (this.#untried.length > 0) {
+      // An ancestor may have arrived meanwhile, and moves first.
+      const paths = arrivals.withAncestors([this.#untried.pop()!]);
+      const outcome = await this.#search(paths, stepper, later, follow);
+      if (outcome !== 'none') return outcome;
+    }
+
+    const paths = [...arrivals.all].sort();
+    const outcome = await this.#search(paths, stepper, later, follow);
+    if (outcome === 'queued') this.#untried = paths.reverse();
+    return outcome;
+  }
+
+  /**
+   * Tries `follow` on newly arrived directories.
+   * @param paths parents first.
    * @param later collects the paths with that outcome, and those below them.
    */
-  async #search(stepper: Stepper, later: Set<string>, follow: (row: Row) => Outcome): Promise<Outcome> {
+  async #search(
+    paths: readonly string[],
+    stepper: Stepper,
+    later: Set<string>,
+    follow: (row: Row) => Outcome,
+  ): Promise<Outcome> {
     const { trees, clock } = this.#space;
     let hasMoved = false;
-    for (const path of [...trees.arrivals].sort()) {
+    for (const path of paths) {
       if (clock.isSliceOver()) await stepper.pause();
       const row = trees.get(path);
       if (row.base || (row.state !== 'dirty' && !WAITING.includes(row.state))) continue;
