@@ -7,7 +7,7 @@
 
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
@@ -192,6 +192,12 @@ export class RealDisk implements Disk {
 
   list(path: string): string[] {
     return fs.readdirSync(this.#descentFor(path).directory(path));
+  }
+
+  listedName(path: string): string | null {
+    // On macOS and Windows, the native realpath has the stored case. Linux repeats the given one, and a share may cache.
+    if (HAS_PROC_FD || !this.#isLocal || this.hasMounts) return null;
+    return orNull(() => basename(fs.realpathSync.native(this.#at(path))));
   }
 
   read(path: string): Uint8Array {

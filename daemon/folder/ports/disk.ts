@@ -85,6 +85,11 @@ export interface Disk {
   /** Returns an entry's metadata, or null if nothing is there. */
   stat(path: string): Stat | null;
   list(path: string): string[];
+  /**
+   * Returns the name under which a directory is listed, in whatever case the path has it. null: only a listing of its
+   * parent shows that. It never fails.
+   */
+  listedName(path: string): string | null;
   read(path: string): Uint8Array;
   readSymlink(path: string): string;
   space(): DiskSpace;

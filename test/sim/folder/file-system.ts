@@ -208,6 +208,11 @@ export class FileSystem {
     for (const [index, node] of nodes.entries()) node.inode = numbers[index]!;
   }
 
+  /** Returns the last name of a path as its directory lists it. */
+  listedName(path: string): string | null {
+    return this.find(path) ? this.#spelling(...this.#place(path)) : null;
+  }
+
   #spelling(directory: Node, typed: string): string {
     const name = this.stored(typed);
     if (!this.ignoresCase || directory.children.has(name)) return name;

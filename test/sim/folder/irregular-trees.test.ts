@@ -1,9 +1,9 @@
 // Ten times the files take ten times the work, also in the trees that people have: names in any script, one flat
 // directory, deep nesting, and many equal files.
-import { createHash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parentOf } from '../../../codec/group-path.ts';
+import { SHAPES, type Shape } from '../../harness/tree-shapes.ts';
 import { type Desk, scripted } from './script.ts';
 import { sh } from './shell.ts';
 import { countReads, type Reads } from './work-counts.ts';
@@ -16,27 +16,12 @@ const SLACK = { factor: 1.3, count: 50 };
 /** The engine drops its cached checks whenever it pauses, which it does here after this many steps. */
 const STEPS_PER_SLICE = 20;
 
-interface Shape {
-  readonly pathOf: (index: number) => string;
-  /** The content of every file. By default, each has its own. */
-  readonly text?: string;
-  /** The counts that are known to grow faster. */
-  readonly quadratic?: RegExp;
-}
-
-const SHAPES: Record<string, Shape> = {
-  'accented names in one directory': { pathOf: (index) => `Müller-${index}.pdf` },
-  'Korean names in one directory': { pathOf: (index) => `보고서-${index}.pdf` },
-  'Chinese names in one directory': { pathOf: (index) => `报告${String.fromCodePoint(0x4e00 + index)}.pdf` },
-  'random ids in one directory': { pathOf: (index) => createHash('sha1').update(`${index}`).digest('base64url') },
-  'an accented directory for each file': {
-    pathOf: (index) => `Société-${index}/contrat.pdf`,
-    // Each moved directory takes a round, which reads the rows of all the others (directory-moves.ts).
-    quadratic: /^the rename of each entry: (statements|rows)$/,
-  },
-  'deep nesting': { pathOf: (index) => `${Math.floor(index / 10)}/${'层/'.repeat(2 * (index % 10))}file` },
-  'equal files': { pathOf: (index) => `copy-${index}`, text: 'the same' },
-};
+const CASES = [
+  ...Object.keys(SHAPES).map((title) => ({ title, ignoresCase: false })),
+  { title: 'random ids in one directory', ignoresCase: true },
+  { title: 'accented names in one directory', ignoresCase: true },
+  { title: 'an accented directory for each file', ignoresCase: true },
+];
 
 function write(desk: Desk, { pathOf, text }: Shape, count: number): void {
   for (let index = 0; index < count; index++) {
@@ -47,7 +32,7 @@ function write(desk: Desk, { pathOf, text }: Shape, count: number): void {
 }
 
 /** Counts the reads of each step in the life of a tree. */
-async function readsOf(shape: Shape, count: number): Promise<Map<string, Reads>> {
+async function readsOf(shape: Shape, count: number, ignoresCase: boolean): Promise<Map<string, Reads>> {
   const names = [...new Set(Array.from({ length: count }, (_, index) => shape.pathOf(index).split('/')[0]!))];
   const half = names.filter((_, index) => index % 2 === 0);
   const steps: Record<string, (desk: Desk) => void> = {
@@ -60,7 +45,10 @@ async function readsOf(shape: Shape, count: number): Promise<Map<string, Reads>>
 
   const reads = new Map<string, Reads>();
   await scripted({ readme: 'text' }, async ({ sim, ann, bob }) => {
-    for (const { computer } of [ann, bob]) computer.stepsPerSlice = STEPS_PER_SLICE;
+    for (const { computer } of [ann, bob]) {
+      computer.stepsPerSlice = STEPS_PER_SLICE;
+      computer.fs.ignoresCase = ignoresCase;
+    }
     ann.computer.command((engine) => engine.guard('off'));
     await sim.rest();
 
@@ -74,15 +62,16 @@ async function readsOf(shape: Shape, count: number): Promise<Map<string, Reads>>
   return reads;
 }
 
-for (const [title, shape] of Object.entries(SHAPES)) {
-  test(`with ${title}, the work of a sync, renames and deletions is linear`, async () => {
-    const small = await readsOf(shape, SMALL_COUNT);
-    const large = await readsOf(shape, SMALL_COUNT * FACTOR);
+for (const { title, ignoresCase } of CASES) {
+  const shape = SHAPES[title]!;
+  const disks = ignoresCase ? ' on disks that ignore case' : '';
+  test(`with ${title}${disks}, the work of a sync, renames and deletions is linear`, async () => {
+    const small = await readsOf(shape, SMALL_COUNT, ignoresCase);
+    const large = await readsOf(shape, SMALL_COUNT * FACTOR, ignoresCase);
 
     const grown: string[] = [];
     for (const [step, reads] of large) {
       for (const [kind, count] of Object.entries(reads)) {
-        if (shape.quadratic?.test(`${step}: ${kind}`)) continue;
         const before = small.get(step)![kind as keyof Reads];
         if (count > before * FACTOR * SLACK.factor + SLACK.count)
           grown.push(`${step}: from ${before} to ${count} ${kind}`);

@@ -91,6 +91,10 @@ export class SimDisk implements Disk {
     return [...children.keys()];
   }
 
+  listedName(path: string) {
+    return this.#fs.listedName(path);
+  }
+
   read(path: string) {
     const { text, isUnreadable } = this.#require(path, 'file');
     if (isUnreadable) throw errno('EACCES', path);

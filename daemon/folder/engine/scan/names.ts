@@ -23,16 +23,19 @@ export function needsListing(disk: Disk, directory: string, name: string): boole
 }
 
 /**
- * Reports whether `stat` may have found this name's entry under another name, apart from its Unicode form. It probes
+ * Reports whether `stat` may have found this directory under another name, apart from its Unicode form. It probes
  * the other case of one letter, and prefers an ASCII one, since some disks fold no others.
  */
 export function mayBeAlias(disk: Disk, directory: string, name: string): boolean {
   if (MAY_BE_ALIAS.test(name)) return true;
   const letter = (/[a-z]/i.exec(name) ?? /\p{Changes_When_Casemapped}/u.exec(name))?.[0];
   if (letter === undefined) return false;
+  if (!FOLDED_EVERYWHERE.test(letter)) return true;
 
   const other = letter === letter.toUpperCase() ? letter.toLowerCase() : letter.toUpperCase();
-  return !FOLDED_EVERYWHERE.test(letter) || disk.stat(join(directory, name.replace(letter, other))) !== null;
+  const probe = join(directory, name.replace(letter, other));
+  // The other case is looked up, so that a system that only repeats the given name confirms nothing.
+  return disk.stat(probe) !== null && disk.listedName(probe)?.normalize() !== name.normalize();
 }
 
 /** Reports whether two targets of a symlink differ at most in Unicode normalisation. */

@@ -12,11 +12,16 @@ const FOLDS_ASCII = (name: string) => name.replace(/[A-Z]/g, (letter) => letter.
 const FOLDS_ALL = (name: string) => name.toLowerCase();
 
 /** Checks a row in a root that has got one more name since it was last listed. */
-function check(row: { path: string; local: object | null }, onDisk: string, { fold = EXACT, otherCount = 100 } = {}) {
+function check(
+  row: { path: string; local: object | null },
+  onDisk: string,
+  { fold = EXACT, otherCount = 100, knowsCase = false } = {},
+) {
   const names = Array.from({ length: otherCount }, (_, index) => `${index}`);
   let listingCount = 0;
   const disk = {
     stat: (path: string) => (names.map(fold).includes(fold(path)) ? DIRECTORY : null),
+    listedName: (path: string) => (knowsCase ? names.find((name) => fold(name) === fold(path)) : path),
     volumeOf: () => '',
     list() {
       listingCount++;
@@ -52,6 +57,13 @@ test("a change of a directory's case is noticed on a disk that ignores case", ()
   assert.is(check({ path: 'Été', local: DIRECTORY }, 'ÉTé', { fold: FOLDS_ASCII }), 'stale');
   assert.is(check({ path: 'Отчёт', local: DIRECTORY }, 'ОТЧЁТ', { fold: FOLDS_ALL }), 'stale');
   assert.is(check({ path: 'ßä', local: DIRECTORY }, 'ßÄ', { fold: FOLDS_ALL }), 'stale');
+});
+
+test('on a disk that ignores case, the stored name replaces the listing if the system reports it', () => {
+  const row = { path: 'Reports', local: DIRECTORY };
+  assert.is(check(row, 'Reports', { fold: FOLDS_ALL, knowsCase: true }), 'probed');
+  assert.is(check(row, 'REPORTS', { fold: FOLDS_ALL, knowsCase: true }), 'stale');
+  assert.is(check(row, 'Reports', { fold: FOLDS_ALL }), 'listed');
 });
 
 test.run();
