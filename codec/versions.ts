@@ -11,7 +11,7 @@
 //   0.7.0     1 to 8     7           15
 //   0.8.0     1 to 9     8           15
 //
-// Each folder's database has a version of its own: 5 in release 0.7.0, and 6 in 0.8.0.
+// Each folder's database has a version of its own: 5 in release 0.7.0, 6 in 0.8.0, and 7 in 0.9.0.
 
 /**
  * The newest log rules that this program knows. A cluster follows rules N once every member knows them

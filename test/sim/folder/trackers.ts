@@ -54,6 +54,8 @@ function forgetEarlierVersions(state: State, groupId: string): void {
 }
 
 export class Trackers {
+  /** The rows in a page of the feed. A folder checkpoints every few pages, so small ones multiply its writes. */
+  pageRows = PAGE_ROWS;
   readonly world = World.ofToday();
   /** Commits whose sender has given up, and that may still arrive. */
   readonly late: (() => void)[] = [];
@@ -347,7 +349,7 @@ export class Trackers {
   }
 
   #page(computer: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
-    const page = this.#changes(computer.name, position, PAGE_ROWS);
+    const page = this.#changes(computer.name, position, this.pageRows);
     this.#sim.guests.onPage(computer, page);
     return { ...page, epoch: tokenOf(`epoch ${this.#epoch}`) };
   }

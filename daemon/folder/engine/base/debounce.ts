@@ -13,6 +13,12 @@ export const DEBOUNCE_MS = 2_000;
  * need the full debounce.
  */
 const GRACE_MS = 100;
+/**
+ * While at least BULK_PATHS_MIN paths wait, as during a copy, they are released this often. Each release becomes a
+ * commit, and a small commit rewrites a page of each index for every file.
+ */
+const BULK_INTERVAL_MS = 1_000;
+const BULK_PATHS_MIN = 64;
 /** After this time a file that keeps changing is reported, and a deletion stops waiting for further deletions. */
 const WAIT_MS_MAX = 30_000;
 /**
@@ -64,6 +70,8 @@ export class Debounce {
   /** When the latest change was made whose debounce has ended. */
   #lastChangeMs = Number.NEGATIVE_INFINITY;
   #nextDueMs = Number.POSITIVE_INFINITY;
+  /** The end of the pause between two releases of a bulk change. */
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -71,7 +79,7 @@ export class Debounce {
 
   /** When the next path is due, on the monotonic clock. The value may be too early. */
   get nextDueMs(): number {
-    return this.#nextDueMs;
+    return Math.max(this.#nextDueMs, this.#pausedUntilMs);
   }
 
   /** When `releaseLone` is to be called. */
@@ -188,14 +196,23 @@ export class Debounce {
    */
   due(): string[] {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs < this.#nextDueMs) return [];
+    if (nowMs < this.nextDueMs) return [];
+
     const paths: string[] = [];
+    const laterMs: number[] = [];
     this.#nextDueMs = Number.POSITIVE_INFINITY;
     for (const [path, pending] of this.#pending) {
       const dueMs = scanAtMs(pending);
       const isDue = dueMs <= nowMs + GRACE_MS;
       if (isDue) paths.push(path);
+      else if (pending.pollAtMs === undefined) laterMs.push(dueMs);
       this.#nextDueMs = Math.min(this.#nextDueMs, isDue ? nowMs + DEBOUNCE_MS : dueMs);
+    }
+
+    if (laterMs.length >= BULK_PATHS_MIN) {
+      // The last path is not delayed, so the change as a whole is released no later.
+      const lastDueMs = laterMs.reduce((a, b) => Math.max(a, b));
+      this.#pausedUntilMs = Math.min(nowMs + BULK_INTERVAL_MS, lastDueMs);
     }
     return paths;
   }

@@ -98,6 +98,18 @@ function packRemote(r: Remote): RemoteTuple {
   return tuple;
 }
 
+/** Encodes a base. Its entries nearly always have the same hash, which is a fifth of a row, so that is stored once. */
+function encodeBase({ local, remote }: Base): string {
+  const [kind, content, ...rest] = packRemote(remote);
+  return JSON.stringify([packLocal(local), [kind, content === local.content ? null : content, ...rest]]);
+}
+
+function decodeBase(text: string): Base {
+  const [local, remote] = JSON.parse(text) as [LocalTuple, RemoteTuple];
+  remote[1] ??= local[1];
+  return { local: unpackLocal(local), remote: unpackRemote(remote) };
+}
+
 function unpackRemote(tuple: RemoteTuple): Remote {
   const [kind, content, revision, id, began, version, size, mtimeMs, executable, publisher, fallbackTo] = tuple;
   const remote = {
@@ -130,11 +142,7 @@ export function inTableOrder(paths: readonly string[]): string[] {
 }
 
 export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: StoredRow): Row {
-  let base: Base | null = null;
-  if (baseText) {
-    const pair = JSON.parse(baseText) as [LocalTuple, RemoteTuple];
-    base = { local: unpackLocal(pair[0]), remote: unpackRemote(pair[1]) };
-  }
+  const base = baseText ? decodeBase(baseText) : null;
   return {
     path: join(parent, name),
     base,
@@ -150,7 +158,7 @@ export function decodeRow([parent, name, state, baseText, local, remote, marks, 
 const COLUMNS: Readonly<Record<string, Column>> = {
   state: { encode: ({ state }) => state },
   base: {
-    encode: ({ base }) => base && JSON.stringify([packLocal(base.local), packRemote(base.remote)]),
+    encode: ({ base }) => base && encodeBase(base),
     isEqual: (a, b) => a.base === b.base,
   },
   local: {

@@ -182,6 +182,8 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_4),
   (sql) => sql.exec(VERSION_5),
   (sql) => sql.exec(VERSION_6),
+  // Version 7 only bars earlier releases, which cannot read a base that has its hash once (row-codec.ts).
+  () => {},
 ];
 
 /**
