@@ -117,6 +117,7 @@ const LONG = files(
   'sim/folder/wait-races',
   'sim/folder/whole-move',
   'sim/folder/irregular-trees',
+  'sim/folder/file-costs',
   'sim/folder/work-growth',
   'sim/keeper/keepers',
   'soak/cluster/plant',
@@ -154,6 +155,7 @@ const RELEASE = files(
   'e2e/transfers/transfer-limits',
   'e2e/transfers/transfer-reasons',
   'e2e/transfers/transfer-sharing',
+  'e2e/transfers/tree-growth',
   'sim/swarm/swarm',
   'set-ups/set-ups',
 );
