@@ -1,10 +1,10 @@
 // What an ordinary day costs a firm: a server and two laptops with one large folder, a month's edits in its history,
 // and a page open on one laptop. Then the same for three Syncthing devices, if that is installed. Linux only.
 //
-//   npm run bench -- firm [--files 100000] [--idle 60] [--settle 100] [--only ours|syncthing]
+//   npm run bench -- firm [--files 100000] [--idle 60] [--settle 100] [--only ours|syncthing] [--brief]
 //
 // The month's edits are made at once, since only their number matters. The second laptop has the files on its disk
-// before it joins.
+// before it joins. --brief opens no page, and ends after the edits.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ import { Desktop, desktopRefusal } from '../harness/desktop.ts';
 import { type Computer, onLoopback, ownMemoryMiB, withComputers } from '../harness/server.ts';
 import { until } from '../harness/until.ts';
 import type { World } from '../harness/world.ts';
-import { memoryOf, processorMsOf } from './process-costs.ts';
+import { diskWritesMiB, memoryOf, processorMsOf } from './process-costs.ts';
 import { median } from './side-by-side.ts';
 import { Syncthing } from './syncthing.ts';
 
@@ -32,6 +32,7 @@ const { values: flags } = parseArgs({
     // Links between peers stay open for 90 s after a transfer.
     settle: { type: 'string', default: '100' },
     only: { type: 'string' },
+    brief: { type: 'boolean', default: false },
   },
 });
 const FILES = Number(flags.files);
@@ -75,10 +76,6 @@ function writeFiles(folder: string, version: number, step = 1): number[] {
   return indexes;
 }
 
-function writtenMiB(pid: number): number {
-  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]) / MIB;
-}
-
 /** What the open TCP connections of these processes have sent or received, with headers. */
 function trafficBytes(pids: readonly number[], direction: 'sent' | 'received'): number {
   const segments = direction === 'sent' ? 'segs_out' : 'segs_in';
@@ -91,11 +88,11 @@ function trafficBytes(pids: readonly number[], direction: 'sent' | 'received'): 
 
 async function measure(what: string, processes: Processes, work: () => Promise<unknown>): Promise<void> {
   const beganMs = performance.now();
-  const before = [...processes.values()].map((pid) => ({ cpuMs: processorMsOf(pid), mib: writtenMiB(pid) }));
+  const before = [...processes.values()].map((pid) => ({ cpuMs: processorMsOf(pid), mib: diskWritesMiB(pid) }));
   await work();
   const costs = [...processes].map(([name, pid], at) => {
     const cpuSeconds = (processorMsOf(pid) - before[at]!.cpuMs) / 1_000;
-    return `${name} ${cpuSeconds.toFixed(2)} CPU s, ${(writtenMiB(pid) - before[at]!.mib).toFixed(1)} MiB written`;
+    return `${name} ${cpuSeconds.toFixed(2)} CPU s, ${(diskWritesMiB(pid) - before[at]!.mib).toFixed(1)} MiB written`;
   });
   print(what, [`${((performance.now() - beganMs) / 1_000).toFixed(1)} s`, ...costs].join('; '));
 }
@@ -240,6 +237,7 @@ async function ours(add: (name: string) => Computer, world: World): Promise<void
   const joinWith = (laptop: Computer) => runLong(laptop, 'sync', 'firm', 'Firm', '--quiet').then(() => done(laptop));
   await measure(`publishing ${FILES} files`, processes, () => joinWith(ann));
   await measure('joining with the files on disk', processes, () => joinWith(bob));
+  if (flags.brief) return await measureEdits(ann.path('Firm'), bob.path('Firm'), processes);
 
   const desktop = desktopRefusal() === null ? await Desktop.start(world.dir) : null;
   try {
@@ -303,6 +301,7 @@ async function syncthing(world: World): Promise<void> {
     await measure(`publishing ${FILES} files`, processes, () => joinWith(ann));
     await measure('joining with the files on disk', processes, () => joinWith(bob));
     await measureEdits(ann.folder, bob.folder, processes);
+    if (flags.brief) return;
     await measureRest(processes, [...processes.values()]);
     printMemory(processes, null);
   } finally {

@@ -6,13 +6,12 @@
 //
 // `sync`: a first sync, single edits, and the page's poll without and with ignored files in one directory.
 // `join`: what a laptop writes when it joins with the files on its disk.
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { DaemonClient } from '../../cli/client/daemon-client.ts';
 import { Folder } from '../harness/folders.ts';
 import { until } from '../harness/until.ts';
-import { processorMsOf } from './process-costs.ts';
+import { diskWritesMiB, IDLE_COLLECTION_MS, processorMsOf } from './process-costs.ts';
 import { median, ourPair } from './side-by-side.ts';
 
 const { values } = parseArgs({
@@ -28,8 +27,6 @@ const EDITS = 6;
 const POLLS = 30;
 /** Longer than the time within which changes count as a burst. */
 const PAUSE_MS = 3_000;
-/** Long enough for the processes to return their memory, which would otherwise count for the edits. */
-const REST_MS = 20_000;
 
 type Figures = Record<string, number>;
 
@@ -77,7 +74,7 @@ async function measureSync(a: Folder, b: Folder, pids: readonly number[], hasPol
     await rest(b);
     await sleep(PAUSE_MS);
   });
-  const restMs = await cpuMsOf(pids, () => sleep(REST_MS));
+  const restMs = await cpuMsOf(pids, () => sleep(IDLE_COLLECTION_MS));
   const editsMs = await cpuMsOf(pids, async () => {
     for (const path of Object.keys(FILES).slice(0, EDITS)) {
       a.write({ [path]: `edited ${path}` });
@@ -103,8 +100,7 @@ async function measureJoin(a: Folder, b: Folder): Promise<Figures> {
   await rest(await a.sync());
   b.write(FILES);
   const cpuMs = await cpuMsOf([pid], async () => rest(await b.sync('--yes')));
-  const bytes = Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
-  return { 'written, MiB': bytes / 2 ** 20, 'CPU s': cpuMs / 1_000 };
+  return { 'written, MiB': diskWritesMiB(pid), 'CPU s': cpuMs / 1_000 };
 }
 
 const columns: Record<string, Figures[]> = {};

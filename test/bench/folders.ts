@@ -29,6 +29,7 @@ import type { Relay } from '../harness/relay.ts';
 import { until } from '../harness/until.ts';
 import type { Daemon } from '../harness/world.ts';
 import { type Edit, editSmallFile, editsOfLargeFile, writeBeside } from './edits.ts';
+import { IDLE_COLLECTION_MS } from './process-costs.ts';
 import { median, ourPair, syncthingPair } from './side-by-side.ts';
 import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
@@ -153,6 +154,11 @@ async function untilIdle(side: Side): Promise<void> {
   }
 }
 
+/** Waits for the garbage collection that follows our processes' work, which costs more than an edit. */
+async function untilCollected({ trackers }: Side): Promise<void> {
+  if (trackers.length > 0) await sleep(IDLE_COLLECTION_MS);
+}
+
 /** @param countedMs CPU time is counted for at least this long after the change has arrived. */
 async function timed(side: Side, change: () => unknown, isThere: () => boolean, countedMs = 0): Promise<Figures> {
   const entries = await side.logEntries();
@@ -265,6 +271,7 @@ async function runRound(side: Side): Promise<Round> {
     (path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000,
   )!;
   const hasJoined = hasAll(() => side.folders[2]!, paths.slice(PART_FILES));
+  await untilCollected(side);
   const round: Round = {
     [`first sync of ${FILES} files, two members`]: figures,
     'one small edit': await edit(side, small, editSmallFile),
@@ -340,6 +347,7 @@ async function measureDelay(): Promise<void> {
     };
     try {
       await timed(side, inPlace, isThere);
+      await untilCollected(side);
       columns[name] = [];
       for (let count = 0; count < ROUNDS; count++) {
         const round = {

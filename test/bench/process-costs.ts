@@ -4,12 +4,27 @@ import { readFileSync } from 'node:fs';
 const MIB = 1024 * 1024;
 /** Linux counts a process's time in hundredths of a second. */
 const MS_PER_TICK = 10;
+/**
+ * The rest within which our processes return their memory after work (idle-memory.ts): three checks, since the archive's
+ * collection may keep the second from finding them idle. That garbage collection would count for the next measurement.
+ */
+export const IDLE_COLLECTION_MS = 31_000;
 
 /** In MiB: what the process takes now, and the most that it ever took. */
 export function memoryOf(pid: number): { now: number; most: number } {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   const read = (name: string) => (Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)![1]) * 1024) / MIB;
   return { now: read('VmRSS'), most: read('VmHWM') };
+}
+
+/**
+ * Returns the MiB that the process has caused to be written to disks, in whole pages. Unlike `wchar`, that includes
+ * neither sockets nor pipes. A file system in memory counts nothing.
+ */
+export function diskWritesMiB(pid: number): number {
+  const io = readFileSync(`/proc/${pid}/io`, 'utf8');
+  const read = (name: string): number => Number(new RegExp(`^${name}: (\\d+)`, 'm').exec(io)![1]);
+  return (read('write_bytes') - read('cancelled_write_bytes')) / MIB;
 }
 
 /** What the process has used of all processors so far. */
