@@ -5,7 +5,7 @@ const MIB = 1024 * 1024;
 /** Linux counts a process's time in hundredths of a second. */
 const MS_PER_TICK = 10;
 /**
- * The rest within which our processes return their memory after work (idle-memory.ts): three checks, since the archive's
+ * The rest within which our processes return their memory after work (idle-memory.ts): three checks, as the archive's
  * collection may keep the second from finding them idle. That garbage collection would count for the next measurement.
  */
 export const IDLE_COLLECTION_MS = 31_000;

@@ -195,7 +195,7 @@ export class RealDisk implements Disk {
   }
 
   listedName(path: string): string | null {
-    // On macOS and Windows, the native realpath has the stored case. Linux repeats the given one, and a share may cache.
+    // On macOS and Windows, the native realpath has the stored case. Linux repeats the given one; shares may cache.
     if (HAS_PROC_FD || !this.#isLocal || this.hasMounts) return null;
     return orNull(() => basename(fs.realpathSync.native(this.#at(path))));
   }
