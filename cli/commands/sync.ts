@@ -9,7 +9,6 @@ import {
 import type { DirectoryComparison, FirstSyncPreview } from '../../codec/control/preview-api.ts';
 import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { requireId } from '../../codec/ids.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { intentOf, noActionSentence } from '../../codec/text/action-words.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
@@ -21,6 +20,7 @@ import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
 import { requireNotHomeOrRoot } from '../input/arguments.ts';
 import { readGroupPath } from '../input/group-paths.ts';
 import { askLine } from '../input/passwords.ts';
+import { type FolderChange, type GuardAction, readSyncAction, type TypedSelection } from '../input/sync-action.ts';
 import { archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import {
@@ -39,11 +39,6 @@ import { describeIgnoredUploads } from '../render/links.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 import { quoteForShell } from '../render/quoted.ts';
 import { replacedFolderLines } from '../render/top-folder.ts';
-
-interface SelectionFlags {
-  readonly only?: string[] | undefined;
-  readonly skip?: string[] | undefined;
-}
 
 export default class Sync extends BaseCommand<'sync'> {
   static override description =
@@ -98,78 +93,78 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Sync);
-    const hasPaths = flags.only !== undefined || flags.skip !== undefined;
-    if (flags.pause && flags.resume) throw new MtError('USAGE', '--pause and --resume cannot be combined');
-    if (flags.all && hasPaths) throw new MtError('USAGE', '--all cannot be combined with --only or --skip');
-    const paused = flags.pause || flags.resume ? flags.pause : null;
-    const selects = hasPaths || flags.all;
-    const isGuardOnly = args.directory === undefined && paused === null && !selects;
-    const answer = flags.confirm ? 'confirm' : flags.undo ? 'undo' : null;
-    if (answer && (!isGuardOnly || flags.guard || (flags.confirm && flags.undo)))
-      throw new MtError('USAGE', `--${answer} takes only the group`, `For example: mt sync lab --${answer}`);
-    const action = answer ?? flags.guard;
-    if (flags['dry-run']) {
-      const hasOther = selects || paused !== null || action || flags['archive-limit'] !== undefined;
-      if (args.group_id !== undefined && args.directory !== undefined && !hasOther)
-        return await this.#dryRun(requireId('group', args.group_id), args.directory);
-      throw new MtError(
-        'USAGE',
-        '--dry-run takes a group and a directory, and no flag that changes the folder',
-        'For example: mt sync lab ~/Team --dry-run',
-      );
-    }
-    if (flags['archive-limit'] !== undefined) {
-      if (args.group_id && isGuardOnly && !action)
-        return await this.#limitArchive(args.group_id, flags['archive-limit'], flags.yes);
-      throw new MtError(
-        'USAGE',
-        '--archive-limit takes only the group',
-        'For example: mt sync lab --archive-limit 20G',
-      );
-    }
-    const isQuery = isGuardOnly && !action;
-    if (args.group_id === undefined) {
-      if (isQuery) return await this.#list();
-      throw new MtError('USAGE', 'sync needs <group_id> before these flags', 'For example: mt sync lab --skip video');
-    }
-    const group_id = requireId('group', args.group_id);
-    if (isQuery) return await this.#show(group_id);
-    if (isGuardOnly && action) {
-      const shown = action === 'confirm' && this.canAsk && !flags.yes ? await this.#askToPublish(group_id) : {};
-      const guarded = await this.rpc('guard', { group_id, action, ...shown }, { unbounded: true });
-      return this.done(guarded, guardReport(action, guarded));
-    }
+    const action = readSyncAction({ ...args, ...flags });
 
-    const path = args.directory === undefined ? null : await requireNotHomeOrRoot(this.absolutePath(args.directory));
-    const typed = selects ? await this.#selectionOf(flags, group_id, path) : null;
-    const first = path === null ? null : await this.#prepareFirstSync({ group_id, path, selection: typed }, flags.yes);
+    switch (action.kind) {
+      case 'list':
+        return await this.#list();
+      case 'show':
+        return await this.#show(action.group_id);
+      case 'dry-run':
+        return await this.#dryRun(action.group_id, action.directory);
+      case 'archive-limit':
+        return await this.#limitArchive(action.group_id, action.limit, flags.yes);
+      case 'guard':
+        return await this.#guard(action.group_id, action.action, flags.yes);
+      case 'change':
+        return await this.#change(action.group_id, action, flags.yes);
+    }
+  }
+
+  /** Starts a folder, or changes its directory, selection or pause. */
+  async #change(group_id: string, change: FolderChange, isConfirmed: boolean): Promise<void> {
+    const { directory, paused, guard } = change;
+    const path = directory === null ? null : await requireNotHomeOrRoot(this.absolutePath(directory));
+    const typed = change.selection && (await this.#selectionOf(change.selection, group_id, path));
+    const first =
+      path === null ? null : await this.#prepareFirstSync({ group_id, path, selection: typed }, isConfirmed);
+    // The user may have accepted a smaller selection, which fits on the disk.
     const selection = first?.selection ?? typed;
+
     const synced = await this.rpc('sync', { group_id, path, selection, paused }, { unbounded: true });
-    const guarded = action && (await this.rpc('guard', { group_id, action }, { unbounded: true }));
+    const guarded = guard && (await this.rpc('guard', { group_id, action: guard }, { unbounded: true }));
+
     const where = escapeForTerminal(synced.path);
     const verb = synced.new_sync ? 'is now' : 'is';
-    const lines = [
-      ...(path === null ? [] : [`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`]),
-      ...replacedFolderLines(synced.ended),
-      ...(selection === null ? [] : [`Selected in ${where}: ${escapeForTerminal(selectionText(selection))}.`]),
-      ...(first?.sizes ? [first.sizes] : []),
-      ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),
-      ...(paused === false ? [`${where} is no longer paused.`] : []),
-      ...(action && guarded ? [guardReport(action, guarded)] : []),
-    ];
+    const lines: string[] = [];
+    if (path !== null) lines.push(`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`);
+    lines.push(...replacedFolderLines(synced.ended));
+    if (selection !== null) lines.push(`Selected in ${where}: ${escapeForTerminal(selectionText(selection))}.`);
+    if (first?.sizes) lines.push(first.sizes);
+    if (paused === true) lines.push(`${where} is paused. To continue: mt sync ${group_id} --resume`);
+    if (paused === false) lines.push(`${where} is no longer paused.`);
+    if (guard && guarded) lines.push(guardReport(guard, guarded));
     this.done(synced, lines.join('\n'));
+
+    // A first sync has given this warning before its question.
     if (path !== null && first === null) await this.#warnOfOuterGitignore(group_id, null);
     if (selection !== null) await this.#warnOfUnknown(group_id, selection);
-    if (path === null) return;
-    await this.#explainEditRights(group_id, synced.new_sync && !flags.yes);
+    if (path !== null) {
+      await this.#explainEditRights(group_id, synced.new_sync && !isConfirmed);
+      await this.#setUpBackground(isConfirmed);
+    }
+  }
+
+  /** Starts the status icon at a desktop, and offers to start the daemon at login. */
+  async #setUpBackground(isConfirmed: boolean): Promise<void> {
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
-    if (!flags.json) await monitorIfAtDesktop(this.rpc.bind(this), this.socket!, (text) => this.note(text));
+    if (!this.globals.json) await monitorIfAtDesktop(this.rpc.bind(this), this.socket!, (text) => this.note(text));
+
     await offerAtLogin({
       after: 'sync',
-      flags: { ...this.globals, 'no-input': flags['no-input'] || flags.yes },
+      flags: { ...this.globals, 'no-input': this.globals['no-input'] || isConfirmed },
       status: () => this.rpc('status', {}),
       signal: this.signal,
     });
+  }
+
+  /** Turns the guard on or off, or confirms or undoes the changes that wait. */
+  async #guard(group_id: string, action: GuardAction, isConfirmed: boolean): Promise<void> {
+    const asksFirst = action === 'confirm' && this.canAsk && !isConfirmed;
+    const shown = asksFirst ? await this.#askToPublish(group_id) : {};
+
+    const guarded = await this.rpc('guard', { group_id, action, ...shown }, { unbounded: true });
+    this.done(guarded, guardReport(action, guarded));
   }
 
   async #dryRun(group_id: string, directory: string): Promise<void> {
@@ -271,8 +266,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     return offer?.selection ?? null;
   }
 
-  async #limitArchive(group: string, typed: string, isConfirmed: boolean): Promise<void> {
-    const group_id = requireId('group', group);
+  async #limitArchive(group_id: string, typed: string, isConfirmed: boolean): Promise<void> {
     const isUnlimited = meansNoLimit(typed);
     const bytes = isUnlimited || /^default$/i.test(typed.trim()) ? null : parseSize('--archive-limit', typed);
     if (!isUnlimited && !isConfirmed) {
@@ -316,7 +310,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (warning) this.warning(escapeForTerminal(warning));
   }
 
-  async #selectionOf({ only = [], skip = [] }: SelectionFlags, group: string, path: string | null): Promise<Selection> {
+  async #selectionOf({ only, skip }: TypedSelection, group: string, path: string | null): Promise<Selection> {
     if (Math.max(only.length, skip.length) > SELECTED_PATHS_MAX) {
       throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');
     }
