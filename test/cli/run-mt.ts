@@ -1,9 +1,11 @@
 // Runs the real `mt` in a child process: stdout and stderr apart, or both through a terminal of its own.
+
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCommandLine } from '../../cli/run.ts';
 import { findTool } from '../../codec/system/base/tools.ts';
+import { requireDeclaredAnswer } from '../harness/answers.ts';
 import { onlyOnLinux } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 
@@ -71,11 +73,15 @@ export class RunningMt {
     });
     this.child.stdin.on('error', () => {});
     const timer = setTimeout(() => this.child.kill('SIGKILL'), RUN_MS_MAX);
-    this.done = new Promise((resolve) => {
+    const ended = new Promise<MtResult>((resolve) => {
       this.child.on('close', (exit, signal) => {
         clearTimeout(timer);
         resolve({ exit, signal, stdout: this.stdout, stderr: this.stderr });
       });
+    });
+    this.done = ended.then((result) => {
+      if (!options.terminal) requireDeclaredAnswer(words, result.stdout);
+      return result;
     });
     if (options.input !== undefined) this.child.stdin.end(options.input);
     else if (!options.terminal) this.child.stdin.end();
@@ -140,6 +146,7 @@ async function runHere(words: readonly string[], { socket, env, cwd }: MtOptions
   process.chdir(cwd ?? ownCwd);
   try {
     const exit = await runCommandLine(words, new AbortController().signal);
+    requireDeclaredAnswer(words, written.stdout);
     return { exit, signal: null, ...written };
   } finally {
     process.chdir(ownCwd);

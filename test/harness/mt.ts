@@ -2,7 +2,8 @@
 // of the way. A process for each would take a tenth of a second of CPU, more than the programs that it asks.
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { inNetns } from './program.ts';
+import { requireDeclaredAnswer } from './answers.ts';
+import { BINS, inNetns } from './program.ts';
 
 /** These start or become other programs, read stdin, or write bytes instead of text. */
 const NEEDS_PROCESS = new Set('cat daemon doctor gateway join mount peerd server shell trackerd web'.split(' '));
@@ -16,8 +17,15 @@ export interface MtResult {
   readonly elapsedMs: number;
 }
 
-/** Waits until a started `mt` has ended. */
-export function resultOf(child: ChildProcessWithoutNullStreams, input: string | Buffer): Promise<MtResult> {
+/** Waits until a started `mt` has ended, and checks its JSON answer unless it is of an earlier release. */
+export async function resultOf(child: ChildProcessWithoutNullStreams, input: string | Buffer): Promise<MtResult> {
+  const result = await outputOf(child, input);
+  const at = child.spawnargs.indexOf(BINS.mt);
+  if (at !== -1) requireDeclaredAnswer(child.spawnargs.slice(at + 1), result.stdout);
+  return result;
+}
+
+function outputOf(child: ChildProcessWithoutNullStreams, input: string | Buffer): Promise<MtResult> {
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
     const timer = setTimeout(() => child.kill('SIGKILL'), RUN_MS_MAX);
@@ -67,7 +75,13 @@ export class MtDrivers {
   /** By environment and network namespace, which a process cannot change. */
   readonly #idle = new Map<string, ChildProcess[]>();
 
-  run(request: DriverRequest, env: NodeJS.ProcessEnv, netns?: string): Promise<MtResult> {
+  async run(request: DriverRequest, env: NodeJS.ProcessEnv, netns?: string): Promise<MtResult> {
+    const result = await this.#send(request, env, netns);
+    requireDeclaredAnswer(request.words, result.stdout);
+    return result;
+  }
+
+  #send(request: DriverRequest, env: NodeJS.ProcessEnv, netns?: string): Promise<MtResult> {
     const key = JSON.stringify([env, netns]);
     if (!this.#idle.has(key)) this.#idle.set(key, []);
     const idle = this.#idle.get(key)!;
