@@ -2,10 +2,11 @@ import * as v from 'valibot';
 import { changesSchema } from '../../codec/control/changes-api.ts';
 import { treeProgressSchema } from '../../codec/control/tree-progress.ts';
 import { countSchema } from '../../codec/ids.ts';
+import { historyEventEntries } from '../../codec/tracker/file-reads.ts';
 import { fileFields, groupFields } from '../../codec/tracker/logged-commands.ts';
 import { countOrNull, resultOf, rowsOf, textOrNull, texts } from './parts.ts';
 
-const historyEventSchema = v.strictObject({ ...resultOf('history').entries.events.item.entries, path: textOrNull });
+const historyEventSchema = v.strictObject({ ...historyEventEntries, path: textOrNull });
 const suspendedLinksField = {
   suspended_links: v.optional(rowsOf({ ...groupFields, link_id: v.string(), path: v.string() })),
 };

@@ -85,10 +85,10 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
         'Downloads through a link, or of the whole group as one archive, are only in the audit trail. A gateway of release 0.6.0 reports no download.',
       );
     if (!flags.follow)
-      return this.printResult({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
+      return this.printResult({ events: first.map(jsonRowOf), history_since }, () => linesOf(first).join('\n'));
     for (;;) {
       const { events } = page;
-      const lines = this.globals.json ? events.map((event) => this.jsonOf(withPath(event))) : linesOf(events);
+      const lines = this.globals.json ? events.map((event) => this.jsonOf(jsonRowOf(event))) : linesOf(events);
       if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
       await sleep(FOLLOW_MS);
       page = await read(file_name, page.cursor);
@@ -109,6 +109,11 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     const advice = near ? ` Did you mean: mt history ${groupId} ${fileArgument(near)}` : '';
     this.warning(escapeForTerminal(`${groupId} has no file or directory ${path}.${advice}`));
   }
+}
+
+/** Returns an event as --json prints it. Only the text output requests revisions. */
+function jsonRowOf({ revision: _, ...event }: Page['events'][number]): typeof event & { path: string | null } {
+  return withPath(event);
 }
 
 function lineOf(burst: Burst): string {

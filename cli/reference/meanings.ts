@@ -5,9 +5,13 @@ import { METHOD_MEANINGS } from './method-meanings.ts';
 /**
  * Explanations by the end of a field's full name, which is its command or method and its path without brackets. For
  * `downloads[].state` of `show_downloads`, the keys are `show_downloads.downloads.state`, `downloads.state` and
- * `state`, and the longest one wins.
+ * `state`, and the longest one wins. Keys with the same explanation are joined by commas.
  */
-const MEANINGS: ReadonlyMap<string, string> = new Map(Object.entries({ ...ANSWER_MEANINGS, ...METHOD_MEANINGS }));
+const MEANINGS: ReadonlyMap<string, string> = new Map(
+  Object.entries({ ...ANSWER_MEANINGS, ...METHOD_MEANINGS }).flatMap(([keys, meaning]) =>
+    keys.split(', ').map((key) => [key, meaning] as const),
+  ),
+);
 
 /** Returns the key that explains a field; undefined if there is none. */
 export function meaningKeyOf(owner: string, path: string): string | undefined {

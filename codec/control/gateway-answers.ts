@@ -20,7 +20,7 @@ export const GATEWAY_ANSWERS = {
     url: v.string(),
     fingerprint: v.optional(v.string()),
     port: v.optional(countSchema),
-    notice: v.optional(v.nullable(v.string())),
+    notice: v.optional(v.string()),
   }),
   'With `--at-login` or `--no-at-login`': v.strictObject({ at_login: v.boolean() }),
   'With `--stranded`': v.strictObject({ stranded: uploadsSchema }),

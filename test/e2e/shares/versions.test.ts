@@ -1,9 +1,11 @@
 // Files change: a new version takes the place of the one before it, and only what differs travels. Bytes are counted on
 // the wire, both ways, with handshakes and hints.
+
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DEBOUNCE_MS } from '../../../daemon/folder/engine/base/debounce.ts';
+import { requireDeclaredAnswer } from '../../harness/answers.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { inLab, inWiredLab } from '../../harness/lab.ts';
 import { BINS } from '../../harness/program.ts';
@@ -144,6 +146,7 @@ test(
     const follow = ['history', 'lab', 'notes.txt', '--follow', '--json', '--socket', carol.socket];
     const following = world.spawn('mt history', BINS.mt, follow);
     await until('it has told what was before', () => following.stdout.includes('replaced'));
+    requireDeclaredAnswer(follow, following.stdout);
 
     // An edited copy is never touched; one that was not is brought up to date.
     writeFileSync(alice.path('notes.txt'), 'mine');

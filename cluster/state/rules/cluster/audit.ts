@@ -27,7 +27,7 @@ type EventOf<T> = StateEvent extends infer E
   : never;
 
 /** The events that become rows, with the fields of their detail. */
-const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof EventOf<T>)[] } = {
+export const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof EventOf<T>)[] } = {
   upgraded: ['version'],
   user_created: [],
   user_removed: [],
