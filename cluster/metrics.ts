@@ -43,29 +43,29 @@ function whyNotReady({ tracker }: Supervisor): string | null {
   return leader === null ? 'no leader is known' : null;
 }
 
-function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Supervisor): void {
+export function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Supervisor): void {
   const status = () => supervisor.tracker?.engine?.status() ?? null;
   const number = (name: string, help: string, of: (status: EngineStatus) => number) =>
     gauge(name, help, () => {
       const now = status();
       return now ? of(now) : 0;
     });
-  gaugeBy('role', 'mt_tracker_role', '1 for the role that this tracker has', () => {
+  gaugeBy('role', 'mt_tracker_role', `1 for the role that this tracker has: ${ROLES.join(', ')}`, () => {
     const role = status()?.role;
     return role ? Object.fromEntries(ROLES.map((name) => [name, Number(name === role)])) : null;
   });
   number('mt_tracker_has_leader', '1 while this tracker knows who leads', ({ leader }) => Number(leader !== null));
   number('mt_tracker_term', 'Raft term', ({ term }) => term);
   number('mt_tracker_last_index', 'Last entry of the log', ({ lastIndex }) => lastIndex);
-  number('mt_tracker_commit_index', 'Last entry that is decided', ({ commitIndex }) => commitIndex);
+  number('mt_tracker_commit_index', 'Last committed entry', ({ commitIndex }) => commitIndex);
   number('mt_tracker_applied_index', 'Last entry that is in the state', ({ appliedIndex }) => appliedIndex);
-  number('mt_tracker_commit_lag', 'Entries that are not decided yet', (s) => s.lastIndex - s.commitIndex);
+  number('mt_tracker_commit_lag', 'Entries that are not committed yet', (s) => s.lastIndex - s.commitIndex);
   number(
     'mt_tracker_voters',
     'Trackers that vote',
     ({ members }) => members.filter(({ standing }) => standing === 'voter').length,
   );
-  gaugeBy('with', 'mt_tracker_connections', 'Connections that are up', () => {
+  gaugeBy('with', 'mt_tracker_connections', 'Open connections with a daemon or a tracker', () => {
     const { daemons = 0, trackers = 0 } = supervisor.tracker?.connections ?? {};
     return { daemon: daemons, tracker: trackers };
   });
@@ -80,13 +80,13 @@ function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Sup
     const state = engine()?.state;
     return state ? copyMetrics(state) : { files: null, keepers: null };
   };
-  gaugeBy('copies', 'mt_tracker_files', 'Files by how many daemons have all of them', () => numbers().files);
-  gaugeBy('link', 'mt_tracker_keepers', 'Daemons that keep the files of groups', () => numbers().keepers);
+  gaugeBy('copies', 'mt_tracker_files', 'Files by their number of complete copies', () => numbers().files);
+  gaugeBy('link', 'mt_tracker_keepers', 'Keepers that are online or offline', () => numbers().keepers);
   const commits = histogram('mt_tracker_commit_seconds', 'Time until a batch is durable (fsync)', COMMIT_BUCKETS);
   supervisor.onCommit = (elapsedMs) => commits.observe(elapsedMs / 1000);
 }
 
-function describeDisk({ gauge }: Metrics, dataDir: string): void {
+export function describeDisk({ gauge }: Metrics, dataDir: string): void {
   gauge('mt_tracker_disk_free_bytes', "Free space on the data directory's disk", () =>
     statfs(dataDir).then(freeBytes, () => null),
   );
@@ -96,8 +96,8 @@ function describeDisk({ gauge }: Metrics, dataDir: string): void {
   });
 }
 
-function describeServer({ gauge, gaugeBy }: Metrics, cache: ServerHealth): void {
-  gaugeBy('code', 'mt_server_warnings', 'Warnings of mt server status', async () => {
+export function describeServer({ gauge, gaugeBy }: Metrics, cache: ServerHealth): void {
+  gaugeBy('code', 'mt_server_warnings', 'Number of warnings of mt server status with that code', async () => {
     // One sample always exists, so that a server without warnings differs from one that is not scraped.
     const counts: Record<string, number> = { HEALTH_UNKNOWN: 0 };
     for (const { code } of (await cache.getForScrape()).warnings) counts[code] = (counts[code] ?? 0) + 1;
@@ -110,7 +110,11 @@ function describeServer({ gauge, gaugeBy }: Metrics, cache: ServerHealth): void 
       const isKnown = health.version !== null;
       return isKnown ? of(health) : null;
     });
-  add('mt_server_disk_free_bytes', "Free space on the store's disk", ({ disk_free }) => disk_free);
+  add(
+    'mt_server_disk_free_bytes',
+    "Free space on the store's disk, or on the tracker's without a store",
+    ({ disk_free }) => disk_free,
+  );
   add('mt_server_disk_size_bytes', "Size of the store's disk", ({ disk_size }) => disk_size);
   add(
     'mt_server_last_backup_timestamp_seconds',

@@ -1,12 +1,21 @@
 // The gateway's Prometheus metrics. They never name a user, group, file or link.
-import { createMetrics } from '../../codec/service/gauges.ts';
+import { createMetrics, type Metrics } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
 import type { RunningGateway } from './gateway.ts';
 
 /** Starts the monitoring server with the gateway's metrics. @throws MtError ADDRESS_IN_USE */
 export async function monitorGateway(port: number, version: string, gateway: RunningGateway): Promise<Monitor> {
+  const metrics = await createMetrics(version);
+  describeGateway(metrics, gateway);
+  return startMonitor({
+    port,
+    registry: metrics.registry,
+    whyNotReady: () => gateway.presence.problem?.message ?? null,
+  });
+}
+
+export function describeGateway({ gauge, gaugeBy }: Metrics, gateway: RunningGateway): void {
   const { server, presence, spool, drain, downloads, browsers } = gateway;
-  const { gauge, gaugeBy, registry } = await createMetrics(version);
   const add = (name: string, help: string, value: () => number) => gauge(`mt_gateway_${name}`, help, value);
   add('quorum', '1 while the trackers answer with a quorum', () => Number(presence.problem === null));
   add('connections', 'Open HTTP connections', () => server.connectionCount);
@@ -20,10 +29,9 @@ export async function monitorGateway(port: number, version: string, gateway: Run
   add('spool_limit_bytes', 'The size of the spool', () => spool.sizeBytesMax);
   if (gateway.certificate()) {
     const expiry = () => gateway.certificate()!.parsed.validToDate.getTime() / 1_000;
-    add('certificate_expiry_seconds', 'When the certificate in use expires, as Unix time', expiry);
+    add('certificate_expiry_seconds', 'When the certificate in use expires, as Unix time; absent without TLS', expiry);
   }
   gaugeBy('status', 'mt_gateway_responses_total', 'Responses by HTTP status', () =>
     Object.fromEntries(server.statusCounts),
   );
-  return startMonitor({ port, registry, whyNotReady: () => presence.problem?.message ?? null });
 }

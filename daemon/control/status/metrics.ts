@@ -17,7 +17,7 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
   });
 }
 
-function describeDaemon(metrics: Metrics, context: ControlContext): void {
+export function describeDaemon(metrics: Metrics, context: ControlContext): void {
   const { gauge, gaugeBy } = metrics;
   const { client, session, outbox, uploads, dataPlane } = context;
   gauge('mt_peer_tracker_connected', '1 while the daemon has a link to a tracker', () =>
@@ -25,7 +25,7 @@ function describeDaemon(metrics: Metrics, context: ControlContext): void {
   );
   gauge('mt_peer_logged_in', '1 while somebody is logged in', () => Number(session.userId !== null));
   gauge('mt_peer_shares', 'Files that are shared', () => countShares(context).shared);
-  gaugeBy('state', 'mt_peer_downloads', 'Downloads by state', () => {
+  gaugeBy('state', 'mt_peer_downloads', 'Downloads by state: downloading, complete, failed, paused', () => {
     const counts = { downloading: 0, complete: 0, failed: 0, paused: 0 };
     for (const { state } of dataPlane.list()) counts[state] += 1;
     return counts;
@@ -33,11 +33,11 @@ function describeDaemon(metrics: Metrics, context: ControlContext): void {
   gauge('mt_peer_sources', 'Peers that pieces come from now, over all downloads', () =>
     sum(dataPlane.list().map(({ peers }) => peers)),
   );
-  gaugeBy('direction', 'mt_peer_transfer_bytes_per_second', 'Content moving now', () => {
+  gaugeBy('direction', 'mt_peer_transfer_bytes_per_second', 'Current rate of content, up or down', () => {
     const { upload, download } = dataPlane.rates();
     return { up: upload, down: download };
   });
-  gaugeBy('direction', 'mt_peer_transfer_bytes_total', 'Content moved since the daemon started', () => {
+  gaugeBy('direction', 'mt_peer_transfer_bytes_total', 'Content transferred since the daemon started', () => {
     const { bytesUploaded, bytesDownloaded } = dataPlane.rates();
     return { up: bytesUploaded, down: bytesDownloaded };
   });
@@ -46,15 +46,20 @@ function describeDaemon(metrics: Metrics, context: ControlContext): void {
   }));
   describeShares(metrics, context);
   describeKeeps(metrics, context);
-  gaugeBy('queue', 'mt_peer_queue_depth', 'What waits: commands for the trackers, files to be hashed and told', () => ({
-    outbox: outbox.size,
-    uploads: uploads.underWay,
-  }));
+  gaugeBy(
+    'queue',
+    'mt_peer_queue_depth',
+    'Commands that wait for the trackers (outbox), and files being published (uploads)',
+    () => ({
+      outbox: outbox.size,
+      uploads: uploads.underWay,
+    }),
+  );
 }
 
 function describeKeeps({ gauge }: Metrics, { folders }: ControlContext): void {
   const kept = (): Folder[] => folders.all.filter(({ record }) => record.isActive && record.mode !== 'send');
-  gauge('mt_peer_kept_thin_files', 'Files of kept groups that fewer daemons have than wanted', async () =>
+  gauge('mt_peer_kept_thin_files', 'Files of kept groups with fewer copies than --copies', async () =>
     sum(await Promise.all(kept().map(({ thinFiles, record }) => thinFiles.count(record.keep.copies)))),
   );
   gauge('mt_peer_kept_missing_files', 'Files of kept groups that are not here', () =>
@@ -73,12 +78,8 @@ function describeKeeps({ gauge }: Metrics, { folders }: ControlContext): void {
 }
 
 function describeShares({ gauge, gaugeBy }: Metrics, { scrubber, shares }: ControlContext): void {
-  gauge(
-    'mt_peer_shares_lost',
-    'Shares that cannot be had whole from here: missing, changed or damaged',
-    () => shares.shortfalls().length,
-  );
-  gauge('mt_peer_scrub_bytes_total', 'Content read again and compared', () => scrubber.counters().bytes_checked);
+  gauge('mt_peer_shares_lost', 'Shared files that are missing, changed or damaged', () => shares.shortfalls().length);
+  gauge('mt_peer_scrub_bytes_total', 'Content that the scrub has verified', () => scrubber.counters().bytes_checked);
   gaugeBy(
     'what',
     'mt_peer_scrub_pieces_total',
