@@ -1,13 +1,12 @@
 // Decides which notifications the top folder calls for: an arrival, a group that waits, and loose files. What was
 // announced is stored, so that each is announced once.
-import { readFileSync } from 'node:fs';
+
 import { basename } from 'node:path';
 import * as v from 'valibot';
 import type { TopFolderStatus, WaitingGroup } from '../../codec/control/top-folder-api.ts';
-import { orNull } from '../../codec/or-null.ts';
-import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
 import { whyWaiting } from '../render/arrivals.ts';
+import { Announced, asJson } from './announced.ts';
 
 /** More arrivals at once share one notification. */
 const LISTED_MAX = 3;
@@ -16,14 +15,11 @@ const REMEMBERED_MAX = 1_000;
 const LASTING = ['PERMISSION', 'DISK_FULL', 'TOO_LARGE'];
 const LOOSE = 'loose ';
 
-/** Produces each notification about the top folder once, such as a group's folder appearing there. */
 export class ArrivalNotifier {
-  readonly #file: string;
-  #announced: readonly string[];
+  readonly #announced: Announced<string>;
 
   constructor(file: string) {
-    this.#file = file;
-    this.#announced = orNull(() => v.parse(v.array(v.string()), JSON.parse(readFileSync(file, 'utf8')))) ?? [];
+    this.#announced = new Announced(file, asJson(v.array(v.string())));
   }
 
   /**
@@ -32,10 +28,8 @@ export class ArrivalNotifier {
    */
   takeDue(top: TopFolderStatus | null): string[] {
     if (top === null) return [];
-    const { due, announced } = arrivalNotices(top, this.#announced);
-    // On a full disk this fails, and the list stays in memory.
-    if (due.length > 0) orNull(() => replaceFileSync(this.#file, JSON.stringify(announced)));
-    this.#announced = announced;
+    const { due, announced } = arrivalNotices(top, this.#announced.items);
+    this.#announced.save(announced);
     return due;
   }
 }

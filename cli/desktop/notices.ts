@@ -1,18 +1,18 @@
 // Finds the notifications that an observation calls for: stalls, new conflict copies, join requests, additions to
 // groups, and archivings.
-import { existsSync, readFileSync } from 'node:fs';
+
+import { existsSync } from 'node:fs';
 import * as v from 'valibot';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
-import { orNull } from '../../codec/or-null.ts';
 import { startRecordsDir } from '../../codec/system/base/default-paths.ts';
-import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
 import type { DaemonRpc } from '../client/folders.ts';
 import { AdditionNotifier } from './additions.ts';
 import { pageFile } from './address/permanent-page.ts';
+import { Announced, asJson } from './announced.ts';
 import { ArchivingNotifier } from './archivings.ts';
 import { ArrivalNotifier } from './arrivals.ts';
-import { Stalls } from './stalls.ts';
+import { type Stall, Stalls } from './stalls.ts';
 import type { Observation } from './status.ts';
 
 /** Bounds the wait for the trackers, which would delay the next observation. */
@@ -32,12 +32,11 @@ export const storedStallsSchema = v.array(
 /** Works out which desktop notifications are due, such as for stalls, conflict copies and join requests. */
 export class Notices {
   readonly #rpc: DaemonRpc;
-  readonly #file: string;
+  readonly #storedStalls: Announced<Stall>;
   readonly #stalls: Stalls;
   readonly #additions: AdditionNotifier;
   readonly #archivings: ArchivingNotifier;
   readonly #arrivals: ArrivalNotifier;
-  #stored: string;
   #hasSeenLogin = false;
   #isFirstRun = false;
   #folders: readonly FolderRow[] = [];
@@ -47,10 +46,9 @@ export class Notices {
     this.#rpc = rpc;
     this.#additions = new AdditionNotifier(pageFile(socket, 'additions'));
     this.#archivings = new ArchivingNotifier(pageFile(socket, 'archivings'));
-    this.#file = pageFile(socket, 'standstills');
     this.#arrivals = new ArrivalNotifier(pageFile(socket, 'arrivals'));
-    this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
-    this.#stalls = new Stalls(orNull(() => v.parse(storedStallsSchema, JSON.parse(this.#stored))) ?? []);
+    this.#storedStalls = new Announced(pageFile(socket, 'standstills'), asJson(storedStallsSchema));
+    this.#stalls = new Stalls(this.#storedStalls.items);
   }
 
   /**
@@ -60,7 +58,7 @@ export class Notices {
   stalls(observation: Observation, awayAtMs: number | null): string[] {
     if (awayAtMs !== null) this.#stalls.repeatSince(awayAtMs);
     const due = this.#stalls.update(observation, Date.now());
-    this.#store();
+    this.#storedStalls.save(this.#stalls.lasting);
     return due;
   }
 
@@ -81,12 +79,6 @@ export class Notices {
     if (observation !== 'logged_out') return true;
     const status = await this.#rpc('status', {}).catch(() => null);
     return status !== null && status.can_move !== true;
-  }
-
-  /** Persists the long-running stalls. On a full disk this fails, and the timers go on in memory. */
-  #store(): void {
-    const text = JSON.stringify(this.#stalls.lasting);
-    if (text !== this.#stored && orNull(() => replaceFileSync(this.#file, text)) !== null) this.#stored = text;
   }
 
   /** Returns a notification for each folder with new conflict copies. Those from before the start are not announced. */

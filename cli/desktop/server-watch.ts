@@ -1,10 +1,8 @@
 // Polls the server's health, if the user is an operator, and stores which warnings were announced.
-import { readFileSync } from 'node:fs';
-import * as v from 'valibot';
+
 import { isMtError } from '../../codec/errors.ts';
-import { orNull } from '../../codec/or-null.ts';
-import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import type { DaemonRpc } from '../client/folders.ts';
+import { Announced, asJson } from './announced.ts';
 import { announcedTitlesOf, announceWarnings, type KnownWarning, knownWarningsSchema } from './server-warnings.ts';
 
 const POLL_MS = 60_000;
@@ -14,23 +12,23 @@ const RESPONSE_MS_MAX = 8_000;
 /** Polls the server's health for an operator, and turns its warnings into desktop notifications. */
 export class ServerWatch {
   readonly #rpc: DaemonRpc;
-  readonly #file: string;
-  #known: readonly KnownWarning[];
+  readonly #known: Announced<KnownWarning>;
   #polledAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(rpc: DaemonRpc, file: string) {
     this.#rpc = rpc;
-    this.#file = file;
-    this.#known = orNull(() => v.parse(knownWarningsSchema, JSON.parse(readFileSync(file, 'utf8')))) ?? [];
+    this.#known = new Announced(file, asJson(knownWarningsSchema));
   }
 
   get titles(): string[] {
-    return announcedTitlesOf(this.#known);
+    return announcedTitlesOf(this.#known.items);
   }
 
   /** Makes the warnings announced since `awayAtMs` due again, because the user was away. */
   repeatSince(awayAtMs: number): void {
-    this.#known = this.#known.map((one) => ((one.announcedMs ?? 0) >= awayAtMs ? { ...one, announcedMs: null } : one));
+    this.#known.items = this.#known.items.map((warning) =>
+      (warning.announcedMs ?? 0) >= awayAtMs ? { ...warning, announcedMs: null } : warning,
+    );
   }
 
   /** Queries the health, at most once a minute. @returns the notifications that are due. */
@@ -43,11 +41,8 @@ export class ServerWatch {
       (error: unknown) => (isMtError(error, 'FORBIDDEN') ? [] : null),
     );
     if (warnings === null) return [];
-    const { known, due } = announceWarnings(this.#known, warnings, Date.now());
-    // On a full disk this fails, and the times stay in memory.
-    if (JSON.stringify(known) !== JSON.stringify(this.#known))
-      orNull(() => replaceFileSync(this.#file, JSON.stringify(known)));
-    this.#known = known;
+    const { known, due } = announceWarnings(this.#known.items, warnings, Date.now());
+    this.#known.save(known);
     return due;
   }
 }
