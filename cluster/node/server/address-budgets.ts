@@ -1,6 +1,8 @@
 // Per-address rate limits (token buckets) and concurrency limits. A request beyond the limit is refused before any work
 // is done. Each tracker counts for itself, which is enough to stop one address from crowding out the others.
+
 import { MtError } from '../../../codec/errors.ts';
+import { type SlotLimits, Slots } from '../../../codec/service/slots.ts';
 import { type BucketSize, TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import {
   ACCOUNTS_PER_ADDRESS,
@@ -31,39 +33,9 @@ export class AddressRateLimit {
   }
 }
 
-/** Limits concurrent use, per address and in total. */
-export class ConcurrencyLimit {
-  readonly #what: string;
-  readonly #total: number;
-  readonly #perAddress: number;
-  readonly #taken = new Map<string, number>();
-  #all = 0;
-
-  constructor(what: string, { total, perAddress }: { readonly total: number; readonly perAddress: number }) {
-    this.#what = what;
-    this.#total = total;
-    this.#perAddress = perAddress;
-  }
-
-  /**
-   * Takes a slot, and returns a function that releases it. Call that once.
-   * @throws MtError OVERLOADED if none is free.
-   */
-  enter(address: string): () => void {
-    const own = this.#taken.get(address) ?? 0;
-    if (own >= this.#perAddress || this.#all >= this.#total) {
-      const whose = own >= this.#perAddress ? 'come from this address' : 'are open';
-      throw new MtError('OVERLOADED', `Too many ${this.#what} ${whose}`, 'Try again later, or at another tracker.');
-    }
-    this.#all++;
-    this.#taken.set(address, own + 1);
-    return () => {
-      this.#all--;
-      const left = this.#taken.get(address)! - 1;
-      if (left > 0) this.#taken.set(address, left);
-      else this.#taken.delete(address);
-    };
-  }
+function tooManyStreams(reached: keyof SlotLimits): MtError {
+  const which = reached === 'each' ? 'come from this address' : 'are open';
+  return new MtError('OVERLOADED', `Too many event streams ${which}`, 'Try again later, or at another tracker.');
 }
 
 /** A tracker's rate and concurrency limits, one for each kind of costly request. */
@@ -73,5 +45,5 @@ export class AddressBudgets {
   readonly dialBacks = new AddressRateLimit('requests to be dialled', DIAL_BACKS_PER_ADDRESS);
   readonly calls = new AddressRateLimit('requests to be called', CALLS_PER_USER);
   readonly clients = new AddressRateLimit('new clients', CLIENTS_PER_ADDRESS);
-  readonly streams = new ConcurrencyLimit('event streams', STREAMS);
+  readonly streams = new Slots({ total: STREAMS.total, each: STREAMS.perAddress }, tooManyStreams);
 }

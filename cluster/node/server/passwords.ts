@@ -4,11 +4,13 @@
 //
 // A daemon up to 0.8.0 retries a call that gets no response within seconds. The retry joins the job that is already
 // queued. Otherwise a queue that once grew that long would never drain.
+
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import { MtError } from '../../../codec/errors.ts';
+import { FairQueue } from '../../../codec/service/fair-queue.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { PasswordHash } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
-import { FairQueue } from './fair-queue.ts';
 
 /** OWASP's scrypt settings for N = 2^15: 32 MiB and some 180 ms each. They are stored with each hash. */
 const COST: Cost = { n: 2 ** 15, r: 8, p: 3 };
@@ -44,7 +46,7 @@ interface Match {
 
 /** Hashes and verifies passwords with scrypt, in a queue that is fair between addresses. */
 export class Passwords {
-  readonly #queue = new FairQueue({ atOnce: AT_ONCE, waitingMax: WAITING_MAX });
+  readonly #queue = new FairQueue({ total: AT_ONCE, each: AT_ONCE, waitingMax: WAITING_MAX }, tooManyLogins);
   readonly #state: () => State;
   readonly #hashing = new Map<string, Promise<PasswordHash>>();
   readonly #verifying = new Map<string, Promise<Match | null>>();
@@ -134,4 +136,8 @@ function derive({ password, salt, cost }: Job): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     scrypt(password, salt, HASH_SIZE, options, (error, key) => (error ? reject(error) : resolve(key)));
   });
+}
+
+function tooManyLogins(): MtError {
+  return new MtError('OVERLOADED', 'Too many users are logging in at the moment', 'Try again in a few seconds.');
 }

@@ -29,7 +29,7 @@ export async function runStream<E>(
   call: CallContext<E>,
   open: (end: EndStream) => OpenStream,
 ): Promise<Record<string, never>> {
-  const leave = budgets.streams.enter(remote);
+  const leave = budgets.streams.take(remote);
   try {
     await engine.readBarrier(call.timeoutMs);
     if (call.signal.aborted) throw call.signal.reason; // its caller needs no more events

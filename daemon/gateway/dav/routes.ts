@@ -1,6 +1,7 @@
 // WebDAV at /dav/<group>/…, with Basic authentication. A member's own password reads all of that member's groups, which
 // /dav/ lists. An app password opens one directory, and may write. Windows needs `OPTIONS /` to claim WebDAV, and GNOME
 // then mounts `/`, so that lists `dav`.
+
 import * as v from 'valibot';
 import { parseAppPassword } from '../../../codec/auth/app-password.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
@@ -10,6 +11,7 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { READ_METHODS, respondToOptions, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
 import { idSchema } from '../../../codec/ids.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
 import type { Browser } from '../access/browser.ts';
@@ -17,7 +19,7 @@ import type { RouteContext } from '../http/context.ts';
 import { type AuditedDownloader, memberDownloaderOf, type TreeRoot } from '../http/downloads.ts';
 import { errorForMember, logFailure, plainMessageOf, sendError, setBasicChallenge } from '../http/errors.ts';
 import { basicCredentialsOf, type Exchange, pathOf, whileAllowed } from '../http/exchange.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from '../http/limits.ts';
+import { CONCURRENCY, TIMEOUTS } from '../http/limits.ts';
 import { AppAccess } from './app.ts';
 import { mkcol, put, remove } from './edits.ts';
 import { FailedPuts } from './failed-puts.ts';

@@ -5,6 +5,7 @@ import type { ByteSink, FileNode, FileTree, TreeNode } from '../../../codec/cont
 import { PREVIEW_SANDBOX, previewMediaTypeOf } from '../../../codec/http/file-types.ts';
 import { resetConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
 import type { Bundles } from '../../transfers/reader/bundles.ts';
@@ -15,7 +16,7 @@ import type { Spool } from '../spool/spool.ts';
 import { exactArchiveOf, requireRequestedArchive } from './archives.ts';
 import type { DownloadReports } from './download-reports.ts';
 import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 import { SmallFilePrefetcher } from './small-files.ts';
 
 /** The party whose concurrency limit a download counts against. */

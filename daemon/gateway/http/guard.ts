@@ -1,8 +1,10 @@
 // The checks that routes share: the origin of a change, and the throttles for those who have not shown a valid session
 // or link.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
 import { isMtError, MtError } from '../../../codec/errors.ts';
+import { tooBusy } from '../../../codec/service/slots.ts';
 import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import type { Exchange } from './exchange.ts';
 import {
@@ -11,7 +13,6 @@ import {
   PAGE_FILE_REQUESTS,
   SlotQueue,
   STRANGER_REQUESTS,
-  tooBusy,
   WRONG_CODES,
   WRONG_LINKS,
 } from './limits.ts';

@@ -1,6 +1,7 @@
 // The gateway's resource limits. "Address" is an IPv4 address or an IPv6 /64, as the proxy reports it if there is one.
-import { MtError } from '../../../codec/errors.ts';
+
 import type { AdmissionLimits } from '../../../codec/service/admission.ts';
+import { type SlotLimits, Slots } from '../../../codec/service/slots.ts';
 
 /**
  * Connection limits. Each takes about 60 KB with TLS. Strangers have shown no valid session or link, and the oldest is
@@ -97,44 +98,7 @@ export const CONCURRENCY = {
   apiCalls: { total: 256, each: 48 },
 } as const;
 
-interface SlotLimits {
-  readonly total: number;
-  readonly each: number;
-}
-
-/** Limits concurrent work for each key and in total. It refuses excess work instead of queueing it. */
-export class Slots {
-  readonly #limits: SlotLimits;
-  readonly #taken = new Map<string, number>();
-  #count = 0;
-
-  constructor(limits: SlotLimits) {
-    this.#limits = limits;
-  }
-
-  /** Returns which limit is reached for `key`, or null if a slot is free. */
-  reachedLimit(key: string): 'each' | 'total' | null {
-    if ((this.#taken.get(key) ?? 0) >= this.#limits.each) return 'each';
-    return this.#count >= this.#limits.total ? 'total' : null;
-  }
-
-  /** Runs `work` in a slot. @throws MtError OVERLOADED if no slot is free. */
-  async use<R>(key: string, work: () => Promise<R>): Promise<R> {
-    if (this.reachedLimit(key)) throw tooBusy();
-    this.#count++;
-    this.#taken.set(key, (this.#taken.get(key) ?? 0) + 1);
-    try {
-      return await work();
-    } finally {
-      this.#count--;
-      const left = this.#taken.get(key)! - 1;
-      if (left > 0) this.#taken.set(key, left);
-      else this.#taken.delete(key);
-    }
-  }
-}
-
-/** A concurrency limit with a bounded queue of waiting work. */
+/** Slots with a bounded queue of waiting work, which starts in the order of its arrival. */
 export class SlotQueue {
   readonly #running: Slots;
   readonly #admitted: Slots;
@@ -155,8 +119,4 @@ export class SlotQueue {
       });
     });
   }
-}
-
-export function tooBusy(): MtError {
-  return new MtError('OVERLOADED', 'There are too many requests', 'Try again in a moment.');
 }

@@ -1,4 +1,5 @@
 // Files from the visitors of an upload link: one with tus or PUT, or several from a form that works without scripts.
+
 import type { Readable } from 'node:stream';
 import { Busboy } from '@fastify/busboy';
 import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
@@ -8,6 +9,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
 import { decodeName } from '../../../codec/http/webdav.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { storedFormat } from '../../../codec/stored-format.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
@@ -16,7 +18,7 @@ import type { Sender } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody, whileAllowed } from './exchange.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 import type { LinkVisit } from './link-visit.ts';
 import { ignoreRulesOf } from './member-api.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';

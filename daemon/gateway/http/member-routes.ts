@@ -1,6 +1,7 @@
 // The routes of the members' page, below /api/. As at the local page's server, the response to an API call is one JSON
 // line with a `result` or an `error`. Every route but the login, an invitation's description, the server's name and the
 // list of installers needs the session's cookie, and everything but a GET needs the gateway's own origin.
+
 import * as v from 'valibot';
 import { encodeServerCode } from '../../../codec/auth/invitation.ts';
 import { versionTagOf } from '../../../codec/content/file-tree.ts';
@@ -12,6 +13,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { zipOf } from '../../../codec/http/zip.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { ownCluster } from '../../control/accounts/invitations.ts';
 import type { Browser } from '../access/browser.ts';
 import { accountHandlers } from './account-api.ts';
@@ -21,7 +23,7 @@ import { memberDownloaderOf } from './downloads.ts';
 import { errorForMember, logFailure, plainMessageOf, sendError } from './errors.ts';
 import { type Exchange, numberSchema, pathOf, queryOf, readJson, validateInput } from './exchange.ts';
 import { groupSettingHandlers } from './group-api.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 import { Logins } from './logins.ts';
 import { memberHandlers } from './member-api.ts';
 import { isTusPath, MemberUploads } from './member-uploads.ts';

@@ -1,5 +1,6 @@
 // Uploads from the members' page, with tus or PUT. The checks here run before the body is read, and the trackers repeat
 // them when the file is published.
+
 import * as v from 'valibot';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
@@ -7,6 +8,7 @@ import { type UploadCheck, uploadCheckSchema } from '../../../codec/control/page
 import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { groupPathSchema, parentOf } from '../../../codec/group-path.ts';
 import { idSchema } from '../../../codec/ids.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { storedFormat } from '../../../codec/stored-format.ts';
 import { archivedError } from '../../../codec/tracker/archiving-api.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
@@ -31,7 +33,7 @@ import {
   validateInput,
   whileAllowed,
 } from './exchange.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 import { findListedEntry, ignoredPathError, ignoreRulesOf, readGroupSettings } from './member-api.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 

@@ -1,16 +1,18 @@
 // Purging from the members' page. Nothing undoes a purge, so a browser that was left logged in is not enough: each
 // request carries the account's password, which the trackers check and count as they do a login's.
+
 import * as v from 'valibot';
 import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { pathFields } from '../../../codec/tracker/lock-api.ts';
 import { purgePath } from '../../control/files/purge.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from './context.ts';
 import { explainOldTrackers } from './errors.ts';
 import { type Exchange, readJson } from './exchange.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 
 const purgeSchema = v.strictObject({ ...pathFields, password: passwordSchema });
 

@@ -1,9 +1,11 @@
 // A member's rewind. Its plan is held in memory, so the gateway limits the size of a plan, and how many there are at
 // once.
+
 import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../folder/rewind/rewind.ts';
-import { CONCURRENCY, Slots } from './limits.ts';
+import { CONCURRENCY } from './limits.ts';
 
 /** The maximum number of paths in a plan: about 10 MB. */
 const PATHS_MAX = 10_000;

@@ -1,11 +1,13 @@
 // Thumbnails for members and for a link's visitors. The decoder takes one picture at a time, so this bounds how many
 // requests wait for it.
+
 import { once } from 'node:events';
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { readApi, type ThumbnailResult } from '../../../codec/control/read-api.ts';
 import { PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
 import { THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { type Thumbnails, thumbnailResultOf } from '../../transfers/reader/thumbnails.ts';
 import type { Browser } from '../access/browser.ts';
 import {
@@ -16,7 +18,7 @@ import {
   type TreeChoice,
 } from './downloads.ts';
 import { type Exchange, readJson } from './exchange.ts';
-import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 
 /**
  * The placeholder for a missing thumbnail. A link's page has plain images, which must load. The icon behind the image

@@ -1,14 +1,16 @@
 // The gateway's end of the tunnel: it joins a WebSocket to the private socket of its server's tracker. Nothing in a
 // request chooses the destination, and the bytes are TLS that the gateway cannot read. The tracker closes connections
 // that are silent or do not authenticate.
+
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocketServer } from 'ws';
 import { isMtError } from '../../../codec/errors.ts';
+import { Slots } from '../../../codec/service/slots.ts';
 import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import { connectToTunnel } from '../../../codec/service/tunnel-socket.ts';
 import { streamOverWebSocket, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
-import { ADDRESSES_MAX, Slots, TIMEOUTS } from './limits.ts';
+import { ADDRESSES_MAX, TIMEOUTS } from './limits.ts';
 
 /**
  * The limits on concurrent tunnels. A daemon has one for the tracker, and one for each relayed transfer. `each` is for

@@ -9,7 +9,7 @@ import type { ThumbnailResult } from '../../../codec/control/read-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { mayHaveThumbnail } from '../../../codec/http/pictures.ts';
 import { lruLimit } from '../../../codec/maps.ts';
-import { FairSemaphore } from './fair-semaphore.ts';
+import { FairQueue } from '../../../codec/service/fair-queue.ts';
 import { findHeicDecoder } from './heic.ts';
 import type { ContentRef, ReadAccess, ReadOptions } from './ports.ts';
 import type { Reader } from './reader.ts';
@@ -33,7 +33,7 @@ export interface ThumbnailRequest extends ReadOptions {
 export class Thumbnails {
   readonly #reader: Reader;
   readonly #decoder: ThumbnailDecoder;
-  readonly #semaphore = new FairSemaphore(THUMBNAIL_CONCURRENCY);
+  readonly #queue = new FairQueue(THUMBNAIL_CONCURRENCY);
   /** By `tagOf`, as is `#making`. */
   readonly #failed = new LRUCache<string, true>({ ...lruLimit(FAILURES_MAX), ttl: FAILURE_MS });
   readonly #making = new Map<string, Promise<unknown>>();
@@ -59,12 +59,13 @@ export class Thumbnails {
       if (known !== undefined) return known;
       // Waiting for a holder would only take a permit from pictures that can be read.
       if (file.availability === 'offline') throw new MtError('NO_SEEDERS', 'No computer that has this file is online');
-      return await this.#semaphore.use(request.requester, AbortSignal.any([request.signal, allowed]), async () => {
+      const make = async () => {
         while (this.#making.has(tag)) await this.#making.get(tag)!.catch(() => {});
         const making = this.#make(ref, file, request, allowed).finally(() => this.#making.delete(tag));
         this.#making.set(tag, making);
         return await making;
-      });
+      };
+      return await this.#queue.run(request.requester, make, AbortSignal.any([request.signal, allowed]));
     });
   }
 

@@ -1,10 +1,8 @@
 // The parts of thumbnails that need no decoder. test/e2e/gateway/thumbnails.test.ts has the others.
 import { PassThrough, Readable } from 'node:stream';
-import { setImmediate as settled } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMostlyPictures } from '../../../../codec/http/pictures.ts';
-import { FairSemaphore } from '../../../../daemon/transfers/reader/fair-semaphore.ts';
 import { readFrames, writeFrame } from '../../../../daemon/transfers/reader/thumbnail-frames.ts';
 
 const test = suite('thumbnails');
@@ -23,23 +21,6 @@ test('frames arrive whole wherever the stream is cut, and a large one is refused
   for (let at = 0; at <= bytes.length; at++)
     assert.equal(await framesIn([bytes.subarray(0, at), bytes.subarray(at)], 5), texts);
   assert.instance(await framesIn([bytes], 4).catch((error: unknown) => error), RangeError);
-});
-
-test('requesters take turns, none holds all, and a job that is aborted leaves the queue', async () => {
-  const turns = new FairSemaphore({ total: 3, each: 2 });
-  const begun = new Map<string, () => void>();
-  const gone = new AbortController();
-  const add = (name: string, signal = new AbortController().signal) =>
-    turns.use(name[0]!, signal, () => new Promise<void>((end) => begun.set(name, end))).catch(() => 'left');
-  const left = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'b2', 'c1'].map((name) =>
-    add(name, name === 'a4' ? gone.signal : undefined),
-  )[3];
-  await settled();
-  assert.equal([...begun.keys()], ['a1', 'a2', 'b1']);
-  gone.abort();
-  assert.is(await left, 'left');
-  for (const end of begun.values()) await settled(end());
-  assert.equal([...begun.keys()], ['a1', 'a2', 'b1', 'a3', 'b2', 'c1', 'a5']);
 });
 
 test('a directory is a grid if most of it is pictures', () => {

@@ -1,13 +1,14 @@
+import { setImmediate as settled } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FairQueue } from '../../../../cluster/node/server/fair-queue.ts';
-import { isMtError } from '../../../../codec/errors.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { FairQueue } from '../../../codec/service/fair-queue.ts';
 
 const test = suite('fair queue');
 
 /** Jobs that end when they are told to, by name, and the order in which they began. */
 function scene(atOnce: number, waitingMax: number) {
-  const queue = new FairQueue({ atOnce, waitingMax });
+  const queue = new FairQueue({ total: atOnce, each: atOnce, waitingMax });
   const began: string[] = [];
   const refused: string[] = [];
   const ends = new Map<string, () => void>();
@@ -52,10 +53,27 @@ test('when it is full, whoever has most in it makes room; who has most is refuse
 });
 
 test('a job that fails gives its place away too', async () => {
-  const queue = new FairQueue({ atOnce: 1, waitingMax: 3 });
+  const queue = new FairQueue({ total: 1, each: 1, waitingMax: 3 });
   const failing = queue.run('a', () => Promise.reject(new Error('oh'))).catch((error: Error) => error.message);
   assert.is(await queue.run('b', async () => 'done'), 'done');
   assert.is(await failing, 'oh');
+});
+
+test('requesters take turns, none holds all, and a job that is aborted leaves the queue', async () => {
+  const queue = new FairQueue({ total: 3, each: 2 });
+  const begun = new Map<string, () => void>();
+  const gone = new AbortController();
+  const add = (name: string, signal = new AbortController().signal) =>
+    queue.run(name[0]!, () => new Promise<void>((end) => begun.set(name, end)), signal).catch(() => 'left');
+  const left = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'b2', 'c1'].map((name) =>
+    add(name, name === 'a4' ? gone.signal : undefined),
+  )[3];
+  await settled();
+  assert.equal([...begun.keys()], ['a1', 'a2', 'b1']);
+  gone.abort();
+  assert.is(await left, 'left');
+  for (const end of begun.values()) await settled(end());
+  assert.equal([...begun.keys()], ['a1', 'a2', 'b1', 'a3', 'b2', 'c1', 'a5']);
 });
 
 test.run();
