@@ -2,9 +2,12 @@
 // With --etcd the same loads run in turn against etcd, where it is installed, and the table says the ratios: absolute
 // figures are the machine's.
 //
-//   npm run bench -- cluster [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256]
+//   npm run bench -- cluster [--etcd] [--only writes,commits,shares,reads,failover,restart,memory] [--callers 1,64,256]
 //                            [--seconds 5] [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000]
-//                            [--release 0.4.0] [--profile DIR]
+//                            [--warm-up 10000] [--release 0.8.0] [--profile DIR]
+//
+// Each side first does --warm-up operations of a kind, because a tracker's first writes also pay for compiling. The
+// generators share the cores with the servers, so each row also has its generator's CPU.
 //
 // Says how often the term rose while a load ran (a false election), and what a slow run would be slow of: the slowest
 // second, how long the leader's commits took to be durable, how long its event loop stood still. --profile leaves a CPU
@@ -23,16 +26,17 @@ const PROBE_EVERY_MS = 10;
 const OUTAGE_MS_MAX = 20_000;
 const RESTARTS = 5;
 const FILL_CALLERS = 256;
-/** Of the memory run: enough to keep the trackers busy. */
-const SHARE_CALLERS = 64;
+/** Of the warm-up and the memory run: enough to keep the trackers busy. */
+const BUSY_CALLERS = 64;
 
 const { values: flags } = parseArgs({
   options: {
     etcd: { type: 'boolean', default: false },
-    only: { type: 'string', default: 'writes,shares,reads,failover,restart' },
+    only: { type: 'string', default: 'writes,commits,shares,reads,failover,restart' },
     callers: { type: 'string', default: '1,64,256' },
     seconds: { type: 'string', default: '5' },
     rounds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '10000' },
     failovers: { type: 'string', default: '50' },
     commands: { type: 'string', default: '200000' },
     files: { type: 'string', default: '100000' },
@@ -43,6 +47,7 @@ const { values: flags } = parseArgs({
 
 const LOADS: readonly { part: string; operation: LoadOperation; ours: string; theirs: string | null }[] = [
   { part: 'writes', operation: 'create_group', ours: 'create_group', theirs: 'put' },
+  { part: 'commits', operation: 'commit', ours: 'commit of one file', theirs: null },
   { part: 'shares', operation: 'share_file', ours: 'share_file of 64 MiB', theirs: null },
   { part: 'reads', operation: 'read', ours: 'linearizable read', theirs: 'linearizable range' },
 ];
@@ -72,7 +77,9 @@ async function compareSides(): Promise<void> {
   if (flags.release) sides.push(await TrackerSide.start('', flags.release));
   for (const { part, operation, ours, theirs } of LOADS) {
     if (!parts.has(part)) continue;
-    const compared = theirs === null ? sides.slice(0, 1) : sides;
+    const compared = theirs === null ? sides.filter((side) => side instanceof TrackerSide) : sides;
+    for (const side of compared)
+      await side.load(operation, BUSY_CALLERS, { seconds: 0, count: Number(flags['warm-up']) });
     for (const callers of flags.callers.split(',').map(Number)) {
       await measureLoad(compared, operation, callers, [ours, theirs ?? '']);
     }
@@ -129,7 +136,7 @@ async function measureLoad(compared: Side[], operation: LoadOperation, callers: 
       `${String(rate).padStart(6)}/s`,
       `p50 ${median((r) => r.p50Ms).toFixed(1)} ms`.padStart(12),
       `p99 ${median((r) => r.p99Ms).toFixed(1)} ms`.padStart(13),
-      `CPU an operation: leader ${perOperation(cost.leader)}, follower ${perOperation(cost.followers / 2)}`,
+      `CPU an operation: ${perOperation(cost.leader + cost.followers)}, leader ${perOperation(cost.leader)}, follower ${perOperation(cost.followers / 2)}`,
       `resident ${cost.resident.join('/')} MiB`,
       `errors ${results[i]!.reduce((sum, r) => sum + r.errors, 0)}, term rose ${cost.elections} times`,
       i === 0 ? '' : `ours is ${(first / rate).toFixed(2)} times as many`,
@@ -223,7 +230,7 @@ async function measureRestart(side: TrackerSide): Promise<void> {
 
 async function measureMemory(side: TrackerSide): Promise<void> {
   const count = Number(flags.files);
-  const { operationsPerSecond } = await side.load('share_file', SHARE_CALLERS, { seconds: 0, count });
+  const { operationsPerSecond } = await side.load('share_file', BUSY_CALLERS, { seconds: 0, count });
   const busy = resident(side);
   for (const node of side.nodes) await side.restart(node);
   console.log(

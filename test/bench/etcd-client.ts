@@ -1,12 +1,9 @@
-// etcd's gRPC calls over node:http2, with the few bytes of protobuf written by hand: a generic gRPC library would take
-// more of the two cores from the cluster under test. Knows Put, Range and Status, and of their answers what the
-// benchmark needs.
-import { type ClientHttp2Session, connect, constants } from 'node:http2';
+// The protobuf of etcd's Put, Range and Status, and of their responses what the benchmark needs.
+import { EtcdConnection } from './etcd-connection.ts';
 
 const VARINT = 0;
 const BYTES = 2;
 const FRAME_HEADER_SIZE = 5;
-const WINDOW_SIZE = 1 << 20;
 
 export const PUT = '/etcdserverpb.KV/Put';
 export const RANGE = '/etcdserverpb.KV/Range';
@@ -20,14 +17,6 @@ export interface EtcdStatus {
   readonly applied: number;
 }
 
-export function dialEtcd(url: string): Promise<ClientHttp2Session> {
-  return new Promise((resolve, reject) => {
-    const session = connect(url, { settings: { initialWindowSize: WINDOW_SIZE } });
-    session.once('connect', () => resolve(session));
-    session.on('error', reject); // after the promise is settled: the calls under way have failed already
-  });
-}
-
 export function putRequest(key: string, value: Uint8Array): Buffer {
   return frame(Buffer.concat([bytesField(1, Buffer.from(key)), bytesField(2, value)]));
 }
@@ -37,38 +26,10 @@ export function rangeRequest(key: string): Buffer {
   return frame(bytesField(1, Buffer.from(key)));
 }
 
-/** @returns the reply with its gRPC frame header. @throws when the stream fails, or the status is not 0. */
-export function etcdCall(session: ClientHttp2Session, path: string, body: Buffer, timeoutMs: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const stream = session.request({
-      ':method': 'POST',
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    });
-    const chunks: Buffer[] = [];
-    let status: unknown;
-    const look = (headers: Record<string, unknown>) => {
-      status = headers['grpc-status'] ?? status;
-    };
-    const timer = setTimeout(() => stream.close(constants.NGHTTP2_CANCEL), timeoutMs);
-    stream.on('response', look);
-    stream.on('trailers', look);
-    stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-    stream.on('error', reject);
-    stream.on('close', () => {
-      clearTimeout(timer);
-      if (String(status) === '0') resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks));
-      else reject(new Error(`etcd answered ${status ?? 'nothing'}`));
-    });
-    stream.end(body);
-  });
-}
-
 export async function etcdStatus(url: string, timeoutMs: number): Promise<EtcdStatus> {
-  const session = await dialEtcd(url);
+  const connection = await EtcdConnection.dial(url);
   try {
-    const reply = await etcdCall(session, STATUS, frame(Buffer.alloc(0)), timeoutMs);
+    const reply = await connection.call(STATUS, frame(Buffer.alloc(0)), timeoutMs);
     const fields = readMessage(reply.subarray(FRAME_HEADER_SIZE));
     const header = readMessage(fields.get(1) as Buffer);
     const number = (field: number) => Number(fields.get(field) ?? 0);
@@ -79,7 +40,7 @@ export async function etcdStatus(url: string, timeoutMs: number): Promise<EtcdSt
       applied: number(7),
     };
   } finally {
-    session.destroy();
+    connection.close();
   }
 }
 

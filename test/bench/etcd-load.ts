@@ -2,7 +2,8 @@
 // the leader. Started with one JSON argument; prints one JSON line.
 import { randomBytes } from 'node:crypto';
 import { closedLoop, type LoopOptions } from './closed-loop.ts';
-import { dialEtcd, etcdCall, PUT, putRequest, RANGE, rangeRequest } from './etcd-client.ts';
+import { PUT, putRequest, RANGE, rangeRequest } from './etcd-client.ts';
+import { EtcdConnection } from './etcd-connection.ts';
 import { CONNECTIONS_MAX } from './tracker-load.ts';
 
 export interface EtcdLoad extends LoopOptions {
@@ -17,18 +18,17 @@ const KEYS_READ = 10_000;
 const CALL_MS = 10_000;
 
 const options = JSON.parse(process.argv[2]!) as EtcdLoad;
-const sessions = await Promise.all(
-  Array.from({ length: Math.min(options.callers, CONNECTIONS_MAX) }, () => dialEtcd(options.url)),
+const connections = await Promise.all(
+  Array.from({ length: Math.min(options.callers, CONNECTIONS_MAX) }, () => EtcdConnection.dial(options.url)),
 );
 const value = randomBytes(VALUE_SIZE);
 let counter = 0;
 const key = (number: number) => `k${String(number).padStart(8, '0')}`;
 const once = (caller: number): Promise<unknown> => {
-  const session = sessions[caller % sessions.length]!;
+  const connection = connections[caller % connections.length]!;
   counter += 1;
-  if (options.operation === 'put')
-    return etcdCall(session, PUT, putRequest(key(counter % KEYS_WRITTEN), value), CALL_MS);
-  return etcdCall(session, RANGE, rangeRequest(key(Math.floor(Math.random() * KEYS_READ))), CALL_MS);
+  if (options.operation === 'put') return connection.call(PUT, putRequest(key(counter % KEYS_WRITTEN), value), CALL_MS);
+  return connection.call(RANGE, rangeRequest(key(Math.floor(Math.random() * KEYS_READ))), CALL_MS);
 };
 const callers = Array.from({ length: options.callers }, (_, i) => i);
 console.log(JSON.stringify(await closedLoop(callers, once, options)));

@@ -8,8 +8,9 @@ import { unpackRelease } from '../harness/release.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';
 import { type LoadResult, type LoopOptions, pause, STARTED } from './closed-loop.ts';
-import { dialEtcd, etcdCall, PUT, putRequest } from './etcd-client.ts';
+import { PUT, putRequest } from './etcd-client.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
+import { EtcdConnection } from './etcd-connection.ts';
 import { Caller, dial, enter, type LoadOperation } from './tracker-load.ts';
 import { type LoadInside, watchInside } from './tracker-metrics.ts';
 
@@ -159,12 +160,12 @@ export class EtcdSide implements Side {
   }
 
   async probe(node: number): Promise<Probe> {
-    const session = await dialEtcd(this.#cluster.url(node));
+    const connection = await EtcdConnection.dial(this.#cluster.url(node));
     const value = Buffer.alloc(256, 1);
     let next = 0;
     return {
-      write: () => etcdCall(session, PUT, putRequest(`probe${next++ % 1000}`, value), PROBE_MS),
-      close: () => session.destroy(),
+      write: () => connection.call(PUT, putRequest(`probe${next++ % 1000}`, value), PROBE_MS),
+      close: () => connection.close(),
     };
   }
 

@@ -7,10 +7,12 @@ import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.
 import { encodeManifest } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
 import { type TrackerApi, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import type { Commit } from '../../codec/tracker/tree-rpc.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
+import { put } from '../cluster/publisher.ts';
 import { closedLoop, type LoopOptions } from './closed-loop.ts';
 
-export type LoadOperation = 'create_group' | 'share_file' | 'read';
+export type LoadOperation = 'create_group' | 'commit' | 'share_file' | 'read';
 
 export interface TrackerLoad extends LoopOptions {
   readonly address: Address;
@@ -55,6 +57,9 @@ export class Caller {
   #seq = 0;
   /** Names differ between callers and between runs. */
   readonly #prefix = randomBytes(5).toString('hex');
+  readonly #folderId = randomBytes(16).toString('hex');
+  #folderToken = 0;
+  #feedPosition!: Pick<Commit, 'epoch' | 'created_at' | 'cursor'>;
 
   constructor(entered: Entered) {
     this.#entered = entered;
@@ -68,6 +73,31 @@ export class Caller {
     const base = this.#base();
     const group_id = `g${this.#prefix}-${base.request.seq}`;
     return this.#entered.rpc.call('create_group', { ...base, group_id }, { timeoutMs: CALL_MS });
+  }
+
+  /** Reads the position of the group's feed, which `commitFile` needs. */
+  async readFeed(): Promise<void> {
+    const { rpc, session, group } = this.#entered;
+    const page = await rpc.call('changes', { session, group_id: group, since: 0, after: null });
+    const cursor = { revision: page.revision, at: page.revision_at! };
+    this.#feedPosition = { epoch: page.epoch, created_at: page.settings!.created_at, cursor };
+  }
+
+  /** Publishes one new small file, two directories deep, as a synced folder does. */
+  async commitFile(): Promise<void> {
+    const previous = this.#folderToken++;
+    const path = `documents/${this.#prefix}/file-${previous}.txt`;
+    const commit: Commit = {
+      ...this.#feedPosition,
+      group_id: this.#entered.group,
+      folder: { id: this.#folderId, mode: 'two-way', name: 'bench', applied: 0, previous, next: previous + 1 },
+      steps: [put(path, path)],
+      hold: [],
+      release: [],
+      evict: [],
+    };
+    const result = await this.#entered.rpc.call('commit', { ...this.#base(), ...commit }, { timeoutMs: CALL_MS });
+    if (result.outcome !== 'applied') throw new Error(`the commit was not applied: ${JSON.stringify(result)}`);
   }
 
   shareFile(manifest: Uint8Array): Promise<unknown> {
@@ -124,9 +154,18 @@ async function run(options: TrackerLoad): Promise<void> {
   const entered = await Promise.all(Array.from({ length: connections }, () => enter(options.address)));
   const callers = Array.from({ length: options.callers }, (_, i) => new Caller(entered[i % connections]!));
   await Promise.all(callers.map((caller) => caller.prepare()));
+  if (options.operation === 'commit') {
+    for (const caller of callers) {
+      await caller.readFeed();
+      await caller.commitFile();
+      await caller.readFeed(); // a cursor with a real revision, which the trackers must look up
+    }
+  }
+
   const nextManifest = manifestMaker();
   const once = (caller: Caller): Promise<unknown> => {
     if (options.operation === 'create_group') return caller.createGroup();
+    if (options.operation === 'commit') return caller.commitFile();
     if (options.operation === 'share_file') return caller.shareFile(nextManifest());
     return caller.read();
   };
