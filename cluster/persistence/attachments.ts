@@ -1,5 +1,5 @@
-// Associates a log entry's data with its manifest until both are on disk. The consensus core passes the data on and
-// never sees the manifest. The association is weak, and ends with the data.
+// Associates a log entry's data with its manifest. The consensus core passes the data on and never sees the manifest.
+// The association is weak, and ends with the data.
 
 /** A manifest, or a pack of manifests, that is replicated and stored beside a log entry. */
 export interface Attachment {
@@ -15,7 +15,7 @@ export function attach(data: Uint8Array, attachment: Attachment): void {
   attachments.set(data, attachment);
 }
 
-/** Drops the association once the manifest is on disk, so that memory holds only the manifests in flight. */
+/** Drops the association of a manifest that is on disk, so that memory holds only those in flight. */
 export function detach(data: Uint8Array): void {
   attachments.delete(data);
 }

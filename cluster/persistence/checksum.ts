@@ -56,20 +56,21 @@ function writeU64(at: number, value: number): void {
 /** Returns a row's checksum and chain hash, given the previous row's chain hash. */
 export function sumRow(row: RowContent, previousChain: Uint8Array): { checksum: number; chain: Uint8Array } {
   const end = layOut(row, previousChain);
-  return { checksum: crc32(scratch.subarray(CHAIN_SIZE, end)), chain: digest(end) };
+  return { checksum: crc32(scratch.subarray(CHAIN_SIZE, end)), chain: sha256(scratch.subarray(0, end)) };
 }
 
 /** Returns only the chain hash, for a row whose checksum is already verified. */
 export function chainRow(row: RowContent, previousChain: Uint8Array): Uint8Array {
-  return digest(layOut(row, previousChain));
+  const end = layOut(row, previousChain);
+  return sha256(scratch.subarray(0, end));
 }
 
 /**
- * Hashes the scratch buffer. The digest goes through a string, since a Buffer with its own allocation takes three times
- * as long to create and free.
+ * Returns a SHA-256. The digest goes through a string, since a Buffer with its own allocation takes three times as long
+ * to create and free.
  */
-function digest(end: number): Uint8Array {
-  return Buffer.from(hash('sha256', scratch.subarray(0, end), 'binary'), 'binary');
+export function sha256(bytes: Uint8Array): Uint8Array {
+  return Buffer.from(hash('sha256', bytes, 'binary'), 'binary');
 }
 
 export function checksumRow(row: RowContent): number {

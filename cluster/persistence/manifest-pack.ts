@@ -4,8 +4,8 @@
 //   ┌──────┬────────┬───────────────────────────────┐
 //   │"MTMP"│ v1 u32 │ n × (length u32, manifest)    │
 //   └──────┴────────┴───────────────────────────────┘
-import { hash } from 'node:crypto';
 import type { Attachment } from './attachments.ts';
+import { sha256 } from './checksum.ts';
 
 const HEADER = Buffer.from('MTMP\0\0\0\x01', 'latin1');
 const LENGTH_SIZE = 4;
@@ -36,5 +36,5 @@ export function unpackManifests(attachment: Uint8Array): Uint8Array[] {
 
 /** Wraps bytes as a log entry's attachment, with their SHA-256. */
 export function attachmentFrom(bytes: Uint8Array): Attachment {
-  return { hash: hash('sha256', bytes, 'buffer'), bytes };
+  return { hash: sha256(bytes), bytes };
 }

@@ -273,9 +273,10 @@ export function databaseOf(db: Db): Database {
       // the query.
       const statement = asStateDamage(() => db.prepare(sql.replaceAll('?', '+?')));
       if (statement.reader) statement.raw();
+      // The addon reads arguments faster than the elements of an array.
       return {
-        run: (parameters) => asStateDamage(() => statement.run(parameters)),
-        all: (parameters) => asStateDamage(() => statement.all(parameters) as unknown[][]),
+        run: (parameters) => asStateDamage(() => statement.run(...parameters)),
+        all: (parameters) => asStateDamage(() => statement.all(...parameters) as unknown[][]),
       };
     },
   };

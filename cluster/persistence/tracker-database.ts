@@ -199,7 +199,7 @@ export class TrackerDatabase {
       this.#db.exec('COMMIT');
       this.onCommit?.(performance.now() - startedAtMs);
       this.#writeWatermark(this.log.lastIndex());
-      for (const { append } of batch.writes) dropAttachments(append);
+      for (const { append } of batch.writes) dropLargeAttachments(append);
       return true;
     } catch (error) {
       if (!this.isFull(error)) throw error;
@@ -399,6 +399,10 @@ export function membershipOf(members: readonly Member[]): Membership {
   return { voters: members.map((member) => member.incarnation), learners: [], info };
 }
 
-function dropAttachments(entries: readonly Entry[]): void {
-  for (const { data, sizeBytes } of entries) if (sizeBytes > data.length) detach(data);
+/**
+ * Frees the written attachments that are larger than their commands. The others stay until they are applied, which
+ * saves reading them back. They at most double the bytes of the core's entry cache.
+ */
+function dropLargeAttachments(entries: readonly Entry[]): void {
+  for (const { data, sizeBytes } of entries) if (sizeBytes > 2 * data.length) detach(data);
 }

@@ -5,6 +5,7 @@
 import assert from 'node:assert';
 import { join } from 'node:path';
 import { applyEntry } from '../../persistence/apply-entry.ts';
+import { detach } from '../../persistence/attachments.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { applyRows } from '../../persistence/replay.ts';
 import type { StateImage } from '../../persistence/state-file.ts';
@@ -360,6 +361,7 @@ export class Driver {
     this.appliedBytes += entry.sizeBytes;
     if (entry.kind === 'command') {
       const attachment = this.#database.log.attachment(entry) ?? undefined;
+      detach(entry.data);
       this.#host.onApplied(applyEntry(this.state, entry.index, entry.data, attachment).applied);
     } else {
       if (entry.kind === 'config') this.#appliedMembership = membershipIn(entry);

@@ -2,9 +2,9 @@
 // where manifests travel with the entries.
 //
 // Entries travel as plain rows, because generic CBOR would cost more than the consensus.
-import { hash } from 'node:crypto';
 import type { RaftMessageWire, WireEntry } from '../../../codec/cluster/raft-messages.ts';
 import { attach } from '../../persistence/attachments.ts';
+import { attachmentFrom } from '../../persistence/manifest-pack.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { Entry, NodeId } from '../../raft/types.ts';
 
@@ -71,6 +71,6 @@ export function fromWire(wire: RaftMessageWire, from: NodeId, to: NodeId): Messa
 
 function toEntry([term, kind, data, manifest]: WireEntry, index: number): Entry {
   if (manifest === null) return { index, term, kind, data, sizeBytes: data.length };
-  attach(data, { hash: hash('sha256', manifest, 'buffer'), bytes: manifest });
+  attach(data, attachmentFrom(manifest));
   return { index, term, kind, data, sizeBytes: data.length + manifest.length };
 }

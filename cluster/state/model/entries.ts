@@ -46,10 +46,10 @@ export class Entries {
   readonly #state: State;
   // Of the command that is being applied. Invariant: the place of an unwritten row, and the content of a new one, are
   // cached.
-  readonly #byRowid = new Map<number, Entry>();
-  readonly #places = new Map<number, Map<string, Rows>>();
-  readonly #twins = new Map<string, Twins>();
-  readonly #unwritten = new Set<Entry>();
+  #byRowid = new Map<number, Entry>();
+  #places = new Map<number, Map<string, Rows>>();
+  #twins = new Map<string, Twins>();
+  #unwritten = new Set<Entry>();
   /** Directories that have no rows but those in `#places`. */
   readonly #fullyCached = new Set<number>();
 
@@ -279,7 +279,7 @@ export class Entries {
       if (before === null) this.#byRowid.set(entry.row.rowid, entry);
       this.#index(before, entry.row);
     }
-    this.#unwritten.clear();
+    this.#unwritten = new Set();
   }
 
   /** Writes pending changes and drops the cached entries, which must not be used afterwards. */
@@ -287,9 +287,10 @@ export class Entries {
     this.write();
     if (this.#fullyCached.size > 0) this.#fullyCached.clear();
     if (this.#places.size + this.#byRowid.size + this.#twins.size === 0) return;
-    this.#byRowid.clear();
-    this.#places.clear();
-    this.#twins.clear();
+    // Not `clear`: V8 would keep the maps in its old generation, and promote every command's entries with them.
+    this.#byRowid = new Map();
+    this.#places = new Map();
+    this.#twins = new Map();
   }
 
   /** Throws StateDamageError unless the content index has these rows. */

@@ -70,6 +70,7 @@ export class Manifests {
 
   /** Deletes the manifests that have lost their last version. */
   tidy(): void {
+    if (this.#released.size === 0) return;
     for (const [rowid, { group, hash }] of this.#released) {
       const [twin] = this.#state.entries.withContent(group, hash);
       if (twin?.manifest !== rowid) this.delete(rowid);

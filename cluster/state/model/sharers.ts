@@ -24,6 +24,7 @@ const SETS = {
   },
   local: {},
   indexes: { id: 'id', tree: 'tree, left_by, id' },
+  key: 'id',
 } as const;
 
 /** Sharers in all cached sets: about 5 MiB. */
@@ -103,9 +104,9 @@ export class SharerSets {
   /** The last result of `changed`: a commit makes the same change to thousands of files. */
   #last: { from: SharerSet; group: Group; daemon: Daemon; complete: boolean | null; to: SharerSet } | null = null;
   /** The sets that may have lost their last version in this command, with their groups' numbers. */
-  readonly #released = new Map<number, number>();
+  #released = new Map<number, number>();
   /** The results of `stored` in this command. */
-  readonly #stored = new Map<SharerSet, SharerSet>();
+  #stored = new Map<SharerSet, SharerSet>();
 
   constructor(state: State) {
     this.#state = state;
@@ -201,8 +202,8 @@ export class SharerSets {
     for (const [id, tree] of this.#released) {
       if (!this.#state.tallies.hasSharers(tree, id)) this.delete(this.#require(id));
     }
-    this.#released.clear();
-    this.#stored.clear();
+    if (this.#released.size > 0) this.#released = new Map();
+    if (this.#stored.size > 0) this.#stored = new Map();
     this.#last = null;
   }
 
@@ -229,7 +230,7 @@ export class SharerSets {
   }
 
   #row(id: number): Stored<typeof SETS> | undefined {
-    return this.table.first('id', 'id = ?', id);
+    return this.table.withKey(id);
   }
 
   #require(id: number): Stored<typeof SETS> {

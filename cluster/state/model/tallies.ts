@@ -25,6 +25,7 @@ const TALLIES = {
   },
   local: {},
   indexes: { key: 'dir, sharers, kind, owner' },
+  key: 'key',
 } as const;
 /** The count and size of the entries below a directory that have one kind, owner and set of sharers. */
 export type Tally = Stored<typeof TALLIES>;
@@ -93,14 +94,7 @@ export class Tallies {
   #writeOne(dir: number, delta: Delta): void {
     const { sharers, kind, owner, count, mebibytes, bytes, metadata } = delta;
     if (count === 0 && mebibytes === 0 && bytes === 0 && metadata === 0) return;
-    const row = this.table.first(
-      'key',
-      'dir = ? AND sharers = ? AND kind = ? AND owner = ?',
-      dir,
-      sharers,
-      kind,
-      owner,
-    );
+    const row = this.table.withKey(dir, sharers, kind, owner);
     if (row === undefined) this.table.insert({ dir, ...delta });
     else if (row.count + count === 0) this.table.delete(row);
     else this.table.update(row, increased({ ...row }, delta, 1));

@@ -4,6 +4,7 @@
 import { StatementCache } from '../../../codec/statement-cache.ts';
 import { addChecksum, checksumOf } from './content-hash.ts';
 import { LIMIT, nameOfStored, type Parameter, StateDamageError, storedName } from './database.ts';
+import { KeyedRows } from './keyed-rows.ts';
 import { RecentRows } from './recent-rows.ts';
 import type { Storage } from './storage.ts';
 
@@ -32,6 +33,11 @@ export interface Schema {
   readonly indexes: Readonly<Record<string, string>>;
   /** The latest written rows stay in memory, so nobody may change a row object. The scrub still reads the file. */
   readonly keepsRecent?: true;
+  /**
+   * The index for `withKey`. Its columns are counts or texts without a slash, identify one row, and never change. The
+   * rows that were looked up stay in memory, as with `keepsRecent`.
+   */
+  readonly key?: string;
   /**
    * Create the table with its first row, because the states of earlier releases lack it and may be opened read-only.
    */
@@ -84,6 +90,7 @@ export class Table<S extends Schema = Schema> {
   readonly #blank: Receipt & Fields;
   readonly #statements = new StatementCache((sql) => this.#storage.database.prepare(sql));
   readonly #recent: RecentRows<Stored<S>> | undefined;
+  readonly #keyed: KeyedRows<Stored<S>> | undefined;
   #exists: boolean | undefined;
 
   constructor(storage: Storage, schema: S) {
@@ -92,6 +99,7 @@ export class Table<S extends Schema = Schema> {
     this.#storage = storage;
     this.#schema = schema;
     this.#recent = schema.keepsRecent && new RecentRows();
+    this.#keyed = schema.key ? new KeyedRows(schema.indexes[schema.key]!.split(', ')) : undefined;
     this.#names = Object.keys(columns);
     this.#kinds = Object.values(columns);
     this.#replicatedCount = Object.keys(schema.columns).length;
@@ -146,7 +154,8 @@ export class Table<S extends Schema = Schema> {
     stored.rowid = before.rowid;
     const values: Parameter[] = [];
     let mask = 0;
-    for (const [i, name] of this.#names.entries()) {
+    for (let i = 0; i < all.length; i++) {
+      const name = this.#names[i]!;
       if ((before as Fields)[name] === (row as Fields)[name]) continue;
       mask += 2 ** i;
       values.push(all[i]!);
@@ -155,6 +164,7 @@ export class Table<S extends Schema = Schema> {
     values.push(stored.checksum, stored.rowid);
     this.#statements.byKey(mask, () => this.#updateSql(mask)).run(values);
     this.#recent?.set(stored);
+    this.#keyed?.replace(stored);
     this.#count(before, -1);
     this.#count(stored, 1);
     return stored;
@@ -163,11 +173,19 @@ export class Table<S extends Schema = Schema> {
   delete(receipt: Receipt): void {
     this.#statements.byKey('delete', () => `DELETE FROM ${this.name} WHERE rowid = ?`).run([receipt.rowid]);
     this.#recent?.delete(receipt.rowid);
+    this.#keyed?.delete(receipt.rowid);
     this.#count(receipt, -1);
   }
 
   clearCache(): void {
     this.#recent?.clear();
+    this.#keyed?.clear();
+  }
+
+  /** Returns the row with these values in the schema's `key`. @throws StateDamageError */
+  withKey(...key: (string | number)[]): Stored<S> | undefined {
+    const keyed = this.#keyed!;
+    return keyed.get(key, () => this.first(this.#schema.key!, keyed.condition, ...key));
   }
 
   /**

@@ -152,6 +152,20 @@ test('a manifest travels with its entry and is stored once', ({ dir }) => {
   damaged.close();
 });
 
+test('a manifest that is smaller than its command is stored, and is not read back for its entry', ({ dir }) => {
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
+  const bytes = Buffer.from([7]);
+  const bare = entry(1);
+  attach(bare.data, { hash: hash('sha256', bytes, 'buffer'), bytes });
+  const share = { ...bare, sizeBytes: bare.data.length + bytes.length };
+  commit(store, write(1, [share]));
+
+  assert.is(store.log.attachment(share), bytes);
+  const [stored] = store.log.entries(1, 2, 1e9);
+  assert.equal(store.log.attachment(stored!), bytes);
+  store.close();
+});
+
 test('a full disk writes nothing of the batch and can be tried again', ({ dir }) => {
   const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));

@@ -1,5 +1,5 @@
 // Holds the SQL work of the commonest writes, for applying them and saving the state. The Raft log adds one statement
-// to each, and three for a commit's manifests.
+// to each, and another for a commit's manifests.
 import { mock } from 'node:test';
 import Database, { type Statement } from 'better-sqlite3';
 import { suite } from 'uvu';
@@ -56,7 +56,15 @@ test('a commit of one new file keeps its budget', () => {
   ok(world.run('ann', 'create_group', { group_id: 'g' }));
   const folder = new TestFolder(world, 'ann');
   const commit = (index: number) => folder.commit([folder.putAsPulled(`file-${index}`)]);
-  assertCosts(world, commit, { statements: 12.2, rowsRead: 3.1, rowsWritten: 6.2, bytesWritten: 560 });
+  assertCosts(world, commit, { statements: 9.2, rowsRead: 1.1, rowsWritten: 5.2, bytesWritten: 510 });
+});
+
+test('a commit of one new file costs two more statements for each directory above it', () => {
+  const world = World.ofToday().people('ann');
+  ok(world.run('ann', 'create_group', { group_id: 'g' }));
+  const folder = new TestFolder(world, 'ann');
+  const commit = (index: number) => folder.commit([folder.putAsPulled(`a/b/c/file-${index}`)]);
+  assertCosts(world, commit, { statements: 15.2, rowsRead: 4.1, rowsWritten: 8.2, bytesWritten: 645 });
 });
 
 test.run();

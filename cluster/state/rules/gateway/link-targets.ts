@@ -21,6 +21,7 @@ import { endLink, suspendLink } from './links.ts';
 export function followLinkTargets(tx: Transaction): void {
   const { state } = tx;
   const { vacated, replaced, entered } = state.gateway;
+  if (vacated.size + replaced.size + entered.size === 0) return;
   for (const group of new Set([...vacated.keys(), ...replaced.keys(), ...entered.keys()])) {
     state.settle();
     for (const link of state.gateway.linksIn(group.id)) {
