@@ -1,5 +1,5 @@
 // Holds the SQL work of the commonest writes, for applying them and saving the state. The Raft log adds one statement
-// to each, and another for a commit's manifests.
+// to each, and a commit's manifest adds one there and one in the state.
 import { mock } from 'node:test';
 import Database, { type Statement } from 'better-sqlite3';
 import { suite } from 'uvu';
