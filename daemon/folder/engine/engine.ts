@@ -58,7 +58,7 @@ export class Engine {
   readonly edits: Edits;
   /** Called after each round that did not fail. */
   onRound: () => void = () => {};
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #deps: Deps;
   readonly #loop: Loop;
   readonly #tasks: TaskQueue;
@@ -73,8 +73,8 @@ export class Engine {
 
   /** Creates the engine, and starts its first round. */
   constructor(settings: FolderSettings, ports: EnginePorts) {
-    this.#space = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
-    this.#deps = buildDeps(this.#space);
+    this.#workspace = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
+    this.#deps = buildDeps(this.#workspace);
     this.#loop = new Loop(this.#deps);
     this.#tasks = new TaskQueue(this.#loop, () => this.#round());
     this.#maintenance = new Maintenance(this.#loop);
@@ -83,13 +83,13 @@ export class Engine {
     this.#move = new MoveRunner(this.#loop, this.#tasks, (error) => this.#onFailure(error));
     this.#keeper = new Keeper(this.#deps, this.#tasks, () => this.isMoving);
     this.view = new FolderView(this.#deps);
-    this.asSibling = new SiblingView(this.#space, this.#deps.scanner);
+    this.asSibling = new SiblingView(this.#workspace, this.#deps.scanner);
     this.edits = new Edits(this.#deps, this.#tasks, () => this.isMoving);
     this.wake();
   }
 
   get record(): FolderRecord {
-    return this.#space.record;
+    return this.#workspace.record;
   }
 
   /** Aborts when the folder closes. */
@@ -109,24 +109,24 @@ export class Engine {
 
   /** Whether the trackers are about to learn that this folder receives the group's files. */
   get isAnnouncing(): boolean {
-    const { failure, trackerError, trackers } = this.#space;
+    const { failure, trackerError, trackers } = this.#workspace;
     return this.#loop.isUnannounced && !failure && !trackerError && trackers.epoch() !== null && !this.isMoving;
   }
 
   /** Whether this is the store's folder of an archived group. */
   get isDormant(): boolean {
-    return this.#space.isDormant;
+    return this.#workspace.isDormant;
   }
 
   /** Whether the folder is dormant and has nothing to retry, so that a rare `onTick` is enough. */
   get isResting(): boolean {
-    const { isDormant, failure, trackerError } = this.#space;
+    const { isDormant, failure, trackerError } = this.#workspace;
     return isDormant && !failure && !trackerError && !this.isBusy && !this.isMoving && !this.#maintenance.hasWorkSoon;
   }
 
   /** The group's revision according to the last notification; 0 before the first. */
   get notifiedRevision(): number {
-    return this.#space.notifiedRevision;
+    return this.#workspace.notifiedRevision;
   }
 
   /** Whether a keeper's plan is under way or pending. */
@@ -167,7 +167,7 @@ export class Engine {
     this.#deps.scanner.notify(diskPath, isDeep);
     this.#maintenance.onEvent(diskPath);
     // A folder that has failed waits for its tick, since each attempt starts with a full scan.
-    if (!this.#space.failure) this.#tasks.wakeAt(this.#deps.scanner.bursts.dueMs);
+    if (!this.#workspace.failure) this.#tasks.wakeAt(this.#deps.scanner.bursts.dueMs);
   }
 
   /** Handles an event of `watch_tree`. */
@@ -175,14 +175,14 @@ export class Engine {
     if (this.signal.aborted) return;
     if (sources) this.#tasks.wakeAt(this.#maintenance.onSources());
     if (sources) this.#keeper.onSources();
-    this.#space.notifiedRevision = revision;
+    this.#workspace.notifiedRevision = revision;
     this.#notifications.add(revision, !this.#loop.isSettled);
     this.#tasks.notify();
   }
 
   #onRevision(revision: number): void {
     if (this.signal.aborted) return;
-    const isChanged = revision !== this.#space.db.progress.revision;
+    const isChanged = revision !== this.#workspace.db.progress.revision;
     if (isChanged) this.#deps.committer.isFeedCurrent = false;
     if (isChanged || !this.#loop.isSettled) this.wake();
   }
@@ -196,7 +196,7 @@ export class Engine {
 
   /** Starts a round if a retry or periodic work is due. Call it every few seconds. */
   onTick(): void {
-    const { failure, trackerError } = this.#space;
+    const { failure, trackerError } = this.#workspace;
     if (failure || trackerError || this.#maintenance.isDue() || this.#deps.outgoingMoves.isDue) this.wake();
   }
 
@@ -207,7 +207,7 @@ export class Engine {
    */
   onOwnJoin(joinedBefore = 0): Promise<void> {
     return this.#tasks.change(() => {
-      this.#space.db.progress.ownJoinAfter = joinedBefore;
+      this.#workspace.db.progress.ownJoinAfter = joinedBefore;
       this.#deps.committer.isFeedCurrent = false;
     });
   }
@@ -234,12 +234,12 @@ export class Engine {
    * @param isNamed the user has named the directory again, and so accepts it as the folder. @throws MtError
    */
   async configure(settings: FolderSettings, isNamed: boolean): Promise<void> {
-    const before = this.#space.settings;
+    const before = this.#workspace.settings;
     const { record } = settings;
     await this.#move.stop();
     try {
       await this.#tasks.change(async () => {
-        const mustScan = !isNamed || this.#space.fullScan.isRunning;
+        const mustScan = !isNamed || this.#workspace.fullScan.isRunning;
         if (record.selection !== before.record.selection && mustScan)
           await this.#loop.scanBeforeSelecting(record.selection);
         // A selection that the caller has left alone may have followed a move meanwhile.
@@ -248,15 +248,15 @@ export class Engine {
         if (isNamed && record.movingFrom) await this.#move.markNewRoot();
         // The other directory may be an incomplete copy, whose missing files nobody deleted.
         if (record.path !== before.record.path || record.inode !== before.record.inode) this.#loop.unconfirmBases();
-        if (record.inode !== before.record.inode) this.#space.confirmations.onCopied();
+        if (record.inode !== before.record.inode) this.#workspace.confirmations.onCopied();
         if (isNamed) await this.#loop.accept();
         this.#keeper.configure();
         this.#importer.request();
       });
-      if (!this.#isCloned) this.#space.failure = null;
+      if (!this.#isCloned) this.#workspace.failure = null;
     } catch (error) {
       await this.#tasks.change(() => this.#loop.configure(before)).catch(() => {});
-      this.#space.settings = before;
+      this.#workspace.settings = before;
       this.#keeper.configure();
       throw error;
     } finally {
@@ -271,21 +271,21 @@ export class Engine {
    */
   rescan(): Promise<number> {
     return this.#tasks.change(() => {
-      if (this.#space.fullScan.isRunning) this.#deps.scanner.request('', true);
+      if (this.#workspace.fullScan.isRunning) this.#deps.scanner.request('', true);
       this.#maintenance.expedite();
       this.#keeper.expedite();
-      return this.#space.fullScanCount;
+      return this.#workspace.fullScanCount;
     });
   }
 
   /** Returns the lock files that the scanner has seen since the last call. */
   takeSeenLockFiles(): string[] {
-    return this.#space.inUse.takeSeenLockFiles();
+    return this.#workspace.inUse.takeSeenLockFiles();
   }
 
   /** Reports whether a lock file was copied into the folder with its document. */
   isCopiedLock(lockFile: string, document: string): boolean {
-    return this.#space.inUse.isCopiedLock(lockFile, document);
+    return this.#workspace.inUse.isCopiedLock(lockFile, document);
   }
 
   /** Scans one path with its descendants, and reads the change feed, by the end of the next round. */
@@ -303,17 +303,17 @@ export class Engine {
    * script that waits for the folder may be writing its own log there.
    */
   publishOpenFiles(path: string): Disposable {
-    return this.#space.inUse.markAwaited(path);
+    return this.#workspace.inUse.markAwaited(path);
   }
 
   /** Scans the folder. @returns whether the user has changed anything in an arrived folder, published or not. */
   hasLocalChanges(): Promise<boolean> {
     return this.#tasks.change(async () => {
       const { scanner } = this.#deps;
-      if (this.#space.db.progress.hasPublished) return true;
+      if (this.#workspace.db.progress.hasPublished) return true;
       scanner.request('', true);
       await this.#loop.scanPending();
-      for (const row of this.#space.trees.below('')) {
+      for (const row of this.#workspace.trees.below('')) {
         const isUsers = row.path !== PRIVATE_DIRECTORY && !isOsMetadata(row);
         if (isUsers && !isSame(row.local, row.base?.local) && !isSame(row.local, row.remote)) return true;
       }
@@ -331,7 +331,7 @@ export class Engine {
     const { holdings, scanner, archive } = this.#deps;
     for (const { path } of holdings.find(hash)) {
       if (path !== null) scanner.request(path);
-      else this.#tasks.change(() => archive.check(this.#space.archived.withContent(hash))).catch(() => {});
+      else this.#tasks.change(() => archive.check(this.#workspace.archived.withContent(hash))).catch(() => {});
       this.wake();
     }
   }
@@ -360,19 +360,19 @@ export class Engine {
   /** Reports to the trackers again whether this daemon has these contents. */
   declare(hashes: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
-      for (const hash of hashes) this.#space.contents.claim(hash);
+      for (const hash of hashes) this.#workspace.contents.claim(hash);
     });
   }
 
   /** Stops sharing a path until its file changes. The caller notifies the trackers. */
   stopSharing(path: string): Promise<void> {
-    return this.#tasks.change(() => stopSharing(this.#space, path));
+    return this.#tasks.change(() => stopSharing(this.#workspace, path));
   }
 
   /** Allows the eviction of these paths, which `mt free` has deselected. */
   allowEviction(paths: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
-      for (const path of paths) allowEviction(this.#space, path);
+      for (const path of paths) allowEviction(this.#workspace, path);
       this.#maintenance.expediteCollection();
     });
   }
@@ -399,7 +399,7 @@ export class Engine {
     const { guard } = this.#deps;
     return this.#tasks.change(async () => {
       const isAnswer = action === 'confirm' || action === 'undo';
-      if (isAnswer && this.#space.fullScan.isRunning) await this.#loop.scanPending();
+      if (isAnswer && this.#workspace.fullScan.isRunning) await this.#loop.scanPending();
       const { hold } = guard;
       if (action === 'on' || action === 'off') guard.setEnabled(action === 'on');
       if (action === 'confirm' && hold) await guard.confirm();
@@ -411,7 +411,7 @@ export class Engine {
   /** Publishes the entries that wait for confirmation, or only these. @returns those entries. */
   confirmWaiting(only?: readonly WaitingEntry[]): Promise<WaitingEntry[]> {
     return this.#tasks.change(() => {
-      const released = this.#space.confirmations.confirm(only);
+      const released = this.#workspace.confirmations.confirm(only);
       for (const { path, cause } of released) if (cause === 'uncovered') this.#deps.scanner.request(path, true);
       return released;
     });
@@ -419,7 +419,7 @@ export class Engine {
 
   /** Fetches the entries again whose deletion waits for confirmation. @returns their number. */
   undoMoves(): Promise<number> {
-    return this.#tasks.change(() => this.#space.confirmations.undoMoves());
+    return this.#tasks.change(() => this.#workspace.confirmations.undoMoves());
   }
 
   /**
@@ -429,7 +429,7 @@ export class Engine {
    */
   liftGitignore(rules: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
-      const { progress } = this.#space.db;
+      const { progress } = this.#workspace.db;
       progress.typedLifts = [...new Set([...(progress.typedLifts ?? []), ...rules])];
       this.#deps.committer.isFeedCurrent = false;
     });
@@ -441,71 +441,71 @@ export class Engine {
    */
   inherit(inheritance: Inheritance): Promise<void> {
     return this.#tasks.change(() => {
-      inherit(this.#space.db, inheritance);
-      this.#space.exclusions.reload();
+      inherit(this.#workspace.db, inheritance);
+      this.#workspace.exclusions.reload();
     });
   }
 
   /** Removes rules that the folder has kept over a restore of the trackers. */
   removeKeptRules(rules: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
-      const { progress } = this.#space.db;
+      const { progress } = this.#workspace.db;
       progress.keptRules = withoutRules(progress.keptRules ?? [], rules);
     });
   }
 
   /** Stores values that the folder's database keeps for code outside the engine. */
   async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
-    await this.#tasks.change(() => this.#space.db.updateProgress(values));
+    await this.#tasks.change(() => this.#workspace.db.updateProgress(values));
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#move.stop();
     await this.#tasks.close(() => {
-      this.#space.disk.release();
-      this.#space.db.sql.close();
+      this.#workspace.disk.release();
+      this.#workspace.db.sql.close();
     });
   }
 
   async #round(): Promise<void> {
     if (this.#isCloned) return;
-    const space = this.#space;
-    const epoch = space.trackers.epoch();
+    const workspace = this.#workspace;
+    const epoch = workspace.trackers.epoch();
     if (this.isMoving) {
       if (this.#move.hasFailed && epoch !== null) await this.#maintenance.reportFailure().catch(() => {});
       return this.#move.start();
     }
-    if (epoch !== null && epoch !== space.db.progress.epoch) this.#deps.committer.isFeedCurrent = false;
+    if (epoch !== null && epoch !== workspace.db.progress.epoch) this.#deps.committer.isFeedCurrent = false;
     try {
       if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
       await this.#importer.run();
       // After a failure, another round reports the recovery to the trackers.
-      if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
-      space.failure = null;
-      this.#tasks.wakeAt(Math.min(this.#deps.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
+      if ((await this.#maintenance.round(epoch !== null)) || workspace.failure) this.wake();
+      workspace.failure = null;
+      this.#tasks.wakeAt(Math.min(this.#deps.scanner.nextDueMs, workspace.exclusions.gitignores.debounce.nextDueMs));
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {
       this.#onFailure(error);
-      const mayReport = space.failure !== null && epoch !== null && !this.#isCloned && !this.#isSuperseded;
+      const mayReport = workspace.failure !== null && epoch !== null && !this.#isCloned && !this.#isSuperseded;
       // After a failure the next tick tries again.
       if (mayReport) await this.#maintenance.reportFailure().catch(() => {});
     }
   }
 
   #onFailure(error: unknown): void {
-    const space = this.#space;
+    const workspace = this.#workspace;
     if (this.signal.aborted) return;
     // The next round finds out what is there now.
-    if (error instanceof RootChanged) return this.#tasks.wakeAt(space.clock.monotonicMs() + ROOT_CHANGED_MS);
+    if (error instanceof RootChanged) return this.#tasks.wakeAt(workspace.clock.monotonicMs() + ROOT_CHANGED_MS);
     this.#isCloned = error instanceof FolderCloned;
-    const failure = explainFailure(error, space.record);
-    const about = { group: space.groupId, directory: space.record.path };
-    if (failure.message !== space.failure?.message) {
-      if (failure.code === 'INTERNAL') space.ports.log.error({ ...about, err: error }, 'folder sync failed');
-      else space.ports.log.warn({ ...about, code: failure.code }, failure.message);
+    const failure = explainFailure(error, workspace.record);
+    const about = { group: workspace.groupId, directory: workspace.record.path };
+    if (failure.message !== workspace.failure?.message) {
+      if (failure.code === 'INTERNAL') workspace.ports.log.error({ ...about, err: error }, 'folder sync failed');
+      else workspace.ports.log.warn({ ...about, code: failure.code }, failure.message);
     }
-    space.failure = failure;
+    workspace.failure = failure;
   }
 }

@@ -17,12 +17,12 @@ const IS_PENDING = `state <> 'synced' AND state IN (${[...PENDING, 'held'].map((
  * @param which `unsynced`: only the rows whose local side may differ from the group's tree, but no ignored ones.
  */
 export async function findRows(
-  space: Workspace,
+  workspace: Workspace,
   { scope, text }: EntryQuery,
   matches: (path: string) => boolean,
   which: 'all' | 'unsynced' | 'ignored',
 ): Promise<Row[]> {
-  const { db, clock, trees } = space;
+  const { db, clock, trees } = workspace;
   if (scope === 'entry') return [trees.get(text)];
   const states: readonly (RowState | null)[] =
     which === 'all' ? [null] : which === 'ignored' ? [which] : [...PENDING, 'problem', 'lingering'];
@@ -32,7 +32,7 @@ export async function findRows(
       : `state = @state AND state <> 'synced' AND (base IS NOT NULL OR local IS NOT NULL)`,
     scope === 'directory' ? 'parent = @parent AND name > @name' : '(parent, name) > (@parent, @name)',
   ].join(' AND ');
-  requireOpen(space);
+  requireOpen(workspace);
   trees.expand(scope === 'directory' ? `${text}/` : '');
   const page = db.sql
     .prepare(`SELECT parent, name FROM entries WHERE ${where} ORDER BY parent, name LIMIT ${PAGE_ROWS}`)
@@ -50,7 +50,7 @@ export async function findRows(
       if (keys.length < PAGE_ROWS) break;
       [parent, name] = keys.at(-1)!;
       await clock.pause();
-      requireOpen(space);
+      requireOpen(workspace);
     }
   }
   return [...rows.values()];

@@ -248,7 +248,7 @@ const MUTANTS: readonly Mutant[] = [
     name: 'a file from an earlier directory enters the link of a later one',
     start: 12_000_017,
     file: `${FOLDER}/engine/round/batch.ts`,
-    find: 'isFormerDirectory(space, row) &&',
+    find: 'isFormerDirectory(workspace, row) &&',
     replace: 'false &&',
   },
   {

@@ -51,7 +51,7 @@ export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
 export class Committer {
   /** False from the start of a commit until the feed has been read after it. */
   isFeedCurrent = false;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #holdings: Holdings;
   readonly #scanner: Scanner;
   /**
@@ -61,15 +61,15 @@ export class Committer {
   #hasTakenOver = false;
   #syncingSinceMs: number | null = null;
 
-  constructor(space: Workspace, holdings: Holdings, scanner: Scanner) {
-    this.#space = space;
+  constructor(workspace: Workspace, holdings: Holdings, scanner: Scanner) {
+    this.#workspace = workspace;
     this.#holdings = holdings;
     this.#scanner = scanner;
   }
 
   /** Whether the trackers lack the mode, the applied revision or the state. */
   get isReportDue(): boolean {
-    const { db, clock, fullScanCount } = this.#space;
+    const { db, clock, fullScanCount } = this.#workspace;
     const state = this.#state();
     // Until the startup scan ends, the folder may have unseen changes from while its daemon was off.
     const isBrief =
@@ -81,7 +81,7 @@ export class Committer {
 
   /** Whether the trackers lack a report or a claim. */
   get hasUnreported(): boolean {
-    const { contents, db } = this.#space;
+    const { contents, db } = this.#workspace;
     if (this.isReportDue || (db.progress.replaced && this.#mayPublish())) return true;
     const [first] = contents.claims(1);
     if (first === undefined || !this.#mayClaim()) return false;
@@ -92,9 +92,9 @@ export class Committer {
   /** Sends a batch, and with it some claims. @throws MtError; then `settle` must run before the next commit. */
   async send(batch: Batch): Promise<CommitResult> {
     const hasSteps = batch.steps.length > 0;
-    if (hasSteps && this.#space.record.isArrived) this.#space.db.progress.hasPublished = true;
+    if (hasSteps && this.#workspace.record.isArrived) this.#workspace.db.progress.hasPublished = true;
     // No step may overtake the report of a replaced entry.
-    while (hasSteps && (this.#space.db.progress.replaced?.length ?? 0) > BATCH_ITEMS_MAX) {
+    while (hasSteps && (this.#workspace.db.progress.replaced?.length ?? 0) > BATCH_ITEMS_MAX) {
       const early = await this.#send(NO_STEPS, true);
       if (early.outcome !== 'applied') return early;
     }
@@ -106,8 +106,8 @@ export class Committer {
    * @param isPublishing this commit has steps, or is sent ahead of one that has.
    */
   async #send(batch: Batch, isPublishing: boolean): Promise<CommitResult> {
-    const space = this.#space;
-    const { db, contents, trees } = space;
+    const workspace = this.#workspace;
+    const { db, contents, trees } = workspace;
     const replaced = isPublishing || this.#mayPublish() ? db.progress.replaced?.slice(0, BATCH_ITEMS_MAX) : undefined;
     // In the middle of a large deletion nearly all claims are releases, which have to wait for its end.
     const isDeleting = batch.steps.length > 0 && batch.steps.every(({ op }) => op === 'remove');
@@ -117,12 +117,12 @@ export class Committer {
     const claims = isDeleting ? NO_CLAIMS : this.#claims(BATCH_ITEMS_MAX - put.size);
     const { held, released, isWithheld } = claims;
     for (const hash of released) put.delete(hash);
-    const next = db.progress.token + 2 * space.ports.newToken();
+    const next = db.progress.token + 2 * workspace.ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
     // A backup from before this commit must not be mistaken for the state after it. Advancing the marker also proves
     // the root once more.
     if (batch.effects.length > 0) trees.isBaseChanged = true;
-    await space.checkpoint();
+    await workspace.checkpoint();
     if (batch.steps.length > 0) this.isFeedCurrent = false;
     const report = this.#report();
     const hold = [...new Set([...held, ...put])].map(hashBytesOf);
@@ -160,7 +160,7 @@ export class Committer {
    * difference.
    */
   async checkToken(): Promise<void> {
-    const { db, disk, trackers, record, ports } = this.#space;
+    const { db, disk, trackers, record, ports } = this.#workspace;
     disk.release();
     const known = await trackers.checkFolder(record.id);
     if (known?.token === db.progress.token && known.name === printable(ports.computerName))
@@ -173,7 +173,7 @@ export class Committer {
    * old commit.
    */
   async settle(): Promise<void> {
-    const { db } = this.#space;
+    const { db } = this.#workspace;
     const { intent } = db.progress;
     if (!intent) return;
     this.isFeedCurrent = false;
@@ -182,18 +182,18 @@ export class Committer {
     if (result.outcome === 'other_token') {
       if (result.token === intent.next) {
         this.#apply(intent.effects, result.revision);
-        for (const path of intent.stopped ?? []) stopSharing(this.#space, path);
+        for (const path of intent.stopped ?? []) stopSharing(this.#workspace, path);
       }
       if (result.token === intent.next || result.token === fence) db.progress.token = result.token;
       else this.#takeOver(result.token);
     }
     db.progress.intent = null;
     db.progress.reported = '';
-    this.#space.trees.wake(['publishing']);
+    this.#workspace.trees.wake(['publishing']);
   }
 
   async #commit(next: number, report: Report, body: Body): Promise<CommitResult> {
-    const { db, disk, trackers, record, ports } = this.#space;
+    const { db, disk, trackers, record, ports } = this.#workspace;
     const { epoch, settings, token: previous, cursor } = db.progress;
     disk.release();
     const folder = { id: record.id, name: ports.computerName, previous, next, ...report };
@@ -212,12 +212,12 @@ export class Committer {
 
   /** Returns the claims for one commit, whose releases all have one reason (core/copies.ts). */
   #claims(limit = BATCH_ITEMS_MAX): Claims {
-    const { contents, trees, db } = this.#space;
+    const { contents, trees, db } = this.#workspace;
     const claims = this.#mayClaim() ? contents.claims(limit) : [];
     const inRows = trees.knownHeld(db.progress.isWithdrawn ? [] : claims);
     const absent = trees.knownAbsent(claims.filter((hash) => !inRows.has(hash)));
     const isHeld = (hash: string): boolean =>
-      absent.has(hash) ? this.#space.ports.isHeldElsewhere(hash) : inRows.has(hash) || this.#holds(hash);
+      absent.has(hash) ? this.#workspace.ports.isHeldElsewhere(hash) : inRows.has(hash) || this.#holds(hash);
     const { held = [], lacking = [] } = Object.groupBy(claims, (hash) => (isHeld(hash) ? 'held' : 'lacking'));
     if (lacking.length === 0 || !this.#mayRelease()) return { ...NO_CLAIMS, held };
     const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
@@ -233,7 +233,7 @@ export class Committer {
    * recorded in one statement.
    */
   #recordClaims({ held, released, isGone }: Claims): void {
-    const { contents, trees } = this.#space;
+    const { contents, trees } = this.#workspace;
     const hashes = [...held, ...released];
     contents.unclaim(hashes, BATCH_ITEMS_MAX);
     const inRows = trees.knownHeld(held);
@@ -253,7 +253,7 @@ export class Committer {
    */
   #recordPut(put: ReadonlySet<string>, effects: readonly Effect[]): void {
     if (put.size === 0) return;
-    const { contents, trees } = this.#space;
+    const { contents, trees } = this.#workspace;
     const held = new Set(effects.map(({ path }) => heldContentOf(trees.get(path))));
     const haveManifests = contents.setClaimed([...put], true);
     for (const hash of put) if (!haveManifests || !held.has(hash)) contents.claim(hash);
@@ -264,12 +264,12 @@ export class Committer {
    * link until it publishes.
    */
   #mayPublish(): boolean {
-    const { db, record } = this.#space;
+    const { db, record } = this.#workspace;
     return record.mode !== 'receive' && !db.progress.settings?.reader;
   }
 
   #mayRelease(): boolean {
-    return this.#space.db.progress.isWithdrawn === true || this.#isReconciled();
+    return this.#workspace.db.progress.isWithdrawn === true || this.#isReconciled();
   }
 
   /**
@@ -277,13 +277,13 @@ export class Committer {
    * have the content.
    */
   #isReconciled(): boolean {
-    const { trees, db } = this.#space;
+    const { trees, db } = this.#workspace;
     return db.progress.firstScan === null && !UNRECONCILED.some((state) => trees.has(state));
   }
 
   /** Reports whether claims may be sent. A failed folder has no current knowledge of its files. */
   #mayClaim(): boolean {
-    return !this.#space.isDetached || this.#space.db.progress.isWithdrawn === true;
+    return !this.#workspace.isDetached || this.#workspace.db.progress.isWithdrawn === true;
   }
 
   /**
@@ -291,29 +291,29 @@ export class Committer {
    * to an earlier state.
    */
   #takeOver(token: number): void {
-    const { progress } = this.#space.db;
+    const { progress } = this.#workspace.db;
     // Token 0 follows a new epoch, in which any token is ours from before the backup.
     if (token < progress.token) this.#onForgotten();
     else if (progress.token !== 0 && this.#hasTakenOver) throw new FolderCloned();
     else if (progress.token !== 0) this.#hasTakenOver = true;
-    this.#space.db.updateProgress({ token, hasStaleClaims: true });
-    this.#space.contents.claimAll();
+    this.#workspace.db.updateProgress({ token, hasStaleClaims: true });
+    this.#workspace.contents.claimAll();
   }
 
   #onForgotten(): void {
-    this.#space.db.progress.isForgotten = true;
+    this.#workspace.db.progress.isForgotten = true;
     this.isFeedCurrent = false;
   }
 
   #apply(effects: readonly Effect[], revision: number): void {
-    const { trees, db } = this.#space;
+    const { trees, db } = this.#workspace;
     // Entries that this commit has replaced must not be mistaken for changes of others that were never pulled. The feed
     // brings the new ones.
     const isFeedOlder = db.progress.revision < revision;
-    if (isFeedOlder && effects.length > 0) anchorSelection(this.#space);
+    if (isFeedOlder && effects.length > 0) anchorSelection(this.#workspace);
     for (const effect of effects) {
       if ('from' in effect) {
-        recordMove(this.#space, { from: effect.from, to: effect.path, revision }, isFeedOlder);
+        recordMove(this.#workspace, { from: effect.from, to: effect.path, revision }, isFeedOlder);
         continue;
       }
       if (isFeedOlder) delete db.progress.isRemoteExact;
@@ -343,7 +343,7 @@ export class Committer {
 
   /** Reports whether this folder, or anything else in the daemon, has the content. */
   #holds(hash: string): boolean {
-    return this.#holdings.counts(hash) || this.#space.ports.isHeldElsewhere(hash);
+    return this.#holdings.counts(hash) || this.#workspace.ports.isHeldElsewhere(hash);
   }
 
   /**
@@ -351,7 +351,7 @@ export class Committer {
    * stamp makes the next scan hash the file.
    */
   #rehash(hash: string): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const rows = trees.holding(hash).flatMap((held) => [held, ...this.#holdings.renamedFrom(held)]);
     const row = rows.find(({ local }) => local?.kind === 'file' && local.content === hash);
     if (!row) return;
@@ -362,13 +362,13 @@ export class Committer {
 
   /** Returns the state to report. A folder that announces itself has a full scan ahead, which has not begun yet. */
   #state(): FolderState {
-    const state = ownStateOf(this.#space);
-    const isStarting = this.#space.db.progress.applied === 0 && this.#scanner.isFullScanPending;
+    const state = ownStateOf(this.#workspace);
+    const isStarting = this.#workspace.db.progress.applied === 0 && this.#scanner.isFullScanPending;
     return state === 'up_to_date' && isStarting ? 'syncing' : state;
   }
 
   #report(state = this.#state()): Report {
-    const { record, db } = this.#space;
+    const { record, db } = this.#workspace;
     const mode = record.isActive ? record.mode : 'off';
     // Older trackers and daemons know no state.
     const applied = state === 'missing' ? 0 : db.progress.applied;

@@ -16,7 +16,7 @@ const LISTED_NAMES_MAX = 64;
 
 /** Checks, immediately before a step, that the disk is still as the reconciler saw it. */
 export class Preconditions {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /** Directories that were found unchanged since the engine last paused. */
   readonly #checked = new Set<string>();
   /** The last directory that was found missing since then, as the scan had found it. */
@@ -26,8 +26,8 @@ export class Preconditions {
   /** The directories whose last listing had more than LISTED_NAMES_MAX names. */
   readonly #large = new Set<string>();
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   /** Clears the cached checks. Call it after a pause, or a step that renamed a directory. */
@@ -56,14 +56,14 @@ export class Preconditions {
    * @throws StaleScan
    */
   require(row: Row): Stat | null {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     const { local, path } = row;
     if (!this.#requireAncestors(path)) {
       // The row may have outlived its directory's, which a split move took away without a scan.
       if (local && this.#missing !== null && isBelow(path, this.#missing)) throw new StaleScan(path);
       return null;
     }
-    const diskPath = this.#space.diskPath(path);
+    const diskPath = this.#workspace.diskPath(path);
     const stat = disk.stat(diskPath);
     if (!local) {
       if (this.#isListed(path, stat)) throw new StaleScan(path);
@@ -77,7 +77,7 @@ export class Preconditions {
   #requireAncestors(path: string): boolean {
     if (this.#checked.has(parentOf(path))) return true;
     if (this.#missing !== null && isBelow(path, this.#missing)) return false;
-    for (const ancestor of ancestorsOf(path, this.#space.trees)) {
+    for (const ancestor of ancestorsOf(path, this.#workspace.trees)) {
       if (this.#checked.has(ancestor.path)) continue;
       this.require(ancestor);
       if (!ancestor.local) this.#missing = ancestor.path;
@@ -88,11 +88,11 @@ export class Preconditions {
   }
 
   #matches({ local, path }: Row, diskPath: string, stat: Stat): boolean {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     if (local!.kind === 'file') return hasStamp(local, stat);
     if (local!.kind === 'link') return stat.kind === 'link' && isSameTarget(disk.readSymlink(diskPath), local!.content);
     if (stat.kind !== 'directory') return false;
-    if (local!.kind === 'bundle') return extrasIn(this.#space, diskPath, local!) !== null;
+    if (local!.kind === 'bundle') return extrasIn(this.#workspace, diskPath, local!) !== null;
     // A new directory often gets the inode of the one that was just removed.
     if (stat.birth !== local!.ctime && hasBirths(disk)) return false;
     if (stat.inode !== local!.inode || disk.volumeOf(diskPath) !== local!.note) return false;
@@ -103,10 +103,10 @@ export class Preconditions {
 
   /** Reports whether the directory has an entry that stands for exactly this path. */
   #isListed(path: string, stat: Stat | null): boolean {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     const parent = parentOf(path);
     const name = leafName(path);
-    const directory = this.#space.diskPath(parent);
+    const directory = this.#workspace.diskPath(parent);
     if (!stat && !this.#mayHaveOtherSpelling(path)) return false;
     if (stat && !needsListing(disk, directory, name)) return true;
     const listing = this.#listings.get(parent) ?? resolveNames(disk.list(directory));
@@ -127,7 +127,7 @@ export class Preconditions {
     if (!this.#large.has(parentOf(path))) return true;
 
     // The decomposed form may be too long for the disk.
-    const directory = this.#space.diskPath(parentOf(path));
-    return [name, decomposed].some((form) => orNull(() => this.#space.disk.stat(join(directory, form))));
+    const directory = this.#workspace.diskPath(parentOf(path));
+    return [name, decomposed].some((form) => orNull(() => this.#workspace.disk.stat(join(directory, form))));
   }
 }

@@ -48,7 +48,7 @@ interface Queued {
 
 /** Batches the reconciler's outgoing steps into one commit, and records the outcome in the rows. */
 export class Publisher {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #preconditions: Preconditions;
   readonly #committer: Committer;
   #queue: Queued[] = [];
@@ -56,21 +56,21 @@ export class Publisher {
   /** No further step may be decided before this commit has a response. */
   isFull = false;
 
-  constructor(space: Workspace, preconditions: Preconditions, committer: Committer) {
-    this.#space = space;
+  constructor(workspace: Workspace, preconditions: Preconditions, committer: Committer) {
+    this.#workspace = workspace;
     this.#preconditions = preconditions;
     this.#committer = committer;
   }
 
   /** Queues a step, or leaves its row for the next commit. @throws StaleScan, MtError */
   add(row: Row, step: PublishStep): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     // Such a step changes what other rows mean, so it is committed alone.
     const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
     // Before the stamp is checked: a transaction that ends in between has changed the stamp, or has left the file as it
     // was hashed.
     const isFile = step.op === 'put' && row.local!.kind === 'file';
-    const obstacle = isFile && this.#space.inUse.obstacleToPublishing(row);
+    const obstacle = isFile && this.#workspace.inUse.obstacleToPublishing(row);
     this.#preconditions.require(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
     if (step.op === 'move') this.#preconditions.require(trees.get(step.from));
@@ -85,13 +85,13 @@ export class Publisher {
       this.#bytes += stepBytes(removal);
       this.#queue.push({ paths: queued.paths, effect: null, step: removal, endsBundle });
     }
-    const otherDirectories = otherDirectoriesAbove(this.#space, row, step);
+    const otherDirectories = otherDirectoriesAbove(this.#workspace, row, step);
     this.#queue.push({ ...queued, otherDirectories, endsBundle });
-    noteReplacedAbove(this.#space, row, step);
+    noteReplacedAbove(this.#workspace, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');
-      this.#space.flushes.addScanned(trees.get(path));
+      this.#workspace.flushes.addScanned(trees.get(path));
     }
   }
 
@@ -109,12 +109,12 @@ export class Publisher {
   async flush(): Promise<string[]> {
     const queue = this.clear();
     if (queue.length === 0) return [];
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
     const steps = queue.map(({ step }) => step);
     const effects = queue.flatMap(({ effect }) => effect ?? []);
     const entered = queue.flatMap(({ otherDirectories = [] }) => otherDirectories);
-    const result = await reportingReplaced(this.#space, entered, () =>
+    const result = await reportingReplaced(this.#workspace, entered, () =>
       this.#committer.send({ steps, evict: [], effects }),
     );
     if (result.outcome === 'refused')
@@ -144,14 +144,14 @@ export class Publisher {
       case 'touch': {
         const { executable } = step;
         // Trackers before rules 4, which give no cursor, take no time before 1970.
-        const earliestMs = this.#space.db.progress.cursor ? Number.NEGATIVE_INFINITY : 0;
+        const earliestMs = this.#workspace.db.progress.cursor ? Number.NEGATIVE_INFINITY : 0;
         const mtimeMs = local!.kind === 'file' ? Math.max(earliestMs, mtimeMsOf(local!)) : 0;
         // If the published bit is the group's and not this disk's, the feed then shows it as a change to apply.
         const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
         if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
         const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
-        const credit = publisher && publisher !== this.#space.userId && { publisher };
+        const credit = publisher && publisher !== this.#workspace.userId && { publisher };
         const fallback = remote && row.marks.fallbackFor === remote.content && ({ fallback: true } as const);
         // The feed does not show whether a missing entry was deleted, was renamed, or has left with its last holder.
         const edited = isEditOfMissing(row) && { edited: hashBytesOf(row.base!.local.content) };
@@ -164,8 +164,8 @@ export class Publisher {
       }
       case 'mkdir': {
         const unpacked = isUnpacking(row) && {
-          former: formerMembers(this.#space, row),
-          contents: unpackedCountsOf(this.#space, row),
+          former: formerMembers(this.#workspace, row),
+          contents: unpackedCountsOf(this.#workspace, row),
         };
         return {
           paths,
@@ -182,12 +182,12 @@ export class Publisher {
           step: { op: 'remove', ...at, ...formerOf(row) },
         };
       case 'move-aside': {
-        const to = freeConflictName(this.#space, path, remote!.publisher || undefined);
+        const to = freeConflictName(this.#workspace, path, remote!.publisher || undefined);
         return { paths, effect: null, step: { op: 'move', ...at, to } };
       }
       case 'move': {
         const { from } = step;
-        const expect = this.#space.trees.get(from).remote!.revision;
+        const expect = this.#workspace.trees.get(from).remote!.revision;
         return {
           paths: [path, from],
           effect: { path, from, ...this.#createdParents(path) },
@@ -202,7 +202,7 @@ export class Publisher {
    * removes would be fetched.
    */
   #createdParents(path: string): Pick<Effect, 'parents'> | null {
-    const created = ancestorsOf(path, this.#space.trees).filter(
+    const created = ancestorsOf(path, this.#workspace.trees).filter(
       ({ remote, state }) => !remote && state !== 'publishing',
     );
     return created.length > 0 ? { parents: created.map((above) => ({ path: above.path, local: above.local! })) } : null;
@@ -213,34 +213,34 @@ export class Publisher {
    * directory that was just moved. Older trackers lack the field.
    */
   #expectedParent(path: string): { parent: number } | null {
-    const { trees, db } = this.#space;
+    const { trees, db } = this.#workspace;
     const { remote } = trees.get(parentOf(path));
     return db.progress.cursor && remote?.kind === 'directory' ? { parent: remote.revision } : null;
   }
 
   #manifestOf({ path, local }: Row): Uint8Array<ArrayBuffer> {
-    const content = this.#space.contents.get(local!.content);
+    const content = this.#workspace.contents.get(local!.content);
     if (content) return content.manifest as Uint8Array<ArrayBuffer>;
     // The manifest was collected with another file of the same content. Without a stamp a file is hashed again, and a
     // bundle is a directory.
-    this.#space.trees.update(path, {
+    this.#workspace.trees.update(path, {
       local: { ...local!, ctime: '', ...(local!.kind === 'bundle' && { mtime: '' }) },
-      base: withoutStamp(this.#space.trees.get(path)),
+      base: withoutStamp(this.#workspace.trees.get(path)),
     });
     throw new StaleScan(path);
   }
 
   #onRefused(queue: readonly Queued[], { step: index, reason, message }: Refusal): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const refused = queue[index];
     if (!refused) return;
     const path = refused.paths[0]!;
     const from = refused.paths[1];
     const isDirectoryMove = from !== undefined && trees.get(path).local?.kind === 'directory';
-    if (isDirectoryMove && reason === 'locked' && this.#space.policy.mode === 'two-way') {
-      const about = { group: this.#space.groupId, from, to: path, reason: message };
-      this.#space.ports.log.warn(about, 'the rename of a directory with a locked file is taken back');
-      adoptMove(this.#space, from, path);
+    if (isDirectoryMove && reason === 'locked' && this.#workspace.policy.mode === 'two-way') {
+      const about = { group: this.#workspace.groupId, from, to: path, reason: message };
+      this.#workspace.ports.log.warn(about, 'the rename of a directory with a locked file is taken back');
+      adoptMove(this.#workspace, from, path);
     } else if (refused.step.op === 'move' && reason !== 'stale') {
       trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
     } else if (reason === 'stale' || reason === 'locked') {

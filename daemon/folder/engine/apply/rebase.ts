@@ -13,15 +13,15 @@ import type { Workspace } from '../workspace/workspace.ts';
  * Lets the bases follow a rename on the disk without publishing it. Unless the group has the entry at `to` as well, it
  * then looks as if the group had moved it away from there, so the reconciler renames it to the group's path.
  */
-export function adoptMove(space: Workspace, from: string, to: string): void {
-  const source = space.trees.get(from);
+export function adoptMove(workspace: Workspace, from: string, to: string): void {
+  const source = workspace.trees.get(from);
   // Only the base, which is about to leave, shows that another directory has taken the old name.
-  if (!hasLeftGroup(source)) noteIfReplaced(space, source);
-  for (const path of [to, from]) space.relyOn(space.diskPath(path));
-  rebase(space, from, to);
-  const moved = space.trees.get(to);
+  if (!hasLeftGroup(source)) noteIfReplaced(workspace, source);
+  for (const path of [to, from]) workspace.relyOn(workspace.diskPath(path));
+  rebase(workspace, from, to);
+  const moved = workspace.trees.get(to);
   // What the user has put there was not meant for the group's name.
-  if (moved.local?.kind === 'directory' && hasLeftGroup(moved)) markAsFormer(space, to);
+  if (moved.local?.kind === 'directory' && hasLeftGroup(moved)) markAsFormer(workspace, to);
 }
 
 /**
@@ -59,22 +59,22 @@ function unverifiedMarksOf({ base, remote, marks: { unverified, listedAtMs, wasM
  * Updates the rows after the trackers have applied this folder's move.
  * @param isFeedOlder the remote tree does not show it yet.
  */
-export function recordMove(space: Workspace, move: DirectoryMove, isFeedOlder: boolean): void {
-  const { db, trees } = space;
+export function recordMove(workspace: Workspace, move: DirectoryMove, isFeedOlder: boolean): void {
+  const { db, trees } = workspace;
   const { from, to, revision } = move;
   if (isFeedOlder && db.progress.isRemoteExact && trees.join(from, to, 'local', revision)) {
-    moveRemoteBelow(space, move);
+    moveRemoteBelow(workspace, move);
     db.progress.ownMove = move;
   } else if (isFeedOlder) delete db.progress.isRemoteExact;
-  rebase(space, from, to, isFeedOlder);
+  rebase(workspace, from, to, isFeedOlder);
 }
 
 /** Moves the remaining remote entries after the group's move of a directory. Its plain rows have already moved. */
-export function moveRemoteBelow(space: Workspace, { from, to, revision }: DirectoryMove): void {
-  for (const { path, remote } of space.trees.irregularBelow(from)) {
+export function moveRemoteBelow(workspace: Workspace, { from, to, revision }: DirectoryMove): void {
+  for (const { path, remote } of workspace.trees.irregularBelow(from)) {
     if (!remote) continue;
-    setRemote(space, to + path.slice(from.length), { ...remote, revision: Math.max(remote.revision, revision) });
-    setRemote(space, path, null);
+    setRemote(workspace, to + path.slice(from.length), { ...remote, revision: Math.max(remote.revision, revision) });
+    setRemote(workspace, path, null);
   }
 }
 

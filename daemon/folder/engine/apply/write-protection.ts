@@ -16,7 +16,7 @@ const WRITE_BITS = 0o222;
 
 /** Makes files read-only while other members have them locked, and restores their write bits afterwards. */
 export class WriteProtection {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /**
    * By path, the inode that was last protected. It is not protected twice, so a user can make it writable on purpose.
    */
@@ -24,8 +24,8 @@ export class WriteProtection {
   /** How many names could not be scanned in the last round, while a file was missing. */
   #unscannedCount = 0;
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   /** Forgets which files were protected, for a restart of the engine. */
@@ -38,7 +38,7 @@ export class WriteProtection {
    * @param isFullyScanned the whole folder was just scanned, so a file that no row has is no longer in it.
    */
   async update(isFullyScanned: boolean): Promise<void> {
-    const { db, trees } = this.#space;
+    const { db, trees } = this.#workspace;
     const locked = this.#lockedPaths();
     for (const path of this.#handled.keys()) if (!locked.has(path)) this.#handled.delete(path);
     const known = db.progress.protected ?? [];
@@ -59,7 +59,7 @@ export class WriteProtection {
         files.push({ path, inode: stat.inode, birth: stat.birth, bits });
     }
     db.progress.protected = files;
-    if (due.length > 0) await this.#space.checkpoint();
+    if (due.length > 0) await this.#workspace.checkpoint();
     // A file that an editor has saved during the checkpoint is recorded first, in the next round.
     const isRecorded = (path: string): boolean =>
       files.every((file) => file.path !== path || file.inode === this.#stat(path)?.inode);
@@ -71,7 +71,7 @@ export class WriteProtection {
    * copies are locked.
    */
   withWritable(path: string, step: () => void): void {
-    const file = this.#space.db.progress.protected?.find((other) => other.path === path);
+    const file = this.#workspace.db.progress.protected?.find((other) => other.path === path);
     if (!file) return step();
     const isRestored = this.#restore(path, file) && this.#stat(path)?.inode === file.inode;
     try {
@@ -87,7 +87,7 @@ export class WriteProtection {
    * be searched for.
    */
   #passToSuccessor(path: string, file: ProtectedFile): void {
-    const { db, trees } = this.#space;
+    const { db, trees } = this.#workspace;
     const stat = this.#stat(path);
     if (!stat || trees.withInode(file.inode).length > 0) return;
     const successor = { ...file, inode: stat.inode, birth: stat.birth };
@@ -95,11 +95,11 @@ export class WriteProtection {
   }
 
   #countUnscanned(): number {
-    return this.#space.trees.withProblem().filter(({ local }) => local?.kind === 'problem').length;
+    return this.#workspace.trees.withProblem().filter(({ local }) => local?.kind === 'problem').length;
   }
 
   #lockedPaths(): Set<string> {
-    const { db, isActive, hasMarker, userId } = this.#space;
+    const { db, isActive, hasMarker, userId } = this.#workspace;
     const locks = isActive && hasMarker ? Object.values(db.progress.locks ?? {}) : [];
     return new Set(locks.filter(({ holder }) => holder !== userId).map(({ path }) => path));
   }
@@ -110,7 +110,7 @@ export class WriteProtection {
     locked: ReadonlySet<string>,
     { isFullyScanned, maySearch }: Record<'isFullyScanned' | 'maySearch', boolean>,
   ): Promise<ProtectedFile[]> {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const { path } = file;
     // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being
     // debounced. Such a row is still dirty if no batch has run, as in a paused folder.
@@ -137,7 +137,7 @@ export class WriteProtection {
    * @returns whether the file has its write bits back; null if no row has it.
    */
   #restoreRenamed(file: ProtectedFile, maySearch: boolean): boolean | null {
-    const { trees, disk } = this.#space;
+    const { trees, disk } = this.#workspace;
     const field = disk.mayRenumber && file.birth && file.birth !== NO_BIRTH ? 'birth' : 'inode';
     const rows = field === 'birth' && maySearch ? trees.below('') : trees.withInode(file.inode);
     const paths: string[] = [];
@@ -155,7 +155,7 @@ export class WriteProtection {
    * @returns false if it has to be tried again.
    */
   async #restoreIgnored(file: ProtectedFile): Promise<boolean> {
-    const { trees, clock } = this.#space;
+    const { trees, clock } = this.#workspace;
     const ignored = trees.inState('ignored', Number.MAX_SAFE_INTEGER).map(({ path }) => path);
     const paths = new Set(ignored.filter((path) => path !== PRIVATE_DIRECTORY));
     // The loop also visits the paths that it adds.
@@ -164,15 +164,15 @@ export class WriteProtection {
       const isIt = stat?.inode === file.inode && stat.birth === (file.birth ?? stat.birth);
       if (isIt && !this.#restore(path, file)) return false;
       if (stat === null) for (const name of this.#namesIn(path)) paths.add(join(path, name));
-      if (clock.isSliceOver()) await this.#space.pause();
+      if (clock.isSliceOver()) await this.#workspace.pause();
     }
     return true;
   }
 
   /** Lists a directory. Returns no names unless the path is a readable directory. */
   #namesIn(path: string): string[] {
-    const { disk } = this.#space;
-    const diskPath = this.#space.diskPath(path);
+    const { disk } = this.#workspace;
+    const diskPath = this.#workspace.diskPath(path);
     try {
       return disk.stat(diskPath)?.kind === 'directory' ? disk.list(diskPath) : [];
     } catch (error) {
@@ -185,7 +185,7 @@ export class WriteProtection {
     const stat = this.#stat(path);
     if (!stat) return;
     this.#handled.set(path, stat.inode);
-    const isRecorded = this.#space.db.progress.protected!.some((file) => file.path === path);
+    const isRecorded = this.#workspace.db.progress.protected!.some((file) => file.path === path);
     if (isRecorded && (stat.mode & WRITE_BITS) !== 0) this.#setMode(path, stat, stat.mode & ~WRITE_BITS);
   }
 
@@ -193,7 +193,7 @@ export class WriteProtection {
   #restore(path: string, { bits }: ProtectedFile): boolean {
     const stat = this.#stat(path);
     if (!stat) return stat === null;
-    this.#space.relyOn(this.#space.diskPath(path), true);
+    this.#workspace.relyOn(this.#workspace.diskPath(path), true);
     return (stat.mode & WRITE_BITS) !== 0 || this.#setMode(path, stat, stat.mode | bits);
   }
 
@@ -202,9 +202,9 @@ export class WriteProtection {
    * again.
    */
   #setMode(path: string, before: Stat, mode: number): boolean {
-    const { disk, trees } = this.#space;
+    const { disk, trees } = this.#workspace;
     try {
-      disk.setMode(this.#space.diskPath(path), mode);
+      disk.setMode(this.#workspace.diskPath(path), mode);
     } catch (error) {
       if (!isErrno(error)) throw error;
       return false;
@@ -222,9 +222,9 @@ export class WriteProtection {
 
   /** Stats a file. @returns null if no file is there; undefined after a disk error. */
   #stat(path: string): Stat | null | undefined {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     try {
-      const diskPath = this.#space.diskPath(path);
+      const diskPath = this.#workspace.diskPath(path);
       const stat = disk.stat(diskPath);
       if (stat?.kind !== 'file') return null;
       // On a disk that ignores case, another file may be found under the name.

@@ -51,20 +51,20 @@ export class Archive {
   evictedCount = 0;
   /** Incremented whenever a recovered file has been verified. */
   recoveredCount = 0;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #hasher: Hasher;
   readonly #scanner: Scanner;
   readonly #bundles: Bundles;
 
-  constructor(space: Workspace, hasher: Hasher, scanner: Scanner, bundles: Bundles) {
-    this.#space = space;
+  constructor(workspace: Workspace, hasher: Hasher, scanner: Scanner, bundles: Bundles) {
+    this.#workspace = workspace;
     this.#hasher = hasher;
     this.#scanner = scanner;
     this.#bundles = bundles;
   }
 
   diskPathOf({ name }: Pick<ArchivedFile, 'name'>): string {
-    return join(this.#space.archiveDirectory, name);
+    return join(this.#workspace.archiveDirectory, name);
   }
 
   /**
@@ -73,7 +73,7 @@ export class Archive {
    * @throws MtError
    */
   requireSpace(stat: Stat | null): void {
-    if (hasOtherHardLinks(stat) && this.#space.disk.space().freeBytes < stat!.size)
+    if (hasOtherHardLinks(stat) && this.#workspace.disk.space().freeBytes < stat!.size)
       throw new MtError(
         'DISK_FULL',
         'It has other hard links, and the disk has no room to archive a copy',
@@ -83,8 +83,8 @@ export class Archive {
 
   /** Moves the row's file or bundle into the archive. @param stat of the entry, taken just now. */
   take(row: Row, stat: Stat | null, disposition?: ArchiveDisposition, name = newArchiveName(row.local!)): void {
-    const { disk } = this.#space;
-    const diskPath = this.#space.diskPath(row.path);
+    const { disk } = this.#workspace;
+    const diskPath = this.#workspace.diskPath(row.path);
     const archived = this.diskPathOf({ name });
     if (hasOtherHardLinks(stat)) {
       disk.copy(diskPath, archived);
@@ -99,7 +99,7 @@ export class Archive {
 
   /** Moves entries of an archived bundle to the same places below `root`. An entry whose name is taken there stays. */
   moveOut(name: string, paths: readonly string[], root: string): void {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     const ensureDirectory = (path: string): boolean => {
       if (!disk.stat(path) && ensureDirectory(parentOf(path))) disk.makeDirectory(path);
       return disk.stat(path)?.kind === 'directory';
@@ -108,13 +108,13 @@ export class Archive {
       const target = join(root, path);
       if (!ensureDirectory(parentOf(target)) || disk.stat(target)) continue;
       disk.rename(join(this.diskPathOf({ name }), path), target);
-      this.#space.relyOn(target);
+      this.#workspace.relyOn(target);
     }
   }
 
   /** Adds a copy of one file of an archived bundle. @throws NodeJS.ErrnoException */
   extract(bundle: ArchivedFile, inner: string, hash: string): void {
-    const { disk, stagingDirectory } = this.#space;
+    const { disk, stagingDirectory } = this.#workspace;
     const staged = join(stagingDirectory, '0');
     const name = newArchiveName({ ...NO_LOCAL, content: hash });
     // A partial copy in the archive would be mistaken for an edited file. The next start deletes a staged one.
@@ -130,7 +130,7 @@ export class Archive {
    * @returns the bundle with its new stamp.
    */
   #unlinkMembers(root: string, bundle: Local): Local {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     const linkedIn = (path: string): string[] => {
       const stat = disk.stat(path);
       if (stat?.kind === 'directory') return disk.list(path).flatMap((name) => linkedIn(join(path, name)));
@@ -138,7 +138,7 @@ export class Archive {
     };
     const linked = linkedIn(root);
     if (linked.length === 0 || bundleStamp(disk, root) !== bundle.mtime) return bundle;
-    const copy = join(this.#space.stagingDirectory, newArchiveName(bundle));
+    const copy = join(this.#workspace.stagingDirectory, newArchiveName(bundle));
     for (const path of linked) {
       disk.copy(path, copy);
       disk.rename(copy, path);
@@ -148,8 +148,8 @@ export class Archive {
 
   /** Archives the row's file and renames `successor` over it, so that readers always find one of the two. */
   replace(row: Row, successor: string, disposition?: ArchiveDisposition): void {
-    const { disk } = this.#space;
-    const diskPath = this.#space.diskPath(row.path);
+    const { disk } = this.#workspace;
+    const diskPath = this.#workspace.diskPath(row.path);
     const name = newArchiveName(row.local!);
     const archived = this.diskPathOf({ name });
     const stat = disk.stat(diskPath);
@@ -172,14 +172,14 @@ export class Archive {
   /** Adds a verified staged file as an earlier version of `path`. */
   adopt(staged: string, path: string, local: Local): void {
     const name = newArchiveName(local);
-    this.#space.disk.rename(staged, this.diskPathOf({ name }));
+    this.#workspace.disk.rename(staged, this.diskPathOf({ name }));
     this.#add(name, { path, local, marks: {} });
-    this.#space.contents.claim(local.content);
+    this.#workspace.contents.claim(local.content);
   }
 
   /** Adds a staged file that was hashed just now and that no other program knows. @returns its name in the archive. */
   adoptHashed(staged: string, path: string, hash: string): string {
-    const { disk, archived } = this.#space;
+    const { disk, archived } = this.#workspace;
     const name = newArchiveName({ ...NO_LOCAL, content: hash });
     disk.rename(staged, this.diskPathOf({ name }));
     const local = fileEntry(disk.stat(this.diskPathOf({ name }))!, hash);
@@ -190,12 +190,12 @@ export class Archive {
 
   /** Hashes the files that are new or have changed. @returns whether more are left. */
   async verify(): Promise<boolean> {
-    const { archived, clock } = this.#space;
+    const { archived, clock } = this.#workspace;
     const files = archived.unverified(VERIFIED_AT_ONCE);
     let done = 0;
     for (const file of files) {
       if (this.verifyOne(file)) done++;
-      if (clock.isSliceOver()) await this.#space.pause();
+      if (clock.isSliceOver()) await this.#workspace.pause();
     }
     return files.length === VERIFIED_AT_ONCE && done > 0;
   }
@@ -206,7 +206,7 @@ export class Archive {
    */
   check(files: readonly ArchivedFile[]): boolean {
     const changed = files.filter((file) => !orNull(() => this.#isUnchanged(file)));
-    for (const file of changed) this.#space.archived.put({ ...file, isVerified: false });
+    for (const file of changed) this.#workspace.archived.put({ ...file, isVerified: false });
     return changed.length === 0;
   }
 
@@ -215,7 +215,7 @@ export class Archive {
    * file.
    */
   sweep(): void {
-    const { disk, archived, archiveDirectory, trees, db } = this.#space;
+    const { disk, archived, archiveDirectory, trees, db } = this.#workspace;
     const { evicting = {} } = db.progress;
     // An archived file has lost the protection of its directory. Earlier releases left the archive readable by others.
     disk.makePrivate(archiveDirectory);
@@ -239,7 +239,7 @@ export class Archive {
    * wait, because its missing files would be mistaken for deletions.
    */
   #sweepLeftover(name: string, hash: string): void {
-    const { disk, trees } = this.#space;
+    const { disk, trees } = this.#workspace;
     try {
       const stat = disk.stat(this.diskPathOf({ name }));
       if (stat?.kind === 'file' && this.#isAlsoVisible(stat)) {
@@ -255,7 +255,7 @@ export class Archive {
   }
 
   #sweepBundle(name: string, hash: string, { inode }: Stat): void {
-    const { trees, disk } = this.#space;
+    const { trees, disk } = this.#workspace;
     const rows = trees.holding(hash);
     // The directory that has its name now may be the one that the crashed run made, whose missing files nobody deleted.
     for (const { path, base } of rows) trees.update(path, { base: unconfirmedBase(base!), state: 'dirty' });
@@ -271,20 +271,20 @@ export class Archive {
    * @returns whether the whole bundle has returned to its vacant path.
    */
   #rescueExtras(name: string, { path, base }: Row): boolean {
-    const space = this.#space;
+    const workspace = this.#workspace;
     const archived = this.diskPathOf({ name });
-    const root = space.diskPath(path);
-    const members = new Set(membersOf(space, base!.local.content).map(([inner]) => inner));
+    const root = workspace.diskPath(path);
+    const members = new Set(membersOf(workspace, base!.local.content).map(([inner]) => inner));
     const extras: string[] = [];
     const isLeftOut = (diskPath: string): boolean => {
       const inner = diskPath.slice(archived.length + 1);
       return !members.has(inner.normalize()) && extras.push(inner) > 0;
     };
-    if (members.size > 0) bundleStamp(space.disk, archived, { isLeftOut });
-    const isVacant = extras.length > 0 && !space.disk.stat(root) && space.disk.stat(parentOf(root)) !== null;
-    if (isVacant) space.disk.rename(archived, root);
+    if (members.size > 0) bundleStamp(workspace.disk, archived, { isLeftOut });
+    const isVacant = extras.length > 0 && !workspace.disk.stat(root) && workspace.disk.stat(parentOf(root)) !== null;
+    if (isVacant) workspace.disk.rename(archived, root);
     else this.moveOut(name, extras, root);
-    space.relyOn(root);
+    workspace.relyOn(root);
     return isVacant;
   }
 
@@ -293,8 +293,8 @@ export class Archive {
    * may have made it.
    */
   #isAlsoVisible({ inode, linkCount }: Stat): boolean {
-    const { trees, disk } = this.#space;
-    const isAt = ({ path }: Row): boolean => disk.stat(this.#space.diskPath(path))?.inode === inode;
+    const { trees, disk } = this.#workspace;
+    const isAt = ({ path }: Row): boolean => disk.stat(this.#workspace.diskPath(path))?.inode === inode;
     return linkCount > 1 && trees.withInode(inode).some(isAt);
   }
 
@@ -303,26 +303,26 @@ export class Archive {
     { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>,
     disposition?: ArchiveDisposition,
   ): void {
-    const space = this.#space;
+    const workspace = this.#workspace;
     this.addedCount++;
-    space.purgeBacklog.onArchived(name);
-    space.relyOn(this.diskPathOf({ name }));
+    workspace.purgeBacklog.onArchived(name);
+    workspace.relyOn(this.diskPathOf({ name }));
     const kept = disposition ?? (marks.outdated ? 'unreceived' : 'retired');
     this.growth.count++;
     this.growth.bytes += local?.size ?? 0;
     this.growth.hasOdd ||= kept !== 'retired';
-    space.archived.put({
+    workspace.archived.put({
       name,
       path,
       local: local!,
-      archivedAtMs: space.clock.wallMs(),
+      archivedAtMs: workspace.clock.wallMs(),
       isVerified: false,
       disposition: kept,
     });
   }
 
   #isUnchanged(file: ArchivedFile): boolean {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     const diskPath = this.diskPathOf(file);
     if (file.local.kind === 'bundle') return bundleStamp(disk, diskPath) === file.local.mtime;
     return hasStamp(disk.stat(diskPath), file.local);
@@ -333,7 +333,7 @@ export class Archive {
    * @returns false if the file stays unverified for now.
    */
   verifyOne(file: ArchivedFile): boolean {
-    const { disk, archived, contents } = this.#space;
+    const { disk, archived, contents } = this.#workspace;
     try {
       const stat = disk.stat(this.diskPathOf(file));
       if (!stat) {
@@ -341,7 +341,7 @@ export class Archive {
         return true;
       }
       let local = file.local.kind === 'bundle' && this.#isUnchanged(file) ? file.local : null;
-      local ??= confirmImported(this.#space, file.local, this.diskPathOf(file), stat);
+      local ??= confirmImported(this.#workspace, file.local, this.diskPathOf(file), stat);
       // A bundle's stamp also changes when the folder is copied, or its disk renumbers inodes. A recovered one has no
       // manifest yet.
       if (stat.kind === 'directory' && file.local.kind === 'bundle' && (!local || isRecovered(file))) {
@@ -373,21 +373,22 @@ export class Archive {
    * requests new proof.
    */
   #onEvictedVerified(hash: string): void {
-    this.#space.contents.claim(hash);
+    this.#workspace.contents.claim(hash);
     this.evictedCount++;
   }
 
   #returnToFolder(file: ArchivedFile): void {
-    const space = this.#space;
-    const { trees, disk } = space;
+    const workspace = this.#workspace;
+    const { trees, disk } = workspace;
     const parent = parentOf(file.path);
     const isThere =
-      parent === '' || (trees.get(parent).local?.kind === 'directory' && disk.stat(space.diskPath(parent)));
-    const path = freeConflictName(space, isThere ? file.path : leafName(file.path));
-    disk.rename(this.diskPathOf(file), space.diskPath(path));
-    space.relyOn(space.diskPath(path));
-    space.archived.delete(file);
-    if (space.policy.ignoredBy(file.path, file.local.kind === 'bundle')) space.exclusions.onMoved(file.path, path);
+      parent === '' || (trees.get(parent).local?.kind === 'directory' && disk.stat(workspace.diskPath(parent)));
+    const path = freeConflictName(workspace, isThere ? file.path : leafName(file.path));
+    disk.rename(this.diskPathOf(file), workspace.diskPath(path));
+    workspace.relyOn(workspace.diskPath(path));
+    workspace.archived.delete(file);
+    if (workspace.policy.ignoredBy(file.path, file.local.kind === 'bundle'))
+      workspace.exclusions.onMoved(file.path, path);
     // With the base of a bundle that the group has replaced, only the changed files stay in the copy.
     const isReplacedBundle = file.local.kind === 'bundle' && file.disposition === 'retired';
     const base = isReplacedBundle ? { local: file.local, remote: assumedRemote(file.local) } : null;
@@ -411,10 +412,10 @@ function hasOtherHardLinks(stat: Stat | null): boolean {
 }
 
 /** Returns a conflict name that neither the disk nor the group has. */
-export function freeConflictName(space: Workspace, path: string, userId?: string): string {
-  return conflictName(path, space.conflictAuthor(userId), (candidate) => {
-    const { base, local, remote } = space.trees.get(candidate);
-    return Boolean(base || local || remote || space.disk.stat(space.diskPath(candidate)));
+export function freeConflictName(workspace: Workspace, path: string, userId?: string): string {
+  return conflictName(path, workspace.conflictAuthor(userId), (candidate) => {
+    const { base, local, remote } = workspace.trees.get(candidate);
+    return Boolean(base || local || remote || workspace.disk.stat(workspace.diskPath(candidate)));
   });
 }
 

@@ -11,11 +11,11 @@ import type { Archive } from './archive.ts';
 
 /** Deletes archived files if the retention rules allow it. */
 export class Destroyer {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #archive: Archive;
 
-  constructor(space: Workspace, archive: Archive) {
-    this.#space = space;
+  constructor(workspace: Workspace, archive: Archive) {
+    this.#workspace = workspace;
     this.#archive = archive;
   }
 
@@ -24,7 +24,7 @@ export class Destroyer {
    * @param nowMs `clock.lowerBoundMs()`
    */
   wouldDestroy(file: ArchivedFile, standing: RetentionStatus, nowMs: number): DestroyReason | null {
-    return destroyReason({ ...file, ...standing, handle: null, undoDays: undoDaysOf(this.#space.settings) }, nowMs);
+    return destroyReason({ ...file, ...standing, handle: null, undoDays: undoDaysOf(this.#workspace.settings) }, nowMs);
   }
 
   /**
@@ -32,14 +32,14 @@ export class Destroyer {
    * @returns null if the file stays.
    */
   destroy({ name }: ArchivedFile, standing: RetentionStatus): DestroyReason | null {
-    const { archived, disk, inUse, clock, db } = this.#space;
+    const { archived, disk, inUse, clock, db } = this.#workspace;
     const file = archived.get(name);
     if (!file) return null;
     const diskPath = this.#archive.diskPathOf(file);
     try {
       const handle = inUse.handleOf(diskPath);
       const isVerified = file.isVerified && this.#archive.check([file]);
-      const undoDays = undoDaysOf(this.#space.settings);
+      const undoDays = undoDaysOf(this.#workspace.settings);
       const reason = destroyReason({ ...file, ...standing, isVerified, handle, undoDays }, clock.lowerBoundMs());
       if (reason === null) return null;
       if (file.local.kind === 'file') disk.unlink(diskPath);

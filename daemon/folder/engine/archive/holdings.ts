@@ -20,19 +20,19 @@ export interface Holding {
 
 /** Finds a content by its hash among a folder's files and in its archive. */
 export class Holdings {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   /** Reports whether the trackers should count this folder as a copy. */
   counts(hash: string): boolean {
-    return !this.#space.db.progress.isWithdrawn && this.has(hash);
+    return !this.#workspace.db.progress.isWithdrawn && this.has(hash);
   }
 
   has(hash: string): boolean {
-    const { trees, archived } = this.#space;
+    const { trees, archived } = this.#workspace;
     return trees.holding(hash).length > 0 || archived.withContent(hash).length > 0 || this.#renamed(hash).length > 0;
   }
 
@@ -42,14 +42,14 @@ export class Holdings {
    * so it never discloses a new content.
    */
   #renamed(hash: string): Row[] {
-    const rows = this.#space.trees.stalledWith(hash).filter(isOfferedChange);
-    return rows.length > 0 && this.#space.contents.isClaimed(hash) ? rows : [];
+    const rows = this.#workspace.trees.stalledWith(hash).filter(isOfferedChange);
+    return rows.length > 0 && this.#workspace.contents.isClaimed(hash) ? rows : [];
   }
 
   /** Returns the files that have a missing file's content under its new name. */
   renamedFrom(row: Row): Row[] {
     if (row.local || row.base?.local.kind !== 'file') return [];
-    return successorsOf(row, this.#space.trees).filter(({ local }) => isSame(local, row.base!.local));
+    return successorsOf(row, this.#workspace.trees).filter(({ local }) => isSame(local, row.base!.local));
   }
 
   /**
@@ -57,7 +57,7 @@ export class Holdings {
    * the folder was inactive.
    */
   onWaiting(row: Row): void {
-    const { contents, trees } = this.#space;
+    const { contents, trees } = this.#workspace;
     if (row.local || !row.remote) return;
     const hash = heldContentOf(trees.get(row.path));
     if (hash !== null && !contents.isClaimed(hash) && this.renamedFrom(row).length > 0) contents.claim(hash);
@@ -68,13 +68,13 @@ export class Holdings {
    * cannot be computed again.
    */
   deleteManifest(hash: string): void {
-    const { contents, trees } = this.#space;
+    const { contents, trees } = this.#workspace;
     if (!contents.get(hash)?.tree || !trees.needsBundle(hash)) contents.delete(hash);
   }
 
   /** Deletes the manifests that only unpublished files had. A claimed content keeps its own until it is released. */
   dropAbandoned(): void {
-    const { contents, trees } = this.#space;
+    const { contents, trees } = this.#workspace;
     for (const hash of contents.abandoned)
       if (!contents.isClaimed(hash) && !this.has(hash) && !trees.withholds(hash)) this.deleteManifest(hash);
     contents.abandoned.clear();
@@ -82,21 +82,22 @@ export class Holdings {
 
   /** Returns the places that had the content when they were last scanned. Unpublished contents are never among them. */
   *find(hash: string): Generator<Holding> {
-    const space = this.#space;
-    for (const row of space.trees.holding(hash)) {
+    const workspace = this.#workspace;
+    for (const row of workspace.trees.holding(hash)) {
       // A renamed file is served under its old name until the new one is published.
-      for (const { path, local } of row.local ? [row] : successorsOf(row, space.trees))
-        if (isSame(local, row.base!.local)) yield { diskPath: space.diskPath(path), path, local: local! };
+      for (const { path, local } of row.local ? [row] : successorsOf(row, workspace.trees))
+        if (isSame(local, row.base!.local)) yield { diskPath: workspace.diskPath(path), path, local: local! };
     }
-    for (const { name, local } of space.archived.withContent(hash)) {
-      yield { diskPath: join(space.archiveDirectory, name), path: null, local };
+    for (const { name, local } of workspace.archived.withContent(hash)) {
+      yield { diskPath: join(workspace.archiveDirectory, name), path: null, local };
     }
-    for (const { path, local } of this.#renamed(hash)) yield { diskPath: space.diskPath(path), path, local: local! };
+    for (const { path, local } of this.#renamed(hash))
+      yield { diskPath: workspace.diskPath(path), path, local: local! };
   }
 
   /** Gives fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
   confirm(copies: readonly CopyClaim[]): boolean[] {
-    const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
+    const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#workspace;
     // The user may delete the files of a watch or an inactive folder without notifying the group.
     if (!record.isActive || record.mode === 'send') return [];
     try {
@@ -116,22 +117,22 @@ export class Holdings {
    * anything.
    */
   #witnesses(hash: string, path: string | null): Pick<Holding, 'diskPath' | 'local'>[] {
-    const space = this.#space;
-    const rows = path === null ? space.trees.holding(hash) : [space.trees.get(path)];
+    const workspace = this.#workspace;
+    const rows = path === null ? workspace.trees.holding(hash) : [workspace.trees.get(path)];
     // A new rule marks a synced row only once its file changes.
     const isIgnored = (row: Row): boolean =>
-      row.marks.rule !== undefined || space.policy.ignoredBy(row.path, row.local!.kind === 'bundle') !== null;
+      row.marks.rule !== undefined || workspace.policy.ignoredBy(row.path, row.local!.kind === 'bundle') !== null;
     const isWitness = (row: Row): boolean => heldContentOf(row) === hash && isIntact(row) && !isIgnored(row);
-    const files = space.archived.withContent(hash).filter(({ isVerified }) => isVerified);
+    const files = workspace.archived.withContent(hash).filter(({ isVerified }) => isVerified);
     return [
-      ...rows.filter(isWitness).map((row) => ({ diskPath: space.diskPath(row.path), local: row.local! })),
-      ...files.map(({ name, local }) => ({ diskPath: join(space.archiveDirectory, name), local })),
+      ...rows.filter(isWitness).map((row) => ({ diskPath: workspace.diskPath(row.path), local: row.local! })),
+      ...files.map(({ name, local }) => ({ diskPath: join(workspace.archiveDirectory, name), local })),
     ];
   }
 
   #isSound({ diskPath, local }: Pick<Holding, 'diskPath' | 'local'>): boolean {
     try {
-      if (local.kind === 'file') this.#space.disk.readHead(diskPath, 1);
+      if (local.kind === 'file') this.#workspace.disk.readHead(diskPath, 1);
       return this.isUnchanged(diskPath, local);
     } catch {
       return false;
@@ -140,14 +141,14 @@ export class Holdings {
 
   /** Reports whether the disk has this file or bundle with its stamp now. @throws NodeJS.ErrnoException */
   isUnchanged(diskPath: string, local: Local): boolean {
-    const { disk } = this.#space;
-    if (local.kind === 'bundle') return extrasIn(this.#space, diskPath, local) !== null;
+    const { disk } = this.#workspace;
+    if (local.kind === 'bundle') return extrasIn(this.#workspace, diskPath, local) !== null;
     return hasStamp(disk.stat(diskPath), local);
   }
 
   /** Returns the bytes of a small file that had the content. The caller verifies them. */
   read(hash: string): Uint8Array | null {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     for (const { diskPath, local } of this.find(hash)) {
       try {
         const stat = disk.stat(diskPath);

@@ -21,7 +21,7 @@ import type { Holding, Holdings } from './holdings.ts';
 
 /** The parts of the engine that archive copies of the versions that a fixed public link shows. */
 export interface LinkCopyDeps {
-  readonly space: Workspace;
+  readonly workspace: Workspace;
   readonly archive: Archive;
   readonly holdings: Holdings;
   readonly hasher: Hasher;
@@ -58,15 +58,15 @@ export class LinkCopier {
   }
 
   async #keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {
-    const { space, archive, holdings } = this.#deps;
-    const { db, disk, archived, marker, clock } = space;
-    if (hashes.length === 0 || space.failure || space.record.movingFrom || db.progress.generation === 0)
+    const { workspace, archive, holdings } = this.#deps;
+    const { db, disk, archived, marker, clock } = workspace;
+    if (hashes.length === 0 || workspace.failure || workspace.record.movingFrom || db.progress.generation === 0)
       return new Set();
     marker.require(db.progress.generation);
     const found: ArchivedFile[] = [];
     const staged: { diskPath: string; source: Holding }[] = [];
     for (const hash of hashes) {
-      if (clock.isSliceOver()) await space.pause();
+      if (clock.isSliceOver()) await workspace.pause();
       // An evicted file is about to be deleted.
       const twin = archived.withContent(hash).find((file) => file.disposition !== 'evicted' && archive.check([file]));
       if (twin) found.push(twin);
@@ -82,7 +82,7 @@ export class LinkCopier {
     const made = staged.map(({ diskPath, source }) =>
       archive.adoptHashed(diskPath, source.path!, source.local.content),
     );
-    const records = recordsOf(space);
+    const records = recordsOf(workspace);
     const copies = new Set([...records.all.values()].flat());
     const names = [...made, ...found.flatMap(({ name }) => (copies.has(name) ? name : []))];
     if (names.length > 0) records.set(this.#linkId, [...(records.all.get(this.#linkId) ?? []), ...names]);
@@ -94,7 +94,7 @@ export class LinkCopier {
    * limit and above the disk's reserve.
    */
   #fits({ kind, size }: Local): boolean {
-    const { disk, db, archived } = this.#deps.space;
+    const { disk, db, archived } = this.#deps.workspace;
     const { capacityBytes, freeBytes, serverBytes = 0 } = disk.space();
     if (this.#archiveFreeBytes === null) {
       this.#archiveFreeBytes = db.progress.archiveLimitBytes ?? (capacityBytes ?? Infinity) * ARCHIVE_SHARE_DEFAULT;
@@ -113,9 +113,9 @@ export class LinkCopier {
    * @returns the verified copy in the staging area; null if the file has changed or cannot be copied.
    */
   async #stage({ diskPath, local }: Holding): Promise<string | null> {
-    const { space, hasher } = this.#deps;
-    const { disk, signal } = space;
-    const copy = join(space.stagingDirectory, newArchiveName(local));
+    const { workspace, hasher } = this.#deps;
+    const { disk, signal } = workspace;
+    const copy = join(workspace.stagingDirectory, newArchiveName(local));
     try {
       await disk.clone(diskPath, copy, signal);
       const hashed =
@@ -139,11 +139,11 @@ export class LinkCopier {
  * versions.
  * @throws MtError
  */
-export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCopyDeps): Promise<void> {
-  const { trackers, trees, archived, inUse, clock } = space;
-  const records = recordsOf(space);
+export async function dropEndedLinkCopies({ workspace, holdings, destroyer }: LinkCopyDeps): Promise<void> {
+  const { trackers, trees, archived, inUse, clock } = workspace;
+  const records = recordsOf(workspace);
   if (records.all.size === 0) return;
-  space.disk.release();
+  workspace.disk.release();
   const alive = await trackers.listLinkIds();
   const needed = new Set([...records.all].flatMap(([id, names]) => (alive.has(id) ? names : [])));
   const ended = [...new Set([...records.all.values()].flat())].filter((name) => !needed.has(name));
@@ -153,7 +153,7 @@ export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCo
     const files = ended.slice(start, start + BATCH_ITEMS_MAX).flatMap((name) => archived.get(name) ?? []);
     const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
     // `pinned` leaves out a snapshot's current versions. Others may have freed such a one because this archive has it.
-    const located = await space.ports.proof.locate(files.map(({ local }) => local.content));
+    const located = await workspace.ports.proof.locate(files.map(({ local }) => local.content));
     inUse.reset();
     for (const [index, file] of files.entries()) {
       // Another computer may rely on this copy for a path with the same content that this folder lacks.
@@ -162,7 +162,7 @@ export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCo
       const isPinned = pinned[index]! || Boolean(located?.snapshots?.[index]);
       if (isLinkEnded && retired_at[index] === null)
         destroyer.destroy(file, { retiredAtMs: null, isPinned, isLinkEnded });
-      if (clock.isSliceOver()) await space.pause();
+      if (clock.isSliceOver()) await workspace.pause();
     }
   }
   records.deleteIf((_names, id) => !alive.has(id));

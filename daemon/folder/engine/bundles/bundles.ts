@@ -16,7 +16,7 @@ import { BundleCopies } from './copies.ts';
 /** Hashes the files inside bundles, so that each has a base when both sides change a bundle. */
 export class Bundles {
   readonly copies: BundleCopies;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /** The members that were read, by the bundle's hash. null: the bundle is being read. */
   readonly #jobs = new Map<string, BundleMember[] | null>();
   /** By the hash of a bundle that is being read: what to call for each of its directories when that has ended. */
@@ -24,9 +24,9 @@ export class Bundles {
   /** The bundles that could not be read. */
   readonly #failed = new Set<string>();
 
-  constructor(space: Workspace) {
-    this.#space = space;
-    this.copies = new BundleCopies(space);
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
+    this.copies = new BundleCopies(workspace);
   }
 
   get isBusy(): boolean {
@@ -35,7 +35,7 @@ export class Bundles {
 
   /** Starts hashing the files of a bundle that the scanner has found unchanged, unless their hashes are known. */
   onSeen(diskPath: string, bundle: Local): void {
-    const { record, contents, wake } = this.#space;
+    const { record, contents, wake } = this.#workspace;
     const hash = bundle.content;
     if (!record.isActive || this.#jobs.has(hash) || !contents.lacksMembers(hash)) return;
     this.#jobs.set(hash, null);
@@ -70,10 +70,10 @@ export class Bundles {
   collect(): void {
     for (const [hash, members] of this.#jobs) {
       if (!members) continue;
-      this.#space.contents.setMembers(hash, members);
+      this.#workspace.contents.setMembers(hash, members);
       // A user may copy a file out of an unchanged bundle. The origin that a changed one has recorded stays.
       const files = members.flatMap(([, kind, content]) => (kind === 'file' ? content : []));
-      this.#space.contents.setOrigin(files, hash, 'IGNORE');
+      this.#workspace.contents.setOrigin(files, hash, 'IGNORE');
       this.#jobs.delete(hash);
     }
   }
@@ -85,7 +85,7 @@ export class Bundles {
    * the bundle.
    */
   unpackBase({ path, base, local, marks: { outdated, lost } }: Row, wasAsked = false): void {
-    const { trees, contents, policy } = this.#space;
+    const { trees, contents, policy } = this.#workspace;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
     if (contents.lacksMembers(base!.local.content)) this.#markMembersUnverified(path, base!.local.content);
     for (const member of contents.members(base!.local.content)) {
@@ -109,8 +109,8 @@ export class Bundles {
   }
 
   #markMembersUnverified(root: string, bundle: string): void {
-    const { trees } = this.#space;
-    for (const [inner] of membersOf(this.#space, bundle)) {
+    const { trees } = this.#workspace;
+    for (const [inner] of membersOf(this.#workspace, bundle)) {
       const { path, base, local, marks } = trees.get(join(root, inner));
       if (local && !base) trees.update(path, { marks: { ...marks, unverified: true }, state: 'dirty' });
     }
@@ -121,7 +121,7 @@ export class Bundles {
    * about those.
    */
   markLost({ path, marks }: Row): void {
-    const { trees, contents } = this.#space;
+    const { trees, contents } = this.#workspace;
     const { content: bundle, publisher, above } = marks.lost!;
     for (const [inner, kind, content] of contents.members(bundle)) {
       const row = trees.get(join(path, inner));
@@ -138,10 +138,10 @@ export class Bundles {
 
   /** Hashes each file of a bundle. @returns null if the bundle has changed meanwhile. */
   async #read(root: string, bundle: Local): Promise<BundleMember[] | null> {
-    const space = this.#space;
-    const { disk, signal } = space;
+    const workspace = this.#workspace;
+    const { disk, signal } = workspace;
     const members: BundleMember[] = [];
-    const isExtra = extrasTest(space, root, bundle.content);
+    const isExtra = extrasTest(workspace, root, bundle.content);
     const visit = async (directory: string): Promise<void> => {
       for (const name of disk.list(directory === '' ? root : join(root, directory))) {
         const inner = join(directory, name);
@@ -158,12 +158,12 @@ export class Bundles {
             : withManifestHash(await disk.hash(diskPath, stat.size, signal));
           members.push([inner.normalize(), 'file', hash, stat.size, stat.executable]);
         }
-        if (space.clock.isSliceOver()) await space.pause();
+        if (workspace.clock.isSliceOver()) await workspace.pause();
       }
     };
-    await space.pause();
+    await workspace.pause();
     await visit('');
-    return extrasIn(space, root, bundle) ? members : null;
+    return extrasIn(workspace, root, bundle) ? members : null;
   }
 }
 

@@ -30,15 +30,15 @@ export function membersOf({ contents }: Workspace, hash: string): BundleMember[]
 }
 
 /** Returns a predicate for extras below `root`. In the archive there are none. */
-export function extrasTest(space: Workspace, root: string, hash: string): NonNullable<StampOptions['isLeftOut']> {
+export function extrasTest(workspace: Workspace, root: string, hash: string): NonNullable<StampOptions['isLeftOut']> {
   if (isBelow(root, PRIVATE_DIRECTORY)) return () => false;
   // A folder serves its files, and continues its move, before its first round has set the policy.
-  const rules = space.policy ?? space.rules();
+  const rules = workspace.policy ?? workspace.rules();
   let names: Set<string> | undefined;
   return (diskPath, isDirectory) => {
-    const isJunk = space.record.mode === 'receive' && isJunkName(leafName(diskPath), isDirectory);
+    const isJunk = workspace.record.mode === 'receive' && isJunkName(leafName(diskPath), isDirectory);
     if (!isJunk && rules.ignoredBy(diskPath.normalize(), isDirectory) === null) return false;
-    names ??= new Set(membersOf(space, hash).map(([inner]) => inner));
+    names ??= new Set(membersOf(workspace, hash).map(([inner]) => inner));
     return !names.has(diskPath.slice(root.length + 1).normalize());
   };
 }
@@ -49,16 +49,16 @@ export function extrasTest(space: Workspace, root: string, hash: string): NonNul
  * @throws NodeJS.ErrnoException
  */
 export function extrasIn(
-  space: Workspace,
+  workspace: Workspace,
   root: string,
   bundle: Local,
   onDirectory?: StampOptions['onDirectory'],
 ): BundleExtra[] | null {
-  const isExtra = extrasTest(space, root, bundle.content);
+  const isExtra = extrasTest(workspace, root, bundle.content);
   const extras: BundleExtra[] = [];
   const isLeftOut = (diskPath: string, isDirectory: boolean): boolean =>
     isExtra(diskPath, isDirectory) && extras.push({ diskPath, isDirectory }) > 0;
-  return bundleStamp(space.disk, root, { isLeftOut, onDirectory }) === bundle.mtime ? extras : null;
+  return bundleStamp(workspace.disk, root, { isLeftOut, onDirectory }) === bundle.mtime ? extras : null;
 }
 
 /**
@@ -67,13 +67,13 @@ export function extrasIn(
  * unpublished one with a purged file, so that only that file waits.
  */
 export function mustUnpack(
-  space: Workspace,
+  workspace: Workspace,
   { path, base, remote, marks }: Row,
   extras: readonly BundleExtra[],
 ): boolean {
   if (!base && marks.purge?.isPart && marks.purge.waits) return true;
   if (base?.local.kind !== 'bundle' || !remote || remote.kind === 'bundle') return false;
   const isIgnored = ([inner, kind]: BundleMember): boolean =>
-    space.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;
-  return extras.length > 0 || (remote.kind === 'directory' && membersOf(space, base.local.content).some(isIgnored));
+    workspace.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;
+  return extras.length > 0 || (remote.kind === 'directory' && membersOf(workspace, base.local.content).some(isIgnored));
 }

@@ -26,7 +26,7 @@ interface Job {
 
 /** Recognises a bundle by rehashing its directory when its files' metadata has changed, as after `cp -a`. */
 export class BundleCopies {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /**
    * The hashing jobs, by disk path. A result that matched no bundle stays, so that an edited directory is not read at
    * every scan.
@@ -34,8 +34,8 @@ export class BundleCopies {
   readonly #jobs = new Map<string, Job>();
   #runningCount = 0;
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   get isBusy(): boolean {
@@ -47,7 +47,7 @@ export class BundleCopies {
    * bundle, new stamps are an edit, unless the folder was copied.
    */
   recogniseAt({ base, remote, marks }: Row, diskPath: string, onDone: () => void): Local | 'pending' | null {
-    const { policy, db } = this.#space;
+    const { policy, db } = this.#workspace;
     if (base && base.local.kind !== 'bundle') return null;
     const isCopied = base !== null && db.progress.staleIdentities === 'copied';
     const isReadOnly = policy.mode === 'receive' || (remote?.kind === 'bundle' && !policy.mayEdit(remote));
@@ -69,12 +69,12 @@ export class BundleCopies {
    * @throws NodeJS.ErrnoException
    */
   recognise(diskPath: string, bundles: readonly Expected[], onDone = () => {}): Local | 'pending' | null {
-    const space = this.#space;
+    const workspace = this.#workspace;
     for (const bundle of bundles) {
-      const tree = treeIndexOf(space, diskPath, bundle);
+      const tree = treeIndexOf(workspace, diskPath, bundle);
       if (!tree) continue;
-      const found = bundleEntry(space.disk, diskPath, bundle, {
-        isLeftOut: extrasTest(space, diskPath, bundle.content),
+      const found = bundleEntry(workspace.disk, diskPath, bundle, {
+        isLeftOut: extrasTest(workspace, diskPath, bundle.content),
       });
       let job = this.#jobs.get(diskPath);
       if (job?.stamp !== found.mtime) job = this.#start(diskPath, { stamp: found.mtime, tree }, onDone);
@@ -83,14 +83,14 @@ export class BundleCopies {
       if (outcome !== 'failed' && !bundles.some(({ content }) => content === outcome.hash)) return null;
       this.#jobs.delete(diskPath);
       if (outcome === 'failed') return null;
-      storeIndex(space, diskPath, outcome, job.tree);
+      storeIndex(workspace, diskPath, outcome, job.tree);
       return { ...found, content: outcome.hash, size: readTreeIndex(job.tree).sizeBytes };
     }
     return null;
   }
 
   #start(diskPath: string, seen: Pick<Job, 'stamp' | 'tree'>, onDone: () => void): Job {
-    const { disk, signal, wake } = this.#space;
+    const { disk, signal, wake } = this.#workspace;
     const job: Job = { ...seen, abort: new AbortController(), outcome: 'pending' };
     this.#jobs.get(diskPath)?.abort.abort();
     this.#jobs.set(diskPath, job);
@@ -113,10 +113,10 @@ export class BundleCopies {
  * Rebuilds the tree index of a bundle whose inodes have changed, because peers are served only from the inodes in the
  * index.
  */
-export function renewIndex(space: Workspace, diskPath: string, bundle: Expected): void {
-  const known = space.contents.get(bundle.content);
-  const tree = known && treeIndexOf(space, diskPath, bundle);
-  if (tree) storeIndex(space, diskPath, { hash: bundle.content, manifest: known.manifest }, tree);
+export function renewIndex(workspace: Workspace, diskPath: string, bundle: Expected): void {
+  const known = workspace.contents.get(bundle.content);
+  const tree = known && treeIndexOf(workspace, diskPath, bundle);
+  if (tree) storeIndex(workspace, diskPath, { hash: bundle.content, manifest: known.manifest }, tree);
 }
 
 /** Stores a bundle's tree index. A content has one index, and a copy in the folder outlasts one in the archive. */
@@ -133,11 +133,11 @@ function storeIndex(
  * Builds the tree index that the directory would have as this bundle.
  * @returns null if the directory's names or sizes rule the bundle out.
  */
-function treeIndexOf(space: Workspace, root: string, { content, size }: Expected): Uint8Array | null {
-  const found = new Map(statsBelow(space, root, content).map((one) => [one.path.normalize(), one]));
+function treeIndexOf(workspace: Workspace, root: string, { content, size }: Expected): Uint8Array | null {
+  const found = new Map(statsBelow(workspace, root, content).map((one) => [one.path.normalize(), one]));
   if ([...found.values()].some(({ stat }) => stat.kind !== 'file' && stat.kind !== 'directory')) return null;
   // A disk may not keep the executable bits, so the bundle's own document is preferred.
-  const known = space.contents.get(content)?.tree;
+  const known = workspace.contents.get(content)?.tree;
   const encode = (): Uint8Array => encodeTree([...found].map(([path, { stat }]) => entryOf(path, stat)));
   const document = known ? readTreeIndex(known).document : orNull(encode);
   if (!document) return null;
@@ -161,12 +161,12 @@ function entryOf(path: string, { kind, executable, size }: Stat): TreeEntry {
 }
 
 /** Returns the entries below `root` without the bundle's extras, by their relative paths on the disk. */
-function statsBelow(space: Workspace, root: string, hash: string): { path: string; stat: Stat }[] {
-  const isExtra = extrasTest(space, root, hash);
+function statsBelow(workspace: Workspace, root: string, hash: string): { path: string; stat: Stat }[] {
+  const isExtra = extrasTest(workspace, root, hash);
   const visit = (directory: string): { path: string; stat: Stat }[] =>
-    space.disk.list(directory).flatMap((name) => {
+    workspace.disk.list(directory).flatMap((name) => {
       const diskPath = join(directory, name);
-      const stat = SYSTEM_FILES.has(name) ? null : space.disk.stat(diskPath);
+      const stat = SYSTEM_FILES.has(name) ? null : workspace.disk.stat(diskPath);
       if (!stat || isExtra(diskPath, stat.kind === 'directory')) return [];
       return [{ path: diskPath.slice(root.length + 1), stat }, ...(stat.kind === 'directory' ? visit(diskPath) : [])];
     });

@@ -23,15 +23,15 @@ export function noteBundleOrigins({ contents }: Workspace, bundle: string): void
  * Returns those of the contents that came from a purged bundle, and that the group does not know by themselves.
  * @throws MtError
  */
-export async function inPurgedBundles(space: Workspace, hashes: readonly string[]): Promise<Set<string>> {
-  const { contents, trackers } = space;
+export async function inPurgedBundles(workspace: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+  const { contents, trackers } = workspace;
   const members = hashes.filter((hash) => contents.originOf(hash) !== null);
   if (members.length === 0) return new Set();
   const verdicts = await trackers.checkPurged(
     members.map((hash) => ({ path: null, hash: hashBytesOf(contents.originOf(hash)!) })),
   );
   return unknownOf(
-    space,
+    workspace,
     members.filter((_, index) => verdicts[index]!.purged),
   );
 }
@@ -63,10 +63,10 @@ function pathsOf(path: string): string[] {
  * Returns those of the contents that `suspectOldMembers` has recorded, and that the group does not know.
  * @throws MtError
  */
-export function suspectedOf(space: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+export function suspectedOf(workspace: Workspace, hashes: readonly string[]): Promise<Set<string>> {
   return unknownOf(
-    space,
-    hashes.filter((hash) => space.contents.isSuspected(hash)),
+    workspace,
+    hashes.filter((hash) => workspace.contents.isSuspected(hash)),
   );
 }
 

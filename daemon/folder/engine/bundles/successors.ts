@@ -43,7 +43,7 @@ async function successorOf(trackers: FolderTrackers, began: number, endedAtMs: n
  * link to that directory. Call it before the rows are reconciled.
  * @throws MtError
  */
-export async function noteSucceededBundles(space: Workspace, rows: readonly Row[]): Promise<void> {
-  for (const [path, successor] of await bundleSuccessorsOf(space, rows))
-    if (successor !== 'unpacked') markAsFormer(space, path);
+export async function noteSucceededBundles(workspace: Workspace, rows: readonly Row[]): Promise<void> {
+  for (const [path, successor] of await bundleSuccessorsOf(workspace, rows))
+    if (successor !== 'unpacked') markAsFormer(workspace, path);
 }

@@ -38,7 +38,7 @@ export class Edits {
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.#edit([path], (deps) => deps.space.disk.makeDirectory(requireFree(deps, path)));
+    return this.#edit([path], (deps) => deps.workspace.disk.makeDirectory(requireFree(deps, path)));
   }
 
   move(path: string, to: string): Promise<void> {
@@ -53,7 +53,7 @@ export class Edits {
   async add(path: string, source: string, existing: 'refuse' | 'replace' | 'keep'): Promise<string> {
     const place = (deps: Deps): string => {
       if (existing === 'keep') return freeName(deps, path, (number) => (number === 1 ? '' : ` (${number})`));
-      if (existing === 'refuse' || deps.space.trees.get(path).local?.kind !== 'file') requireFree(deps, path);
+      if (existing === 'refuse' || deps.workspace.trees.get(path).local?.kind !== 'file') requireFree(deps, path);
       return path;
     };
     await this.#edit([path], place);
@@ -77,18 +77,18 @@ export class Edits {
     await this.#untilSettled(path);
     await this.#withStaged(path, source, (staged) =>
       this.#edit([path], async (deps) => {
-        const { space, preconditions, archive } = deps;
+        const { workspace, preconditions, archive } = deps;
         const row = requireVersion(deps, path, sha1);
         const { mode, executable } = preconditions.require(row)!;
-        if (space.disk.stat(staged)?.kind !== 'file')
+        if (workspace.disk.stat(staged)?.kind !== 'file')
           throw new MtError('INVALID_ARGUMENT', `Only a file can replace ${path}`);
-        space.disk.setAttributes(staged, { mtimeMs: null, executable, mode });
-        space.disk.inheritAccess(staged, space.diskPath(path), true);
-        await space.disk.flush([staged], []);
+        workspace.disk.setAttributes(staged, { mtimeMs: null, executable, mode });
+        workspace.disk.inheritAccess(staged, workspace.diskPath(path), true);
+        await workspace.disk.flush([staged], []);
         preconditions.reset();
         preconditions.require(row);
         archive.replace(row, staged, dispositionOf(row));
-        space.relyOn(space.diskPath(path));
+        workspace.relyOn(workspace.diskPath(path));
       }),
     );
   }
@@ -98,17 +98,17 @@ export class Edits {
    * after its debounce.
    */
   async #untilSettled(path: string): Promise<void> {
-    const { clock } = this.#deps.space;
+    const { clock } = this.#deps.workspace;
     const deadlineMs = clock.monotonicMs() + 2 * DEBOUNCE_MS;
-    const isUnsettled = ({ space }: Deps): boolean => space.trees.get(path).local?.kind === 'unsettled';
+    const isUnsettled = ({ workspace }: Deps): boolean => workspace.trees.get(path).local?.kind === 'unsettled';
     while ((await this.#edit([path], isUnsettled)) && clock.monotonicMs() < deadlineMs)
       await this.#tasks.nextChange(ROUND_MS_MAX);
   }
 
   /** Moves `source` to the folder's disk for `use`, and back if that fails. */
   async #withStaged<T>(path: string, source: string, use: (staged: string) => Promise<T>): Promise<T> {
-    const staged = `${this.#deps.space.archiveDirectory}/.added-${randomBytes(8).toString('hex')}`;
-    const absolute = joinPath(this.#deps.space.disk.root, staged);
+    const staged = `${this.#deps.workspace.archiveDirectory}/.added-${randomBytes(8).toString('hex')}`;
+    const absolute = joinPath(this.#deps.workspace.disk.root, staged);
     try {
       const exactly = { recursive: true, verbatimSymlinks: true, preserveTimestamps: true };
       await rename(source, absolute).catch(() => cp(source, absolute, exactly));
@@ -130,7 +130,7 @@ export class Edits {
     const original = conflictOriginalOf(path);
     if (original === null) throw new MtError('INVALID_ARGUMENT', `${printable(path)} is not a conflict copy`);
     return this.#edit([path, original], (deps) => {
-      const { trees, policy } = deps.space;
+      const { trees, policy } = deps.workspace;
       const copy = requireLocal(deps, path);
       if (keep === 'both') {
         const author = /.* \((\S+) \d{4}-/s.exec(path)![1];
@@ -142,7 +142,7 @@ export class Edits {
       const { remote } = trees.get(original);
       if (keep === 'original') discard(deps, copy);
       else if (remote && !policy.mayEdit(remote)) throw forbidden(deps, trees.get(original));
-      else replace(deps, deps.space.diskPath(path), original);
+      else replace(deps, deps.workspace.diskPath(path), original);
       return original;
     });
   }
@@ -154,7 +154,7 @@ export class Edits {
    */
   delete(path: string): Promise<{ kept: number; others: string[] }> {
     return this.#edit([path], async (deps) => {
-      const { trees, disk, policy, clock } = deps.space;
+      const { trees, disk, policy, clock } = deps.workspace;
       const outcome = { kept: 0, others: [] as string[] };
       const rows = [trees.get(path), ...trees.below(path)];
       if (rows[0]!.state === 'ignored') {
@@ -167,7 +167,7 @@ export class Edits {
       const unread = rows.find(({ local }) => local?.kind === 'unsettled' && local.inode !== '');
       if (unread) throw new StaleScan(unread.path);
       // The user means to delete a directory, and not to publish the files that stay when its .gitignore goes.
-      if (deps.space.exclusions.gitignores.disownChangesBelow(path)) await deps.space.checkpoint();
+      if (deps.workspace.exclusions.gitignores.disownChangesBelow(path)) await deps.workspace.checkpoint();
       for (const row of rows.reverse()) {
         const { local, remote, state } = row;
         const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
@@ -191,8 +191,8 @@ export class Edits {
    */
   async #edit<T>(paths: readonly string[], work: (deps: Deps) => T | Promise<T>): Promise<T> {
     for (const path of paths) requireValid(path);
-    if (this.#deps.space.failure) throw this.#deps.space.failure;
-    if (this.#isMoving() || this.#deps.space.fullScanCount === 0) {
+    if (this.#deps.workspace.failure) throw this.#deps.workspace.failure;
+    if (this.#isMoving() || this.#deps.workspace.fullScanCount === 0) {
       throw new MtError('NEEDS_ATTENTION', 'The folder is still being scanned or moved', 'Try again in a moment.');
     }
     const outcome = await this.#tasks.change(async () => {
@@ -221,36 +221,36 @@ function explain(error: unknown, path: string): unknown {
 }
 
 function move(deps: Deps, path: string, to: string): void {
-  const { space } = deps;
+  const { workspace } = deps;
   const row = requireLocal(deps, path);
   if (isBelow(to, path))
     throw new MtError('INVALID_ARGUMENT', `${path} cannot move into itself`, 'Choose another folder.');
-  for (const moved of [row, ...space.trees.below(path)]) requireRight(deps, moved);
-  const from = space.diskPath(path);
+  for (const moved of [row, ...workspace.trees.below(path)]) requireRight(deps, moved);
+  const from = workspace.diskPath(path);
   // A disk that ignores case finds the entry itself under its new spelling.
   const isRespelled =
     to !== path &&
     to.toLowerCase() === path.toLowerCase() &&
-    !space.trees.get(to).local &&
-    !space.trees.get(to).remote &&
-    space.disk.stat(space.diskPath(to))?.inode === space.disk.stat(from)?.inode;
-  space.disk.rename(from, isRespelled ? space.diskPath(to) : requireFree(deps, to));
+    !workspace.trees.get(to).local &&
+    !workspace.trees.get(to).remote &&
+    workspace.disk.stat(workspace.diskPath(to))?.inode === workspace.disk.stat(from)?.inode;
+  workspace.disk.rename(from, isRespelled ? workspace.diskPath(to) : requireFree(deps, to));
 }
 
 /** Renames a disk path to `path`. A file that is there moves to the archive first. */
 function replace(deps: Deps, from: string, path: string): void {
-  const { space } = deps;
-  const row = space.trees.get(path);
+  const { workspace } = deps;
+  const row = workspace.trees.get(path);
   if (row.local?.kind === 'file') discard(deps, row);
   else requireFree(deps, path);
-  space.disk.rename(from, space.diskPath(path));
+  workspace.disk.rename(from, workspace.diskPath(path));
   deps.scanner.request(path, true);
 }
 
-function discard({ space, preconditions, archive }: Deps, row: Row): void {
+function discard({ workspace, preconditions, archive }: Deps, row: Row): void {
   if (!hasContent(row.local) && row.local?.kind !== 'link') throw new StaleScan(row.path);
   const stat = preconditions.require(row);
-  if (row.local!.kind === 'link') space.disk.unlink(space.diskPath(row.path));
+  if (row.local!.kind === 'link') workspace.disk.unlink(workspace.diskPath(row.path));
   else archive.take(row, stat, dispositionOf(row));
 }
 
@@ -263,14 +263,15 @@ function dispositionOf({ local, base }: Row): ArchiveDisposition | undefined {
  * version.
  */
 function requireVersion(deps: Deps, path: string, sha1: string): Row {
-  const { space } = deps;
-  const row = space.trees.get(path);
+  const { workspace } = deps;
+  const row = workspace.trees.get(path);
   const { base, local, remote } = row;
-  if (space.policy.isReader || (remote && !space.policy.mayEdit(remote))) throw forbidden(deps, row);
+  if (workspace.policy.isReader || (remote && !workspace.policy.mayEdit(remote))) throw forbidden(deps, row);
   if (row.state === 'ignored')
     throw new MtError('FORBIDDEN', `${path} does not sync`, 'Edit it with a program on this computer.');
-  const stat = space.disk.stat(space.diskPath(path));
-  const bytes = stat?.kind === 'file' && stat.size <= SMALL_FILE_BYTES_MAX && space.disk.read(space.diskPath(path));
+  const stat = workspace.disk.stat(workspace.diskPath(path));
+  const bytes =
+    stat?.kind === 'file' && stat.size <= SMALL_FILE_BYTES_MAX && workspace.disk.read(workspace.diskPath(path));
   const isBehind = remote !== null && !isSame(remote, base?.remote) && !isSame(remote, local);
   if (!bytes || createHash('sha1').update(bytes).digest('hex') !== sha1 || isBehind)
     throw new MtError('VERSION_CONFLICT', `${path} has changed since it was opened`, 'Open it again.');
@@ -281,10 +282,10 @@ function requireVersion(deps: Deps, path: string, sha1: string): Row {
   return row;
 }
 
-function removeIfEmpty({ space }: Deps, path: string): void {
-  deleteOsMetadata(space, path);
+function removeIfEmpty({ workspace }: Deps, path: string): void {
+  deleteOsMetadata(workspace, path);
   try {
-    space.disk.removeDirectory(space.diskPath(path));
+    workspace.disk.removeDirectory(workspace.diskPath(path));
   } catch (error) {
     if (errnoOf(error) !== 'ENOTEMPTY' && errnoOf(error) !== 'EEXIST') throw error;
   }
@@ -300,10 +301,10 @@ function freeName(deps: Deps, path: string, suffixOf: (number: number) => string
   }
 }
 
-function isTaken({ space }: Deps, path: string): boolean {
-  const { base, remote } = space.trees.get(path);
+function isTaken({ workspace }: Deps, path: string): boolean {
+  const { base, remote } = workspace.trees.get(path);
   // An entry that was deleted here a moment ago is free, though the group still has it.
-  return space.disk.stat(space.diskPath(path)) !== null || (remote !== null && !isSame(remote, base?.remote));
+  return workspace.disk.stat(workspace.diskPath(path)) !== null || (remote !== null && !isSame(remote, base?.remote));
 }
 
 /** Checks that an entry can be created at the path. @returns the path as the disk spells it. */
@@ -313,12 +314,12 @@ function requireFree(deps: Deps, path: string): string {
     throw new MtError('INVALID_ARGUMENT', `${parent} is not a folder that syncs`, 'Choose another folder.');
   }
   if (isTaken(deps, path)) throw new MtError('DESTINATION_EXISTS', `${path} already exists`, 'Choose another name.');
-  return deps.space.diskPath(path);
+  return deps.workspace.diskPath(path);
 }
 
-function requireLocal({ space }: Deps, path: string): Row {
-  const row = space.trees.get(path);
-  if (row.local && space.disk.stat(space.diskPath(path))) return row;
+function requireLocal({ workspace }: Deps, path: string): Row {
+  const row = workspace.trees.get(path);
+  if (row.local && workspace.disk.stat(workspace.diskPath(path))) return row;
   const advice =
     row.state === 'unselected'
       ? 'Select it for syncing first.'
@@ -327,12 +328,12 @@ function requireLocal({ space }: Deps, path: string): Row {
 }
 
 function requireRight(deps: Deps, row: Row): void {
-  const { space } = deps;
+  const { workspace } = deps;
   const { remote } = row;
-  if (remote && remote.kind !== 'directory' && !space.policy.mayRemove(remote)) throw forbidden(deps, row);
+  if (remote && remote.kind !== 'directory' && !workspace.policy.mayRemove(remote)) throw forbidden(deps, row);
 }
 
-function forbidden({ space: { policy, groupId } }: Deps, { path, remote }: Row): MtError {
+function forbidden({ workspace: { policy, groupId } }: Deps, { path, remote }: Row): MtError {
   if (policy.isArchived) return archivedError(groupId);
   const holder = remote && policy.lockedBy?.(remote);
   if (holder) return new MtError('LOCKED', `${path} is locked by ${holder}`, `Ask ${holder} to unlock it.`);

@@ -47,17 +47,17 @@ export class Importer {
   /** Imports the pending single shares. Runs before each round. */
   async run(): Promise<void> {
     const loop = this.#loop;
-    const { space } = loop;
-    const { singles } = space.ports;
-    if (!singles || !this.#isDue || !space.isActive) return;
+    const { workspace } = loop;
+    const { singles } = workspace.ports;
+    if (!singles || !this.#isDue || !workspace.isActive) return;
     this.#isDue = false;
     // The first import needs no disk, and the round reports why it cannot be opened.
-    await space.disk.open().catch(() => {});
+    await workspace.disk.open().catch(() => {});
     try {
-      if (await importShares(loop, { ...loop.deps, rules: space.rules(), shares: singles.shares })) this.request();
+      if (await importShares(loop, { ...loop.deps, rules: workspace.rules(), shares: singles.shares })) this.request();
       const stopped = singles.stopped();
       if (stopped.length === 0) return;
-      await loop.transact(() => importStopped(space, stopped));
+      await loop.transact(() => importStopped(workspace, stopped));
       singles.forgetStopped();
     } catch (error) {
       this.request();
@@ -72,44 +72,44 @@ export class Importer {
  * @throws RootChanged
  */
 async function importShares(loop: Loop, deps: ImportDeps): Promise<boolean> {
-  const { space, shares } = deps;
+  const { workspace, shares } = deps;
   const isInside = ({ groupId, path }: Single): boolean =>
-    groupId === space.groupId && diskPathWithin(space.record.path, path) !== null;
+    groupId === workspace.groupId && diskPathWithin(workspace.record.path, path) !== null;
   // Earlier versions come first, so that the current one becomes the base where both name a path.
-  const singles = [...shares.versions.of(space.groupId), ...shares.records()].filter(isInside);
+  const singles = [...shares.versions.of(workspace.groupId), ...shares.records()].filter(isInside);
   let isWaiting = false;
   for (let from = 0; from < singles.length; from += PAGE_SHARES) {
     const page = singles.slice(from, from + PAGE_SHARES);
     const outcomes = await loop.transact(() => page.map((single) => take(deps, single)));
-    space.signal.throwIfAborted();
+    workspace.signal.throwIfAborted();
     shares.handOver(page.filter((_, index) => outcomes[index] === 'taken'));
     isWaiting ||= outcomes.includes('later');
-    await space.pause();
+    await workspace.pause();
   }
   return isWaiting;
 }
 
 /** Imports the files that a user stopped sharing in release 0.2.0. They stay unshared until they change. */
-function importStopped(space: Workspace, files: readonly StoppedFile[]): void {
+function importStopped(workspace: Workspace, files: readonly StoppedFile[]): void {
   for (const { diskPath, size, mtime } of files) {
-    if (space.trees.get(diskPath.normalize()).base) continue;
+    if (workspace.trees.get(diskPath.normalize()).base) continue;
     const stopped = stopStamp(mtime === '0' ? NO_LOCAL : { ...NO_LOCAL, size, mtime });
-    place(space, diskPath, NO_LOCAL, { stopped });
+    place(workspace, diskPath, NO_LOCAL, { stopped });
   }
 }
 
-function take({ space, scanner, rules, shares }: ImportDeps, single: Single): 'taken' | 'left' | 'later' {
-  const diskPath = diskPathWithin(space.record.path, single.path)!;
+function take({ workspace, scanner, rules, shares }: ImportDeps, single: Single): 'taken' | 'left' | 'later' {
+  const diskPath = diskPathWithin(workspace.record.path, single.path)!;
   const path = diskPath.normalize();
-  const isArchived = space.hasMarker && parentOf(diskPath) === space.archiveDirectory;
+  const isArchived = workspace.hasMarker && parentOf(diskPath) === workspace.archiveDirectory;
   if (!isArchived && rules.ignoredBy(path, single.tree !== null) !== null) return 'left';
   // The registry reports the share again when the trackers have acknowledged it.
   if ('published' in single && !single.published) return 'left';
   const local = importedEntry(single);
   if (!isArchived && path !== pathOfFileName(single.fileName)) {
     // The file was shared under another name. The folder serves it under that one too, once it has published it.
-    if (space.record.mode === 'receive') return 'left';
-    const row = space.trees.get(path);
+    if (workspace.record.mode === 'receive') return 'left';
+    const row = workspace.trees.get(path);
     if (row.state === 'synced' && isSame(row.base?.local, local)) return 'taken';
     return !row.base || isSame(row.base.local, local) ? 'later' : 'left';
   }
@@ -117,12 +117,12 @@ function take({ space, scanner, rules, shares }: ImportDeps, single: Single): 't
   if (!isArchived && 'isUnanswered' in single && single.isUnanswered) return 'taken';
   const manifest = shares.contentOf(single);
   if (!manifest) return 'later';
-  space.contents.put(local.content, manifest, single.tree);
-  space.contents.claim(local.content);
+  workspace.contents.put(local.content, manifest, single.tree);
+  workspace.contents.claim(local.content);
   // Only an upload records the group that it was published for.
-  if (!isArchived && single.groupMadeAt) space.contents.markUploaded(local.content);
-  if (isArchived) addArchived(space, leafName(diskPath), single, local);
-  else addBase(space, scanner, diskPath, local);
+  if (!isArchived && single.groupMadeAt) workspace.contents.markUploaded(local.content);
+  if (isArchived) addArchived(workspace, leafName(diskPath), single, local);
+  else addBase(workspace, scanner, diskPath, local);
   return 'taken';
 }
 
@@ -131,42 +131,42 @@ function importedEntry({ manifestHash, tree, inode, sizeBytes, mtimeNs }: Single
   return { ...NO_LOCAL, kind: tree ? 'bundle' : 'file', content: hexOf(manifestHash), ...stamp };
 }
 
-function addArchived(space: Workspace, name: string, single: Single, local: Local): void {
+function addArchived(workspace: Workspace, name: string, single: Single, local: Local): void {
   const isCopy = 'addedAtMs' in single;
-  space.archived.put({
+  workspace.archived.put({
     name,
     path: pathOfFileName(single.fileName),
     local,
     isVerified: false,
-    archivedAtMs: isCopy ? single.addedAtMs : space.clock.wallMs(),
+    archivedAtMs: isCopy ? single.addedAtMs : workspace.clock.wallMs(),
     disposition: isCopy && single.isUnanswered ? 'unreceived' : 'retired',
   });
 }
 
-function addBase(space: Workspace, scanner: Scanner, diskPath: string, imported: Local): void {
-  const mayStat = imported.kind === 'bundle' && space.db.progress.revision > 0;
-  const local = mayStat ? { ...imported, birth: space.disk.stat(diskPath)?.birth ?? '' } : imported;
+function addBase(workspace: Workspace, scanner: Scanner, diskPath: string, imported: Local): void {
+  const mayStat = imported.kind === 'bundle' && workspace.db.progress.revision > 0;
+  const local = mayStat ? { ...imported, birth: workspace.disk.stat(diskPath)?.birth ?? '' } : imported;
   const path = diskPath.normalize();
   scanner.request(path);
-  const { base, marks } = space.trees.get(path);
+  const { base, marks } = workspace.trees.get(path);
   if (isSame(base?.local, local) && !marks.stopped) return;
   // Before a receiving folder replaces or removes the file, the trackers confirm that they know its version.
-  place(space, diskPath, local, space.record.mode === 'send' ? {} : { unverified: true });
-  space.trees.update(path, { base: { local, remote: assumedRemote(local) } });
+  place(workspace, diskPath, local, workspace.record.mode === 'send' ? {} : { unverified: true });
+  workspace.trees.update(path, { base: { local, remote: assumedRemote(local) } });
   // A download may not be durable yet. Before the first round, the disk may be absent.
-  if (space.db.progress.revision > 0) space.relyOn(diskPath, local.kind === 'file');
+  if (workspace.db.progress.revision > 0) workspace.relyOn(diskPath, local.kind === 'file');
 }
 
 /**
  * Adds a local entry that no scan has seen. Its ancestors get one too, or the scanner would not notice that they are
  * missing.
  */
-function place(space: Workspace, diskPath: string, local: Local, marks: Marks): void {
-  const { trees } = space;
+function place(workspace: Workspace, diskPath: string, local: Local, marks: Marks): void {
+  const { trees } = workspace;
   const path = diskPath.normalize();
   const name = leafName(diskPath);
   const parent = parentOf(diskPath);
-  if (parent !== '' && !trees.get(parent.normalize()).local) place(space, parent, NO_LOCAL, {});
+  if (parent !== '' && !trees.get(parent.normalize()).local) place(workspace, parent, NO_LOCAL, {});
   const spelling = name === leafName(path) ? undefined : name;
   trees.update(path, { local, marks: { ...marks, spelling }, problem: null, state: 'dirty' });
 }

@@ -9,7 +9,7 @@ import type { Deps } from '../round/deps.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Scans a directory for upload_file, and clears its `stopped` mark. @returns whether the group lacks the directory. */
-export function shareDirectory({ space: { trees }, scanner }: Deps, path: string): boolean {
+export function shareDirectory({ workspace: { trees }, scanner }: Deps, path: string): boolean {
   const row = trees.get(path);
   scanner.request(path, true);
   if (!row.marks.stopped) return path !== '' && row.remote === null;
@@ -40,19 +40,20 @@ export function allowEviction({ trees }: Workspace, path: string): void {
  * keeps the differing file as a conflict copy that stays on this computer: the cause may have been a write through
  * mmap.
  */
-export function markCorrupt({ space, holdings }: Deps, row: Row, manifest: Uint8Array | null): boolean {
-  const { base, local, marks } = space.trees.get(row.path);
-  if (!base || !isIdentical(local, row.local) || !holdings.isUnchanged(space.diskPath(row.path), local!)) return false;
+export function markCorrupt({ workspace, holdings }: Deps, row: Row, manifest: Uint8Array | null): boolean {
+  const { base, local, marks } = workspace.trees.get(row.path);
+  if (!base || !isIdentical(local, row.local) || !holdings.isUnchanged(workspace.diskPath(row.path), local!))
+    return false;
   // The conflict copy of a bundle is a directory, whose files a sending folder would publish.
-  if (local!.kind === 'bundle' && space.policy.mode !== 'receive') return true;
+  if (local!.kind === 'bundle' && workspace.policy.mode !== 'receive') return true;
   // Content that cannot be hashed gets a hash that no version has.
   const content = digest('sha256', manifest ?? `corrupt ${local!.content}`, 'hex');
-  if (manifest) space.contents.put(content, manifest);
+  if (manifest) workspace.contents.put(content, manifest);
   const change = {
     local: { ...local!, content },
     base: unconfirmedBase(base),
     marks: { ...marks, corrupt: true },
   } as const;
-  space.trees.update(row.path, { ...change, state: 'dirty' });
+  workspace.trees.update(row.path, { ...change, state: 'dirty' });
   return true;
 }

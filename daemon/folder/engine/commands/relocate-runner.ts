@@ -28,16 +28,16 @@ export class MoveRunner {
 
   /** Whether a move is running or unfinished. No round may run meanwhile. */
   get isPending(): boolean {
-    return this.#isRunning || this.#loop.space.record.movingFrom !== null;
+    return this.#isRunning || this.#loop.workspace.record.movingFrom !== null;
   }
 
   /** The last attempt has failed, and the next one has not begun. */
   get hasFailed(): boolean {
-    return !this.#isRunning && this.#loop.space.failure !== null;
+    return !this.#isRunning && this.#loop.workspace.failure !== null;
   }
 
   start(): void {
-    if (!this.#isRunning && !this.#abort.signal.aborted && this.#loop.space.clock.monotonicMs() >= this.#retryAtMs)
+    if (!this.#isRunning && !this.#abort.signal.aborted && this.#loop.workspace.clock.monotonicMs() >= this.#retryAtMs)
       void this.#run();
   }
 
@@ -46,7 +46,7 @@ export class MoveRunner {
    * task of the engine's queue.
    */
   async markNewRoot(): Promise<void> {
-    const { disk, marker, db } = this.#loop.space;
+    const { disk, marker, db } = this.#loop.workspace;
     disk.unwatch('', true);
     await disk.open();
     await marker.create(db.progress.generation);
@@ -64,28 +64,28 @@ export class MoveRunner {
   }
 
   async #run(): Promise<void> {
-    const { space } = this.#loop;
-    const ports = space.ports.move!;
+    const { workspace } = this.#loop;
+    const ports = workspace.ports.move!;
     const { signal } = this.#abort;
-    const from = space.record.movingFrom!;
-    const beganMs = this.#loop.space.clock.monotonicMs();
+    const from = workspace.record.movingFrom!;
+    const beganMs = this.#loop.workspace.clock.monotonicMs();
     this.#isRunning = true;
     try {
       const relocation = new Relocation(this.#loop, this.#tasks, ports, signal);
       this.#work = relocation.run();
       await this.#work;
       await ports.onMoved(from);
-      const isInUse = [space.record, ...moveSourcesOf(space.record)].some(({ path }) => path === from.path);
+      const isInUse = [workspace.record, ...moveSourcesOf(workspace.record)].some(({ path }) => path === from.path);
       if (!isInUse) await relocation.removeOldMarker();
     } catch (error) {
       if (!signal.aborted) {
         this.#onFailure(error);
         this.#retryAtMs =
-          this.#loop.space.clock.monotonicMs() +
-          Math.max(1_000, (this.#loop.space.clock.monotonicMs() - beganMs) / RETRY_SHARE);
+          this.#loop.workspace.clock.monotonicMs() +
+          Math.max(1_000, (this.#loop.workspace.clock.monotonicMs() - beganMs) / RETRY_SHARE);
       }
     }
     this.#isRunning = false;
-    space.wake();
+    workspace.wake();
   }
 }

@@ -38,7 +38,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 export class Relocation {
   readonly #loop: Loop;
   readonly #tasks: TaskQueue;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #from: MoveSource;
   readonly #source: RealDisk;
   readonly #target: RealDisk;
@@ -49,21 +49,21 @@ export class Relocation {
   readonly #displaced = new Map<string, Row>();
 
   constructor(loop: Loop, tasks: TaskQueue, { diskAt }: MovePorts, signal: AbortSignal) {
-    const { record } = loop.space;
+    const { record } = loop.workspace;
     const from = record.movingFrom!;
     this.#loop = loop;
     this.#tasks = tasks;
-    this.#space = loop.space;
+    this.#workspace = loop.workspace;
     this.#from = from;
     this.#source = diskAt({ path: from.path, inode: BigInt(from.inode) });
     this.#target = diskAt(record);
-    const temporary = join(this.#space.stagingDirectory, 'moving');
+    const temporary = join(this.#workspace.stagingDirectory, 'moving');
     this.#mover = new Mover({ source: this.#source, target: this.#target, temporary, signal });
   }
 
   /** Moves everything but the old marker. @throws MtError, NodeJS.ErrnoException */
   async run(): Promise<void> {
-    const { record } = this.#space;
+    const { record } = this.#workspace;
     if (!hasMarker(record.path, record)) throw new FolderMissing();
     if (!hasFilesApartFrom(this.#from.path, record.path, record)) {
       throw new MtError(
@@ -77,12 +77,12 @@ export class Relocation {
     }
     await this.#source.open();
     await this.#target.open();
-    makeDirectoryOnce(this.#target, this.#space.stagingDirectory);
+    makeDirectoryOnce(this.#target, this.#workspace.stagingDirectory);
     await this.#tasks.change(async () => {
-      await this.#space.disk.open();
+      await this.#workspace.disk.open();
       this.#loop.unconfirmBases();
       // The new directory may have old copies of files that the group has removed.
-      this.#space.db.progress.firstScan = 'new';
+      this.#workspace.db.progress.firstScan = 'new';
     });
     const archived = await this.#moveArchive();
     if (this.#from.isWhole) await this.#moveAll('');
@@ -100,14 +100,16 @@ export class Relocation {
    * removed is harmless.
    */
   async removeOldMarker(): Promise<void> {
-    const { record } = this.#space;
-    const { stagingDirectory, archiveDirectory } = this.#space;
+    const { record } = this.#workspace;
+    const { stagingDirectory, archiveDirectory } = this.#workspace;
     const source = this.#source;
-    await this.#space.ports.transfers.discardStaging(`${source.root}/${stagingDirectory}`, new Set()).catch(() => {});
+    await this.#workspace.ports.transfers
+      .discardStaging(`${source.root}/${stagingDirectory}`, new Set())
+      .catch(() => {});
     orNull(() => source.removeTree(stagingDirectory));
     orNull(() => source.unlink(markerPath(record.groupId, record.id)));
     orNull(() => source.removeDirectory(archiveDirectory));
-    const { isStore } = this.#space.settings;
+    const { isStore } = this.#workspace.settings;
     if (isStore) untagStoredDirectory(source.root);
     orNull(() => {
       if (source.list(PRIVATE_DIRECTORY).length === 1) source.unlink(GIT_EXCLUSION);
@@ -121,7 +123,7 @@ export class Relocation {
   /** Moves the archived files. @returns the new stamps by name. */
   async #moveArchive(): Promise<Map<string, Local>> {
     const stamps = new Map<string, Local>();
-    for (const page of this.#space.archived.pages(1_000)) {
+    for (const page of this.#workspace.archived.pages(1_000)) {
       for (const file of page) {
         const diskPath = this.#loop.deps.archive.diskPathOf(file);
         const stamp = await this.#move(diskPath, diskPath, file.local);
@@ -142,11 +144,11 @@ export class Relocation {
       const diskPath = join(directory, name);
       const stat = source.stat(diskPath);
       if (!stat || diskPath === PRIVATE_DIRECTORY || joinPath(source.root, diskPath) === target.root) continue;
-      const { path, base } = this.#space.trees.get(diskPath.normalize());
+      const { path, base } = this.#workspace.trees.get(diskPath.normalize());
       const isBundle = base?.local.kind === 'bundle';
       if (await this.#mover.isInTheWay(diskPath)) {
         const isTaken = (other: string): boolean => Boolean(source.stat(other) ?? target.stat(other));
-        const copy = conflictName(diskPath, this.#space.conflictAuthor(), isTaken);
+        const copy = conflictName(diskPath, this.#workspace.conflictAuthor(), isTaken);
         const isDirectory = target.stat(diskPath)?.kind === 'directory';
         await this.#tasks.change(() => this.#keepPrivate(path, copy.normalize(), isDirectory));
         target.rename(diskPath, copy);
@@ -163,9 +165,9 @@ export class Relocation {
 
   /** Makes the conflict copy of a private or waiting entry wait for confirmation, if no rule covers its new name. */
   async #keepPrivate(path: string, copy: string, isDirectory: boolean): Promise<void> {
-    const { disk, trees, exclusions, waitingEntries, groupId } = this.#space;
+    const { disk, trees, exclusions, waitingEntries, groupId } = this.#workspace;
     await disk.open();
-    const rules = this.#space.rules();
+    const rules = this.#workspace.rules();
     const isWaiting = waitingEntries.isMeanwhile(trees.get(path));
     const rule = rules.ignoredBy(path, isDirectory) ?? (isWaiting ? MESSAGES.unconfirmedRule : null);
     if (rule === null || rules.ignoredBy(copy, isDirectory) !== null) return;
@@ -175,9 +177,9 @@ export class Relocation {
 
   /** Moves only the group's files, as a keeper does, and leaves the entries of the new directory as they are. */
   async #moveSynced(): Promise<void> {
-    const space = this.#space;
-    for (const row of space.trees.below('')) {
-      const diskPath = space.diskPath(row.path);
+    const workspace = this.#workspace;
+    for (const row of workspace.trees.below('')) {
+      const diskPath = workspace.diskPath(row.path);
       const stat = row.base && isSame(row.local, row.base.local) ? this.#source.stat(diskPath) : null;
       if (!stat || !this.#isGroups(row.base!.local, diskPath, stat)) continue;
       const hasParent = this.#target.stat(parentOf(diskPath))?.kind === 'directory';
@@ -190,7 +192,7 @@ export class Relocation {
         if (stamp) this.#stamps.set(row.path, stamp);
       } else if (local.kind !== 'link') {
         // Named as in the archive, where a sweep finds it after a crash.
-        const waiting = join(space.archiveDirectory, `${local.content}-00000000`);
+        const waiting = join(workspace.archiveDirectory, `${local.content}-00000000`);
         const stamp = await this.#move(diskPath, waiting, local);
         this.#displaced.set(waiting, { ...row, local: stamp ?? local });
       }
@@ -199,8 +201,8 @@ export class Relocation {
 
   /** The store takes along the files that a restore has lost, since nothing would report them in the old directory. */
   async #moveUnlisted(): Promise<void> {
-    for (const { path, problem } of this.#space.trees.withProblem()) {
-      const diskPath = this.#space.diskPath(path);
+    for (const { path, problem } of this.#workspace.trees.withProblem()) {
+      const diskPath = this.#workspace.diskPath(path);
       if (!hasCause(problem, 'only_in_store') || !this.#source.stat(diskPath)) continue;
       for (const directory of directoriesAbove(diskPath).toReversed().slice(1))
         this.#mover.makeDirectory(directory, this.#source.stat(directory)!);
@@ -209,7 +211,7 @@ export class Relocation {
   }
 
   #stampOf(disk: Disk, diskPath: string, bundle: Local): string {
-    return bundleStamp(disk, diskPath, { isLeftOut: extrasTest(this.#space, diskPath, bundle.content) });
+    return bundleStamp(disk, diskPath, { isLeftOut: extrasTest(this.#workspace, diskPath, bundle.content) });
   }
 
   /**
@@ -233,14 +235,14 @@ export class Relocation {
     const isBundle = known?.kind === 'bundle' && this.#stampOf(this.#source, from, known) === known.mtime;
     await this.#mover.move(from, to);
     const after = this.#target.stat(to);
-    if (isBundle && after) renewIndex(this.#space, to, known);
+    if (isBundle && after) renewIndex(this.#workspace, to, known);
     if (isBundle && after) return { ...known, inode: after.inode, mtime: this.#stampOf(this.#target, to, known) };
     const isUnwritten = after?.size === before.size && (after.inode !== before.inode || after.mtime === before.mtime);
     return hasStamp(known, before) && isUnwritten ? fileEntry(after, known!.content) : null;
   }
 
   #storeStamps(archivedStamps: ReadonlyMap<string, Local>): void {
-    const { trees, archived } = this.#space;
+    const { trees, archived } = this.#workspace;
     for (const [path, local] of this.#stamps) {
       const row = trees.get(path);
       if (row.base && isIdentical(row.local, row.base.local))

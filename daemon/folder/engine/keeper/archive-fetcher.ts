@@ -27,7 +27,7 @@ interface Job {
 
 /** Downloads versions straight into a keeper's archive: retired ones, and those whose name is taken. */
 export class ArchiveFetcher {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #archive: Archive;
   readonly #tasks: TaskQueue;
   readonly #onEnd: (item: InventoryItem, error: MtError | null) => void;
@@ -35,8 +35,12 @@ export class ArchiveFetcher {
   #queue = new Map<string, InventoryItem>();
   readonly #jobs = new Set<Job>();
 
-  constructor({ space, archive }: Deps, tasks: TaskQueue, onEnd: (item: InventoryItem, error: MtError | null) => void) {
-    this.#space = space;
+  constructor(
+    { workspace, archive }: Deps,
+    tasks: TaskQueue,
+    onEnd: (item: InventoryItem, error: MtError | null) => void,
+  ) {
+    this.#workspace = workspace;
     this.#archive = archive;
     this.#tasks = tasks;
     this.#onEnd = onEnd;
@@ -48,7 +52,7 @@ export class ArchiveFetcher {
 
   /** The staging directory. It is separate from the engine's, which the engine cleans up itself. */
   get #directory(): string {
-    return join(this.#space.stagingDirectory, 'archive');
+    return join(this.#workspace.stagingDirectory, 'archive');
   }
 
   has(hash: string): boolean {
@@ -60,7 +64,7 @@ export class ArchiveFetcher {
    * queue.
    */
   async set(items: readonly InventoryItem[]): Promise<void> {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     this.#queue = new Map(items.map((item) => [item.hash, item]));
     for (const { items, abort } of this.#jobs) if (!items.every(({ hash }) => this.#queue.has(hash))) abort.abort();
     if (items.length > 0) makeDirectoryOnce(disk, this.#directory);
@@ -68,7 +72,7 @@ export class ArchiveFetcher {
     // Whole files that a crash left.
     if (!this.isBusy) for (const name of disk.list(this.#directory)) if (!name.includes('.')) this.#remove(name);
     const directory = `${disk.root}/${this.#directory}`;
-    await this.#space.ports.transfers.discardStaging(
+    await this.#workspace.ports.transfers.discardStaging(
       directory,
       new Set(items.map(({ hash }) => `${directory}/${hash}`)),
     );
@@ -94,8 +98,8 @@ export class ArchiveFetcher {
   }
 
   async #run(job: Job): Promise<void> {
-    const space = this.#space;
-    const signal = AbortSignal.any([space.signal, job.abort.signal]);
+    const workspace = this.#workspace;
+    const signal = AbortSignal.any([workspace.signal, job.abort.signal]);
     const staged = new Map<InventoryItem, StagedContent>();
     let errorOf: (item: InventoryItem) => MtError | null;
     try {
@@ -107,11 +111,12 @@ export class ArchiveFetcher {
       errorOf = (item) =>
         staged.has(item) ? null : (errors.get(item) ?? new MtError('NO_SEEDERS', 'No computer sent it'));
     } catch (error) {
-      errorOf = () => (signal.aborted ? new MtError('CANCELLED', 'Cancelled') : explainFailure(error, space.record));
+      errorOf = () =>
+        signal.aborted ? new MtError('CANCELLED', 'Cancelled') : explainFailure(error, workspace.record);
       for (const { hash } of staged.keys()) this.#remove(hash);
     }
     this.#jobs.delete(job);
-    if (space.signal.aborted) return;
+    if (workspace.signal.aborted) return;
     this.#start();
     for (const item of job.items) this.#onEnd(item, errorOf(item));
   }
@@ -122,14 +127,14 @@ export class ArchiveFetcher {
     staged: Map<InventoryItem, StagedContent>,
     signal: AbortSignal,
   ): Promise<Map<InventoryItem, MtError>> {
-    const { disk, record } = this.#space;
+    const { disk, record } = this.#workspace;
     const { groupId } = record;
     const first = items[0]!;
     if (!isSmall(first)) {
       const destination = `${disk.root}/${join(this.#directory, first.hash)}`;
       staged.set(
         first,
-        await this.#space.ports.transfers.fetchToStaging({ ...wantedOf(first), groupId, destination, signal }),
+        await this.#workspace.ports.transfers.fetchToStaging({ ...wantedOf(first), groupId, destination, signal }),
       );
       return new Map();
     }
@@ -144,29 +149,29 @@ export class ArchiveFetcher {
       stage(wanted[index]!, bytes, content);
     const request = { groupId, items: wanted.map(wantedOf), signal, onContent };
     const errors =
-      wanted.length > 0 ? await this.#space.ports.transfers.fetchBatch(request) : new Map<number, MtError>();
+      wanted.length > 0 ? await this.#workspace.ports.transfers.fetchBatch(request) : new Map<number, MtError>();
     const paths = [...staged.keys()].map(({ hash }) => join(this.#directory, hash));
     await disk.flush(paths, []);
     return new Map([...errors].map(([index, error]) => [wanted[index]!, toMtError(error)]));
   }
 
   #adopt({ hash, path, sizeBytes }: InventoryItem, { manifest, tree }: StagedContent): void {
-    const space = this.#space;
+    const workspace = this.#workspace;
     const staged = join(this.#directory, hash);
-    const stat = space.disk.stat(staged);
+    const stat = workspace.disk.stat(staged);
     if (!stat) throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
     const bundle = { ...NO_LOCAL, kind: 'bundle', content: hash, size: sizeBytes, inode: stat.inode } as const;
-    space.contents.put(hash, manifest, tree);
+    workspace.contents.put(hash, manifest, tree);
     this.#archive.adopt(
       staged,
       path,
-      tree ? { ...bundle, mtime: bundleStamp(space.disk, staged) } : fileEntry(stat, hash),
+      tree ? { ...bundle, mtime: bundleStamp(workspace.disk, staged) } : fileEntry(stat, hash),
     );
   }
 
   #remove(name: string): void {
     try {
-      this.#space.disk.removeTree(join(this.#directory, name));
+      this.#workspace.disk.removeTree(join(this.#directory, name));
     } catch {
       // The next call of `set` deletes it.
     }

@@ -16,7 +16,7 @@ export interface InventoryItem extends Content {
 }
 
 export interface InventoryDeps {
-  readonly space: Workspace;
+  readonly workspace: Workspace;
   /** Offline keepers still count for --copies. */
   readonly countsOffline: boolean;
   readonly isSelected: (path: string) => boolean;
@@ -59,22 +59,22 @@ export function oldestHeldAtMs(items: readonly InventoryItem[]): number | null {
 
 /** Joins the trackers' list of versions with a folder's trees and archive, for the keeper's planner. */
 export async function buildInventory(listing: readonly ListedVersion[], deps: InventoryDeps): Promise<Inventory> {
-  const { space } = deps;
-  const unlisted = space.trees.count('deferred').missing;
+  const { workspace } = deps;
+  const unlisted = workspace.trees.count('deferred').missing;
   const inventory: Inventory = { items: [], reservedBytes: 0, sourced: new Set(), unlisted };
   /** Holdings are by hash, so an archived file stands for one version only: a current one, or else the latest. */
   const seen = new Set<string>();
   const current = listing.filter(({ isCurrent }) => isCurrent);
   const retired = listing.filter(({ isCurrent }) => !isCurrent).sort((a, b) => b.retiredAtMs! - a.retiredAtMs!);
   for (const listed of [...current, ...retired]) {
-    if (space.clock.isSliceOver()) await space.pause();
+    if (workspace.clock.isSliceOver()) await workspace.pause();
     const path = pathOfFileName(listed.fileName);
-    const row = space.trees.get(path);
+    const row = workspace.trees.get(path);
     if (listed.isCurrent && row.state === 'deferred' && row.remote?.content === listed.hash) inventory.unlisted--;
     if (listed.isCurrent && row.state === 'deferred' && listed.seeders > 0) inventory.sourced.add(path);
     if (!listed.isCurrent && seen.has(listed.hash)) continue;
-    const isWanted = deps.isSelected(path) && space.policy.ignoredBy(path, listed.treeBytes > 0) === null;
-    if (!isWanted && (listed.isCurrent || space.archived.withContent(listed.hash).length === 0)) continue;
+    const isWanted = deps.isSelected(path) && workspace.policy.ignoredBy(path, listed.treeBytes > 0) === null;
+    if (!isWanted && (listed.isCurrent || workspace.archived.withContent(listed.hash).length === 0)) continue;
     seen.add(listed.hash);
     const keepers = deps.countsOffline ? listed.keepers : listed.keepersOnline;
     const version = { ...listed, path, keepers };
@@ -98,7 +98,7 @@ function* leftoversOf(
     listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((one) => [one.hash, one]),
   );
   const seen = new Set(items.flatMap(({ place, hash }) => (place === 'archive' ? hash : [])));
-  for (const page of deps.space.archived.pages(1_000)) {
+  for (const page of deps.workspace.archived.pages(1_000)) {
     for (const { path, local, disposition, archivedAtMs, isVerified } of page) {
       const hash = local.content;
       const listed = known.get(hash);
@@ -122,7 +122,7 @@ function* leftoversOf(
 type Version = Omit<InventoryItem, 'here' | 'place'>;
 
 function currentItem(version: Version, row: Row, deps: InventoryDeps, inventory: Inventory): InventoryItem | null {
-  const { space } = deps;
+  const { workspace } = deps;
   const { hash, path } = version;
   // The listing and the change feed are of different revisions. Another plan follows.
   if (row.remote?.content !== hash) return null;
@@ -143,8 +143,8 @@ function currentItem(version: Version, row: Row, deps: InventoryDeps, inventory:
   const isEdited = row.local !== null && !isSame(row.local, row.base?.local);
   // A local change that is about to be published needs no download.
   const isLocalChange = isSame(row.remote, row.base?.remote) && row.state !== 'deferred';
-  if (isLocalChange && space.policy.mode === 'two-way') return inFolder('pinned');
-  const isLocal = space.trees.holding(hash).length + space.archived.withContent(hash).length > 0;
+  if (isLocalChange && workspace.policy.mode === 'two-way') return inFolder('pinned');
+  const isLocal = workspace.trees.holding(hash).length + workspace.archived.withContent(hash).length > 0;
   const seeders = Math.max(version.seeders, Number(isLocal || deps.isHeldElsewhere(hash)));
   // A conflict is resolved only by a pull, so --copies does not apply to it.
   return { ...inFolder(null), seeders, keepers: isEdited ? 0 : version.keepers };
@@ -162,7 +162,7 @@ function retiredItem(version: Version, row: Row, deps: InventoryDeps): Inventory
 
 function archivedItem(version: Version, deps: InventoryDeps): InventoryItem {
   const { hash, path } = version;
-  const { archived, trees } = deps.space;
+  const { archived, trees } = deps.workspace;
   const files = archived.withContent(hash);
   const item = (here: InventoryItem['here']): InventoryItem => ({ ...version, place: 'archive', here });
   if (files.length > 0) {

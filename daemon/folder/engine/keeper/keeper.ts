@@ -55,7 +55,7 @@ const NO_SHORTFALL: Shortfall = { short: 0, isDiskFull: false, sourceless: 0, lo
 /** Enforces a receive-only folder's quota, copy target and retention, by planning downloads and evictions. */
 export class Keeper {
   shortfall = NO_SHORTFALL;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #deps: Deps;
   readonly #tasks: TaskQueue;
   readonly #isMoving: () => boolean;
@@ -86,29 +86,29 @@ export class Keeper {
   #disk = { revision: -1, untilMs: 0, isShort: false };
 
   constructor(deps: Deps, tasks: TaskQueue, isMoving: () => boolean) {
-    this.#space = deps.space;
+    this.#workspace = deps.workspace;
     this.#tasks = tasks;
     this.#isMoving = isMoving;
-    this.#schedule = new PlanScheduler(deps.space.clock, () => void this.#run());
+    this.#schedule = new PlanScheduler(deps.workspace.clock, () => void this.#run());
     this.#deps = deps;
     this.#admissions = new Admissions({
       isLimited: () => this.#isLimited(),
       onDeferred: () => this.#request(),
       // Whoever waits for the store also waits for the retired versions that it can fetch now.
-      isBehind: () => this.#isBehind() || (this.#space.settings.isStore === true && this.isBusy),
+      isBehind: () => this.#isBehind() || (this.#workspace.settings.isStore === true && this.isBusy),
       lack: () => this.#lack(),
     });
     this.#archiveFetcher = new ArchiveFetcher(deps, tasks, (item, error) => this.#onFetched(item, error));
-    deps.space.signal.addEventListener('abort', () => {
+    deps.workspace.signal.addEventListener('abort', () => {
       this.#schedule.cancel();
-      deps.space.ports.sharedDisk?.leave(this.#tenant);
+      deps.workspace.ports.sharedDisk?.leave(this.#tenant);
     });
     this.configure();
   }
 
   /** Whether a plan is pending, or versions are being fetched into the archive. */
   get isBusy(): boolean {
-    return isKeeper(this.#space.record) && (this.#planned !== this.#requested || this.#archiveFetcher.isBusy);
+    return isKeeper(this.#workspace.record) && (this.#planned !== this.#requested || this.#archiveFetcher.isBusy);
   }
 
   /** Downloads into the archive that have failed. */
@@ -118,30 +118,30 @@ export class Keeper {
 
   /** Resets the keeper and requests a plan, after the folder's record has changed. */
   configure(): void {
-    this.#space.quota = isKeeper(this.#space.record) ? this.#admissions : null;
+    this.#workspace.quota = isKeeper(this.#workspace.record) ? this.#admissions : null;
     this.shortfall = NO_SHORTFALL;
     this.#failures.clear();
     this.#disk.untilMs = 0;
     this.#archiveFetcher.stop();
     // The engine reconciles every row again, and the new options may admit less.
     this.#admissions.clear();
-    this.#space.ports.sharedDisk?.leave(this.#tenant);
+    this.#workspace.ports.sharedDisk?.leave(this.#tenant);
     this.#request();
   }
 
   /** Schedules a plan after copies were made or lost, or a daemon came or went. */
   onSources(): void {
     const isUrgent = this.#hasLimits() || this.#lacksRetired || this.shortfall.short + this.shortfall.sourceless > 0;
-    if (isKeeper(this.#space.record)) this.#schedule.requestWithin(isUrgent ? 0 : AFTER_CHANGE_MS);
+    if (isKeeper(this.#workspace.record)) this.#schedule.requestWithin(isUrgent ? 0 : AFTER_CHANGE_MS);
   }
 
   /** Plans again if files were left out, since space may have been freed. The store looks for missed versions too. */
   expedite(): void {
-    if (this.#space.settings.isStore || this.shortfall.short + this.shortfall.sourceless > 0) this.#request();
+    if (this.#workspace.settings.isStore || this.shortfall.short + this.shortfall.sourceless > 0) this.#request();
   }
 
   afterRound(): void {
-    const { trees, record } = this.#space;
+    const { trees, record } = this.#workspace;
     if (this.#isOverdue && this.#mayPlan()) this.#schedule.requestWithin(0);
     const changes = `${trees.changeCount} ${this.#deps.archive.addedCount} ${this.#deps.evictor.outcomeCount}`;
     if (!isKeeper(record) || changes === this.#seenChanges) return;
@@ -155,27 +155,27 @@ export class Keeper {
 
   #request(): void {
     this.#requested++;
-    if (isKeeper(this.#space.record)) this.#schedule.requestWithin(0);
+    if (isKeeper(this.#workspace.record)) this.#schedule.requestWithin(0);
   }
 
   #hasLimits(): boolean {
-    const { roomBytes, copies } = this.#space.record.keep;
+    const { roomBytes, copies } = this.#workspace.record.keep;
     return roomBytes !== null || copies !== null;
   }
 
   /** The disk that the store's folders share; undefined for any other folder. */
   get #sharedDisk(): SharedDisk | undefined {
-    const { settings, ports } = this.#space;
+    const { settings, ports } = this.#workspace;
     return settings.isStore && !this.#hasLimits() ? ports.sharedDisk : undefined;
   }
 
   #isLimited(): boolean {
     if (this.#hasLimits()) return true;
-    const { disk } = this.#space;
-    const { revision } = this.#space.db.progress;
-    const nowMs = this.#space.clock.monotonicMs();
+    const { disk } = this.#workspace;
+    const { revision } = this.#workspace.db.progress;
+    const nowMs = this.#workspace.clock.monotonicMs();
     if (revision !== this.#disk.revision || nowMs >= this.#disk.untilMs) {
-      const isShort = this.#space.trees.missingBytes() > freeBytesOf(disk);
+      const isShort = this.#workspace.trees.missingBytes() > freeBytesOf(disk);
       this.#disk = { revision, untilMs: nowMs + DISK_CHECK_MS, isShort };
     }
     return this.#disk.isShort;
@@ -188,7 +188,7 @@ export class Keeper {
   #isBehind(): boolean {
     const { short, isDiskFull, sourceless } = this.shortfall;
     const isUnexplained = this.#planned !== this.#requested || (short > 0 ? isDiskFull : sourceless > 0);
-    return isUnexplained && this.#space.trees.has('deferred');
+    return isUnexplained && this.#workspace.trees.has('deferred');
   }
 
   #lack(): Quota['lack'] {
@@ -207,13 +207,13 @@ export class Keeper {
     this.#failures.set(hash, {
       path,
       error,
-      untilMs: this.#space.clock.monotonicMs() + (FAILURE_MS[code] ?? RETRY_MS),
+      untilMs: this.#workspace.clock.monotonicMs() + (FAILURE_MS[code] ?? RETRY_MS),
     });
   }
 
   #mayPlan(): boolean {
-    const { record, failure, fullScanCount, trackerError, trackers } = this.#space;
-    const { progress } = this.#space.db;
+    const { record, failure, fullScanCount, trackerError, trackers } = this.#workspace;
+    const { progress } = this.#workspace.db;
     const isReady = fullScanCount > 0 && !failure && !trackerError && !progress.intent;
     return isKeeper(record) && isReady && !record.isPaused && !this.#isMoving() && trackers.epoch() !== null;
   }
@@ -221,7 +221,7 @@ export class Keeper {
   /** Reports whether a plan would only manage retired versions, on a disk with free space. */
   #isRoutine(): boolean {
     const isAwaited = this.#planned !== this.#requested || this.#isWaiting();
-    return !isAwaited && !this.#isLimited() && deficitOf(this.#space.disk) === 0;
+    return !isAwaited && !this.#isLimited() && deficitOf(this.#workspace.disk) === 0;
   }
 
   #isWaiting(): boolean {
@@ -229,13 +229,13 @@ export class Keeper {
   }
 
   async #run(): Promise<void> {
-    const { record, signal } = this.#space;
+    const { record, signal } = this.#workspace;
     const listing: ListedVersion[] = [];
     this.#isOverdue = !this.#mayPlan();
     if (this.#isOverdue) return this.#schedule.finish(0);
     const nextMs = await this.#plan(listing).catch((error: unknown) => {
       if (toMtError(error).code === 'INTERNAL' && !signal.aborted)
-        this.#space.ports.log.error({ err: error, group: record.groupId }, "a keeper's plan failed");
+        this.#workspace.ports.log.error({ err: error, group: record.groupId }, "a keeper's plan failed");
       return this.#followUp();
     });
     if (signal.aborted) return;
@@ -249,23 +249,23 @@ export class Keeper {
    * @returns the time until the next plan.
    */
   async #plan(listing: ListedVersion[]): Promise<number> {
-    const { record, trackers, clock } = this.#space;
-    const dormantMs = this.#space.isDormant && !this.#lacksRetired && this.#wasDormant ? DORMANT_PAUSE_MS : 0;
+    const { record, trackers, clock } = this.#workspace;
+    const dormantMs = this.#workspace.isDormant && !this.#lacksRetired && this.#wasDormant ? DORMANT_PAUSE_MS : 0;
     const pauseMs = this.#routineAtMs + dormantMs - clock.monotonicMs();
     if (pauseMs > 0 && this.#isRoutine()) return Math.min(pauseMs, IDLE_MS);
     const requested = this.#requested;
-    const { isDormant } = this.#space;
-    const { revision } = this.#space.db.progress;
+    const { isDormant } = this.#workspace;
+    const { revision } = this.#workspace.db.progress;
     for await (const page of trackers.listVersions()) listing.push(...page);
-    const mayApply = (): boolean => this.#mayPlan() && this.#space.record === record;
+    const mayApply = (): boolean => this.#mayPlan() && this.#workspace.record === record;
     const isFinal = await this.#tasks.change(async () => mayApply() && (await this.#apply(listing)));
-    const isStale = revision !== this.#space.db.progress.revision && this.#space.trees.has('deferred');
+    const isStale = revision !== this.#workspace.db.progress.revision && this.#workspace.trees.has('deferred');
     if (!isFinal || isStale) return this.#followUp();
     this.#planned = requested;
     this.#wasDormant = isDormant;
-    this.#space.wake();
+    this.#workspace.wake();
     this.#followUpCount = 0;
-    const counts = { all: listing.length, longTerm: countLongTerm(this.#space, listing) };
+    const counts = { all: listing.length, longTerm: countLongTerm(this.#workspace, listing) };
     const usualMs = Math.min(ROUTINE_PAUSE.maxMs, (counts.all - counts.longTerm) * ROUTINE_PAUSE.msPerVersion);
     const routineMs = usualMs + longTermPauseMs(ARCHIVED_COST * Math.max(usualMs, IDLE_MS), counts);
     this.#routineAtMs = clock.monotonicMs() + routineMs * (this.#lacksRetired ? LACKING_PAUSE_SHARE : 1);
@@ -283,23 +283,23 @@ export class Keeper {
    * @returns false if downloads wait for evictions, so that another plan must follow.
    */
   async #apply(listing: readonly ListedVersion[]): Promise<boolean> {
-    const space = this.#space;
-    const { disk, record } = space;
-    const staging = `${disk.root}/${space.stagingDirectory}`;
-    const staged = readStaging(space);
+    const workspace = this.#workspace;
+    const { disk, record } = workspace;
+    const staging = `${disk.root}/${workspace.stagingDirectory}`;
+    const staged = readStaging(workspace);
     const inventory = await this.#buildInventory(listing, staged.resumable);
-    const usage = usageOf(space);
+    const usage = usageOf(workspace);
     const usedBytes = usage.usedBytes + inventory.reservedBytes;
     const takenBytes = usedBytes + usage.releasedBytes + staged.bytes;
     const diskBytes = takenBytes + freeBytesOf(disk, this.#bytesWhenFull - takenBytes);
     const isFull = diskBytes <= Math.max(takenBytes, this.#bytesWhenFull);
     const roomBytes = Math.min(record.keep.roomBytes ?? diskBytes, diskBytes);
-    const sharedDisk = space.signal.aborted ? undefined : this.#sharedDisk;
+    const sharedDisk = workspace.signal.aborted ? undefined : this.#sharedDisk;
     const plan = planKeep({
       contents: inventory.items,
-      options: { ...record.keep, roomBytes, undoDays: undoDaysOf(space.settings) },
+      options: { ...record.keep, roomBytes, undoDays: undoDaysOf(workspace.settings) },
       usedBytes,
-      nowMs: space.clock.lowerBoundMs(),
+      nowMs: workspace.clock.lowerBoundMs(),
       salt: Number.parseInt(record.id.slice(0, 8), 16),
       ...(sharedDisk && { neighbours: sharedDisk.beginPlan(this.#tenant), deficitBytes: deficitOf(disk) }),
     });
@@ -318,10 +318,11 @@ export class Keeper {
     this.#bytesWhenFull = isFull && plan.fetch.length + running.length > 0 ? diskBytes : 0;
     const isDiskFull = roomBytes !== record.keep.roomBytes;
     const sourceless = plan.sourceless + Math.max(0, inventory.unlisted);
-    const isUnsourced = ({ path }: Row): boolean => !inventory.sourced.has(path) && space.policy.isSelected(path);
-    const waiting = sourceless > 0 ? space.trees.inState('deferred', Number.MAX_SAFE_INTEGER).filter(isUnsourced) : [];
+    const isUnsourced = ({ path }: Row): boolean => !inventory.sourced.has(path) && workspace.policy.isSelected(path);
+    const waiting =
+      sourceless > 0 ? workspace.trees.inState('deferred', Number.MAX_SAFE_INTEGER).filter(isUnsourced) : [];
     const losses = await findLosses(
-      space,
+      workspace,
       waiting.filter(({ remote }) => hasContent(remote)),
     );
     // An eviction may be refused, and each retry would then report two states to the trackers.
@@ -335,50 +336,52 @@ export class Keeper {
     listing: readonly ListedVersion[],
     resumable: ReadonlySet<string>,
   ): ReturnType<typeof buildInventory> {
-    const space = this.#space;
-    const { record } = space;
-    const nowMs = this.#space.clock.monotonicMs();
+    const workspace = this.#workspace;
+    const { record } = workspace;
+    const nowMs = this.#workspace.clock.monotonicMs();
     for (const [hash, { untilMs }] of this.#failures) if (untilMs <= nowMs) this.#failures.delete(hash);
-    for (const { path, local, problem } of space.trees.withProblem()) {
+    for (const { path, local, problem } of workspace.trees.withProblem()) {
       if (local && this.#admissions.isEvicted(path)) this.#noteFailure(local.content, path, problem!.code, null);
     }
     this.#disk.untilMs = 0;
     const isUnlimited = !this.#isLimited();
     const isOneOffline = record.keep.copies !== null && listing.some((one) => one.keepersOnline < one.keepers);
     return buildInventory(listing, {
-      space,
+      workspace,
       countsOffline: this.#schedule.countsOffline(isOneOffline),
-      isSelected: (path) => space.policy.isSelected(path) || space.trees.get(path).marks.deselected === 'stays',
+      isSelected: (path) => workspace.policy.isSelected(path) || workspace.trees.get(path).marks.deselected === 'stays',
       isFetching: (place, path, hash) => {
         if (place === 'archive') return this.#archiveFetcher.has(hash);
-        const { state } = space.trees.get(path);
+        const { state } = workspace.trees.get(path);
         const isUnderWay = state === 'fetching' || (isUnlimited && state !== 'deferred');
         return isUnderWay || resumable.has(hash) || this.#admissions.isAdmitted(path, hash);
       },
       isUsers: ({ base }) =>
         base!.remote.publisher === record.userId &&
-        (record.mode === 'two-way' || space.contents.isUploaded(base!.local.content)),
-      isHeldElsewhere: (hash) => space.ports.isHeldElsewhere(hash),
+        (record.mode === 'two-way' || workspace.contents.isUploaded(base!.local.content)),
+      isHeldElsewhere: (hash) => workspace.ports.isHeldElsewhere(hash),
       hasFailed: (hash) => this.#failures.has(hash) || this.#deps.evictor.isRefused(hash),
     });
   }
 
   /** Evicts the plan's archived versions. @returns the bytes that were freed. */
   async #evictArchived({ evict }: KeeperPlan<InventoryItem>): Promise<number> {
-    const { space, evictor } = this.#deps;
+    const { workspace, evictor } = this.#deps;
     const batch = evict.filter(({ content }) => content.place === 'archive').slice(0, BATCH_ITEMS_MAX);
     if (batch.length === 0) return 0;
-    const answer = await space.trackers.checkContents(batch.map(({ content }) => hashBytesOf(content.hash)));
+    const answer = await workspace.trackers.checkContents(batch.map(({ content }) => hashBytesOf(content.hash)));
     const evictions = batch.flatMap(({ content, others, isExpired }, index) => {
       const standing = {
         retiredAtMs: answer.retired_at[index] ?? null,
         isPinned: answer.pinned[index]!,
         isOverLimit: !isExpired,
       };
-      return space.archived.withContent(content.hash).map((file) => ({ file, standing, others: Math.max(1, others) }));
+      return workspace.archived
+        .withContent(content.hash)
+        .map((file) => ({ file, standing, others: Math.max(1, others) }));
     });
     await evictor.evict(evictions);
-    const left = batch.filter(({ content }) => space.archived.withContent(content.hash).length > 0);
+    const left = batch.filter(({ content }) => workspace.archived.withContent(content.hash).length > 0);
     // A version that waits for proof is planned again once the evictor has a result.
     for (const { content } of evictor.isBusy ? [] : left)
       this.#noteFailure(content.hash, content.path, 'LAST_COPY', null);
@@ -393,8 +396,8 @@ export class Keeper {
     plan: KeeperPlan<InventoryItem>,
     staging: string,
   ): Promise<void> {
-    const { space, fetcher } = this.#deps;
-    const { trees } = space;
+    const { workspace, fetcher } = this.#deps;
+    const { trees } = workspace;
     const inFolder = fetched.filter(({ place }) => place === 'folder');
     const admitted = new Map(inFolder.map(({ path, hash }) => [path, hash]));
     // A name that the disk has refused is tried again from its staged file.
@@ -409,7 +412,8 @@ export class Keeper {
       // A replaced version does not keep the name of one that this keeper will not fetch. It moves to the archive.
       const row = trees.get(item.path);
       const isLeftOut = item.seeders > 0 && !planned.has(item) && isOutdated(row);
-      if (isLeftOut && space.policy.mode === 'receive') evicted.set(item.path, { hash: row.local!.content, others: 0 });
+      if (isLeftOut && workspace.policy.mode === 'receive')
+        evicted.set(item.path, { hash: row.local!.content, others: 0 });
     }
     for (const { content, others } of plan.evict)
       if (content.place === 'folder') evicted.set(content.path, { hash: content.hash, others });
@@ -421,7 +425,7 @@ export class Keeper {
     this.#admissions.set(trees, admitted, evicted);
     if (this.#isLimited()) {
       const wanted = new Set([...admitted.values()].map((hash) => `${staging}/${hash}`));
-      await space.ports.transfers.discardStaging(staging, wanted);
+      await workspace.ports.transfers.discardStaging(staging, wanted);
     }
     await this.#archiveFetcher.set(fetched.filter(({ place }) => place === 'archive'));
   }

@@ -34,11 +34,11 @@ export interface KeptTotals {
 
 /** Computes a receive-only folder's file counts and disk usage, for `mt show_kept` and the metrics. */
 export function keptTotals(
-  { space, holdings }: Deps,
+  { workspace, holdings }: Deps,
   { missing, problems }: { missing: number; problems: readonly Row[] },
 ): KeptTotals {
-  const { usedBytes, releasedBytes } = usageOf(space);
-  const totals = { ...space.trees.totals(), missing, used: usedBytes + releasedBytes };
+  const { usedBytes, releasedBytes } = usageOf(workspace);
+  const totals = { ...workspace.trees.totals(), missing, used: usedBytes + releasedBytes };
   // A version that cannot take its name is kept in the archive.
   for (const row of problems.filter(isBlocked)) {
     const isHeld = holdings.has(row.remote!.content);

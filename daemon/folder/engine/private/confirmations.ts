@@ -39,13 +39,13 @@ const CODE = 'NEEDS_ATTENTION';
 
 /** Tracks the entries that stay unpublished until the user runs `mt sync --confirm`. */
 export class Confirmations {
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   readonly #exclusions: Exclusions;
   readonly #entries: WaitingEntries;
 
-  constructor(space: FolderContext, exclusions: Exclusions, entries: WaitingEntries) {
+  constructor(workspace: FolderContext, exclusions: Exclusions, entries: WaitingEntries) {
     this.#entries = entries;
-    this.#space = space;
+    this.#workspace = workspace;
     this.#exclusions = exclusions;
   }
 
@@ -63,7 +63,7 @@ export class Confirmations {
 
   /** Whether entries may have the mark `unapplied`, which outlasts another member's `--gitignore off`. */
   get #mayHaveUnapplied(): boolean {
-    return this.#exclusions.usesGitignore || this.#space.db.progress.hasUsedGitignore === true;
+    return this.#exclusions.usesGitignore || this.#workspace.db.progress.hasUsedGitignore === true;
   }
 
   /**
@@ -72,7 +72,7 @@ export class Confirmations {
    */
   #markBeforeRename({ local }: Row): UnappliedGitignore | null {
     if (!local?.inode || !this.#mayHaveUnapplied) return null;
-    const rows = this.#space.trees.withInode(local.inode).filter((other) => other.local?.inode === local.inode);
+    const rows = this.#workspace.trees.withInode(local.inode).filter((other) => other.local?.inode === local.inode);
     const marks = rows.map((other) => other.marks.unapplied);
     return marks.find((mark) => typeof mark === 'object') ?? this.#exclusions.departures.of(local)?.unapplied ?? null;
   }
@@ -84,7 +84,7 @@ export class Confirmations {
   review(row: Row, { op }: PublishStep): 'publish' | 'wait' | 'ask' {
     if (op === 'move-aside' && this.#isMeanwhile(row)) {
       // The group's file keeps its name, and the waiting directory becomes the conflict copy.
-      this.#space.trees.update(row.path, { marks: { ...row.marks, unmovable: true }, state: 'dirty' });
+      this.#workspace.trees.update(row.path, { marks: { ...row.marks, unmovable: true }, state: 'dirty' });
       return 'wait';
     }
     const isWrite = op === 'put' || op === 'mkdir' || op === 'link';
@@ -94,7 +94,7 @@ export class Confirmations {
     if (!reason) return op === 'put' && this.#needsCheck(row) ? 'ask' : 'publish';
     const problem: Problem = { code: CODE, ...this.#withAdvice(reason.text, reason.cause) };
     this.#entries.onWaiting(row);
-    this.#space.trees.update(row.path, { state: 'problem', problem, marks });
+    this.#workspace.trees.update(row.path, { state: 'problem', problem, marks });
     return 'wait';
   }
 
@@ -103,7 +103,7 @@ export class Confirmations {
    * the group while they wait.
    */
   exempt(paths: readonly string[]): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     for (const path of paths) {
       const row = trees.get(path);
       this.#entries.release(row);
@@ -114,7 +114,7 @@ export class Confirmations {
 
   /** Records the trackers' purge verdict for a row for which `review` returned `ask`. */
   onChecked(asked: Row, { purged, at_path }: PurgeVerdict, how: Pick<PurgeCheck, 'isPart' | 'isGuess'>): void {
-    const { trees, db } = this.#space;
+    const { trees, db } = this.#workspace;
     // The trackers would have called a lost copy an old one, unless the group had it after the purge, or the purge
     // followed their response.
     const waits = at_path ? !isLostCopy(asked) || db.progress.isPurgedSinceLoss === true : purged;
@@ -140,7 +140,7 @@ export class Confirmations {
     const uncovered = [...this.#exclusions.privateFiles.waiting()].map(
       ({ path, cover }): WaitingEntry => ({ path, cause: 'uncovered', ...(cover.groupId && { from: cover.groupId }) }),
     );
-    const rows = this.#space.trees.withProblem().flatMap((row): WaitingEntry | [] => {
+    const rows = this.#workspace.trees.withProblem().flatMap((row): WaitingEntry | [] => {
       if (isMovedAway(row)) return { path: row.path, cause: 'moved' };
       const cause = row.problem!.code === CODE && this.#reasonOf(row)?.cause;
       if (cause === 'moved_in') return { path: row.path, cause, from: this.#entries.movedFrom(row)! };
@@ -154,7 +154,7 @@ export class Confirmations {
    * @param only those that the user was shown. Default: all. @returns all that it has released.
    */
   confirm(only?: readonly WaitingEntry[]): WaitingEntry[] {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const shown = only && new Map(only.map(({ path, cause }) => [path, cause]));
     const released = this.waiting().filter(({ path, cause }) => !shown || shown.get(path) === cause);
     for (const { path, cause } of released) {
@@ -176,7 +176,7 @@ export class Confirmations {
 
   /** Has the entries whose deletion waits fetched again. @returns their number. */
   undoMoves(): number {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const rows = trees.withProblem().filter(isMovedAway);
     for (const { path, base, marks } of rows.flatMap((row) => this.#missingLevels(row))) {
       this.#entries.undoneMoves.add(base!.local);
@@ -192,11 +192,11 @@ export class Confirmations {
 
   /** The row of a missing entry, and those of the directories that have left with it. */
   #missingLevels(row: Row): Row[] {
-    return [row, ...ancestorsOf(row.path, this.#space.trees)].filter(({ base, local }) => base && !local);
+    return [row, ...ancestorsOf(row.path, this.#workspace.trees)].filter(({ base, local }) => base && !local);
   }
 
   #addMarks({ path, marks }: Row, added: Marks): void {
-    this.#space.trees.update(path, { marks: { ...marks, ...added }, state: 'dirty' });
+    this.#workspace.trees.update(path, { marks: { ...marks, ...added }, state: 'dirty' });
   }
 
   /** An unchanged file that has left the group with its user is published again. */
@@ -206,7 +206,7 @@ export class Confirmations {
 
   /** Records that the folder continues in a copy, whose files' times do not show that they predate a purge. */
   onCopied(): void {
-    const { db, clock } = this.#space;
+    const { db, clock } = this.#workspace;
     if (db.progress.purgeSeenAtMs !== undefined) db.progress.purgeSeenAtMs = Math.floor(clock.wallMs());
   }
 
@@ -225,7 +225,7 @@ export class Confirmations {
   }
 
   #needsCheck({ local, marks }: Row): boolean {
-    const { purged, purgeSeenAtMs: seenAtMs } = this.#space.db.progress;
+    const { purged, purgeSeenAtMs: seenAtMs } = this.#workspace.db.progress;
     // An empty file reveals nothing.
     if (purged === undefined || seenAtMs === undefined || local!.size === 0) return false;
     if (marks.purge?.content === local!.content && marks.purge.seenAtMs === seenAtMs) return false;
@@ -233,7 +233,7 @@ export class Confirmations {
   }
 
   #withAdvice(why: string, cause: WaitingEntry['cause']): Reason {
-    const { groupId, mode } = this.#space.record;
+    const { groupId, mode } = this.#workspace.record;
     const inWatch = cause === 'meanwhile' ? MESSAGES.waitsForWatch : MESSAGES.waitsInWatch;
     const inFolder = cause === 'purged' ? MESSAGES.waitsPurged : MESSAGES.waitsForConfirm;
     const advice = mode === 'send' ? inWatch : inFolder(groupId);

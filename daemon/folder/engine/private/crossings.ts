@@ -19,7 +19,7 @@ type Arrival = Origin & { readonly folderId: string };
 export class Crossings {
   /** When a scan last found an entry gone, on the monotonic clock. */
   lastDepartureMs = 0;
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   readonly #gitignores: GitignoreFiles;
   readonly #privateFiles: PrivateFiles;
   /** The directories that have left their paths, until the other folders have scanned. All keys are identities. */
@@ -33,15 +33,15 @@ export class Crossings {
   /** The directories that were this folder's root before its present one, by `rootKey`, with their patterns. */
   readonly #formerRoots: PathRecords<Origin>;
 
-  constructor(space: FolderContext, gitignores: GitignoreFiles, privateFiles: PrivateFiles) {
-    this.#space = space;
+  constructor(workspace: FolderContext, gitignores: GitignoreFiles, privateFiles: PrivateFiles) {
+    this.#workspace = workspace;
     this.#gitignores = gitignores;
     this.#privateFiles = privateFiles;
-    this.#departed = new PathRecords(space.db, 'departed-directory');
-    this.#arrived = new PathRecords(space.db, 'arrived-directory');
-    this.#marked = new PathRecords(space.db, 'marked-directory');
-    this.#adopted = new PathRecords(space.db, 'adopted');
-    this.#formerRoots = new PathRecords(space.db, 'former-root');
+    this.#departed = new PathRecords(workspace.db, 'departed-directory');
+    this.#arrived = new PathRecords(workspace.db, 'arrived-directory');
+    this.#marked = new PathRecords(workspace.db, 'marked-directory');
+    this.#adopted = new PathRecords(workspace.db, 'adopted');
+    this.#formerRoots = new PathRecords(workspace.db, 'former-root');
   }
 
   reload(): void {
@@ -51,12 +51,12 @@ export class Crossings {
 
   /** Records the identity of the verified root. It has no row, but the user can move it like any other directory. */
   onRoot(root: Stat | null): void {
-    const { progress } = this.#space.db;
+    const { progress } = this.#workspace.db;
     const key = rootKey(root);
     if (progress.root !== undefined && progress.root !== key)
       this.#formerRoots.set(progress.root, this.#origin('', [...this.#gitignores.records.all.keys()]));
     // An earlier release may have left a folder with rows and no recorded root.
-    const isNew = progress.root === undefined ? !this.#space.trees.hasBelow('') : progress.root !== key;
+    const isNew = progress.root === undefined ? !this.#workspace.trees.hasBelow('') : progress.root !== key;
     if (isNew) progress.isRootNew = true;
     progress.root = key;
   }
@@ -64,8 +64,8 @@ export class Crossings {
   /** Records a departure. Call it before the row's local entry is replaced by `next`. */
   onReplacing({ path, local }: Row, next: Local | null): void {
     if (!local || (next && local.inode === next.inode)) return;
-    if (!next) this.lastDepartureMs = this.#space.clock.monotonicMs();
-    if ((local.kind === 'directory' || local.kind === 'bundle') && this.#space.siblings.length > 0)
+    if (!next) this.lastDepartureMs = this.#workspace.clock.monotonicMs();
+    if ((local.kind === 'directory' || local.kind === 'bundle') && this.#workspace.siblings.length > 0)
       this.#departed.set(identityKey(local), this.originAt(path));
   }
 
@@ -99,7 +99,7 @@ export class Crossings {
 
   /** Takes over the marks in a new root. Those of the same group's folders are inherited (rules/inheritance.ts). */
   #takeOverRoot(): void {
-    const { db, isActive, record } = this.#space;
+    const { db, isActive, record } = this.#workspace;
     const root = db.progress.isRootNew && isActive && record.mode !== 'receive' && this.#privateFiles.stat('');
     if (!root) return;
 
@@ -138,9 +138,9 @@ export class Crossings {
 
   /** Forgets the records that no other folder can need any more. */
   onFullScan(): void {
-    const { siblings, clock } = this.#space;
+    const { siblings, clock } = this.#workspace;
     // The other folder's event may still be on its way while the departure is being debounced.
-    const isQuiet = this.#departed.all.size > 0 && !this.#space.trees.has('unsettled');
+    const isQuiet = this.#departed.all.size > 0 && !this.#workspace.trees.has('unsettled');
     if (isQuiet && !siblings.some((one) => one.isBehind(clock.monotonicMs()))) this.#departed.deleteIf(() => true);
     for (const [path, all] of Map.groupBy(this.#marked.all, ([, { path }]) => path)) {
       const keptCount = this.#privateFiles.table.at(path) ? DIRECTORIES_PER_PATH_MAX : 0;
@@ -152,11 +152,11 @@ export class Crossings {
   /** Where this folder last saw a directory that it has read. */
   lastPlaceOf(directory: Local): Origin | undefined {
     const isIt = ({ local }: Row): boolean => local !== null && isSameFile(local, directory);
-    const row = this.#space.trees.withInode(directory.inode).find(isIt);
+    const row = this.#workspace.trees.withInode(directory.inode).find(isIt);
     if (row) return this.originAt(row.path);
 
     const asRoot = rootKey({ inode: directory.inode, birth: directory.ctime });
-    const isRoot = asRoot === this.#space.db.progress.root;
+    const isRoot = asRoot === this.#workspace.db.progress.root;
     return (
       this.#departed.all.get(identityKey(directory)) ?? (isRoot ? this.originAt('') : this.#formerRoots.all.get(asRoot))
     );
@@ -183,7 +183,7 @@ export class Crossings {
 
   /** The folders whose private entries can turn up in this one. */
   get #sources(): readonly Sibling[] {
-    const { siblings, predecessors } = this.#space;
+    const { siblings, predecessors } = this.#workspace;
     return predecessors.length === 0 ? siblings : [...siblings, ...predecessors];
   }
 
@@ -199,7 +199,7 @@ export class Crossings {
       if (!stat || !base || identityKey(base.local) !== identityKey(stat)) return false;
       return stat.kind !== 'file' || base.local.mtime === stat.mtime;
     };
-    if (stat && this.#space.trees.withInode(stat.inode).some(isItsBase)) return false;
+    if (stat && this.#workspace.trees.withInode(stat.inode).some(isItsBase)) return false;
     const cover = coverAt(path, isDirectory, { source: 'moved', rule });
     this.#privateFiles.add(path, isDirectory, [{ ...cover, ...inside, groupId, isLost: true }]);
     return true;

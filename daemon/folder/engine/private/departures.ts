@@ -26,11 +26,11 @@ interface Departure {
 export class Departures {
   /** The departures, by inode. */
   readonly records: PathRecords<Departure>;
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
 
-  constructor(space: FolderContext) {
-    this.#space = space;
-    this.records = new PathRecords(space.db, 'departure');
+  constructor(workspace: FolderContext) {
+    this.#workspace = workspace;
+    this.records = new PathRecords(workspace.db, 'departure');
   }
 
   /** Records an entry that is leaving its path. Call it before the row's local entry is replaced by `next`. */
@@ -42,7 +42,7 @@ export class Departures {
     const isInBase = base !== null && !unverified && isSameFile(base.local, local);
     if (typeof unapplied === 'object') this.records.set(local.inode, { path, local, unapplied });
     else if (stopped) this.records.set(local.inode, { path, local, stopped });
-    else if (lost && this.#space.record.mode === 'receive') this.records.set(local.inode, { path, local, lost });
+    else if (lost && this.#workspace.record.mode === 'receive') this.records.set(local.inode, { path, local, lost });
     else if (local.kind === 'directory' && !isInBase) this.records.set(local.inode, { path, local });
     else if (local.kind === 'file' && this.of(local)?.stopped) this.records.delete(local.inode);
   }
@@ -66,14 +66,14 @@ export class Departures {
     if (!isFile || (base && isSameFile(base.local, found))) return undefined;
     // The file has been seen here before, and may have been shared again since.
     if (local?.inode === found.inode && found.birth !== '' && local.birth === found.birth) return marks.withheld;
-    for (const other of this.#space.trees.withInode(found.inode)) {
+    for (const other of this.#workspace.trees.withInode(found.inode)) {
       if (other.path === path) continue;
       if (other.marks.withheld && other.local && isSameFile(other.local, found)) return other.marks.withheld;
       const known = withheldStamp(other) && (other.base?.local ?? other.local);
       if (known && isSameFile(known, found)) return other.marks.stopped;
     }
     const isShared = ({ base, marks }: Row) => base !== null && !marks.stopped && isSameFile(base.local, found);
-    return this.#space.trees.withInode(found.inode).some(isShared) ? undefined : this.of(found)?.stopped;
+    return this.#workspace.trees.withInode(found.inode).some(isShared) ? undefined : this.of(found)?.stopped;
   }
 
   /**
@@ -90,9 +90,9 @@ export class Departures {
    */
   onFullScan(): void {
     if (this.records.all.size === 0) return;
-    if (!this.#space.trees.withProblem().some(({ local }) => local?.kind === 'problem'))
+    if (!this.#workspace.trees.withProblem().some(({ local }) => local?.kind === 'problem'))
       this.records.deleteIf(
-        ({ path }) => !ancestorsOf(path, this.#space.trees).some(({ local }) => local?.kind === 'bundle'),
+        ({ path }) => !ancestorsOf(path, this.#workspace.trees).some(({ local }) => local?.kind === 'bundle'),
       );
   }
 }

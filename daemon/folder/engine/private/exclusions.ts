@@ -23,18 +23,18 @@ export class Exclusions {
   readonly departures: Departures;
   readonly privateFiles: PrivateFiles;
   readonly crossings: Crossings;
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   /** Set before the first scan. */
   #rules: IgnoreRules | undefined;
   /** A row may rest as ignored because of a former path or pattern. */
   #hasLookedBack = false;
 
-  constructor(space: FolderContext) {
-    this.#space = space;
-    this.gitignores = new GitignoreFiles(space);
-    this.departures = new Departures(space);
-    this.privateFiles = new PrivateFiles(space, this.gitignores);
-    this.crossings = new Crossings(space, this.gitignores, this.privateFiles);
+  constructor(workspace: FolderContext) {
+    this.#workspace = workspace;
+    this.gitignores = new GitignoreFiles(workspace);
+    this.departures = new Departures(workspace);
+    this.privateFiles = new PrivateFiles(workspace, this.gitignores);
+    this.crossings = new Crossings(workspace, this.gitignores, this.privateFiles);
   }
 
   /** The adopted rules. */
@@ -49,7 +49,7 @@ export class Exclusions {
    */
   records(rules: IgnoreRules | null): ExclusionRecord[] {
     const { table, lookBack } = this.privateFiles;
-    const lift = rules && liftedBy(rules, this.#space.db.progress);
+    const lift = rules && liftedBy(rules, this.#workspace.db.progress);
     // `cp -a *` makes a copy without the marker. The .gitignore files protect it only where their lines still match.
     const ofRules: CoverRevision = (cover, path) => {
       const isUnmatched = cover.source === 'gitignore' && (cover.isLost || originOf(cover, path) !== path);
@@ -93,7 +93,7 @@ export class Exclusions {
   adopt(rules: IgnoreRules): Rules {
     this.#rules = rules;
     this.privateFiles.adopt(rules);
-    if (this.usesGitignore) this.#space.db.progress.hasUsedGitignore = true;
+    if (this.usesGitignore) this.#workspace.db.progress.hasUsedGitignore = true;
     return this.over(rules);
   }
 
@@ -103,7 +103,7 @@ export class Exclusions {
    * @returns whether it must be scanned again.
    */
   liftTyped(): boolean {
-    const { db, trees, isActive } = this.#space;
+    const { db, trees, isActive } = this.#workspace;
     const { typedLifts } = db.progress;
     if (!typedLifts || !this.#rules || !isActive) return false;
     delete db.progress.typedLifts;
@@ -139,7 +139,7 @@ export class Exclusions {
       local?.inode === found.inode ? [] : [...lookBack.sourcesOf(row, found), this.departures.of(found)?.path ?? path];
     for (const from of [...sources, ...privateFiles.onDirectoryFound(row, found)]) {
       const isKnown = from === path || lookBack.formerPaths(path).some((former) => former.from === from);
-      if (!isKnown) privateFiles.onMoved(from, path, this.#space.policy.ignoredBy(from, true) !== null);
+      if (!isKnown) privateFiles.onMoved(from, path, this.#workspace.policy.ignoredBy(from, true) !== null);
     }
   }
 
@@ -152,7 +152,7 @@ export class Exclusions {
 
   /** Records an ignored entry that the scanner has found. */
   onIgnored({ path, base }: Row, isDirectory: boolean): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     // After a new rule or a directory's move, the row of an unchanged entry is still synced.
     if (base && trees.get(path).state === 'synced') trees.setState(path, 'dirty');
     if (leafName(path) === '.git') this.gitignores.onGitRoot(parentOf(path));
@@ -168,9 +168,9 @@ export class Exclusions {
     const { path, base, local, marks } = row;
     this.departures.note(row, next);
     this.crossings.onReplacing(row, next);
-    if (base || typeof marks.unapplied !== 'object' || !this.#space.hasMarker) return;
+    if (base || typeof marks.unapplied !== 'object' || !this.#workspace.hasMarker) return;
     const isDirectory = local?.kind === 'directory';
-    const parent = this.#space.trees.get(parentOf(path));
+    const parent = this.#workspace.trees.get(parentOf(path));
     const waitsWithParent =
       !parent.base && typeof parent.marks.unapplied === 'object' && this.#rules?.ignoredBy(parent.path, true);
     if (!this.#rules?.ignoredBy(path, isDirectory) || waitsWithParent) return;
@@ -220,11 +220,13 @@ export class Exclusions {
    */
   flawAbove(path: string): UnappliedGitignore | null {
     const mayHaveFormer =
-      this.#space.db.progress.hasUsedGitignore || this.gitignores.records.all.size > 0 || this.gitignores.hasChanges;
+      this.#workspace.db.progress.hasUsedGitignore ||
+      this.gitignores.records.all.size > 0 ||
+      this.gitignores.hasChanges;
     if (!this.usesGitignore && !(mayHaveFormer && this.privateFiles.lookBack.isActive)) return null;
     const { current, beforeAll } = this.gitignores;
     const paths = [path, ...this.privateFiles.lookBack.formerPaths(path).map(({ from }) => from)];
-    const earlier = paths.map((one) => this.#space.trees.get(one).marks.unapplied);
+    const earlier = paths.map((one) => this.#workspace.trees.get(one).marks.unapplied);
     for (const mark of earlier.slice(1)) if (typeof mark === 'object') return mark;
     const flawed = paths.flatMap((one) =>
       directoriesAbove(one).flatMap((directory, level) => {
@@ -248,7 +250,7 @@ export class Exclusions {
    * published before that.
    */
   awaitsGitignore(path: string): boolean {
-    const { trees, hasMarker } = this.#space;
+    const { trees, hasMarker } = this.#workspace;
     if (!this.#rules?.usesGitignore || !hasMarker || leafName(path) === GITIGNORE) return false;
     return directoriesAbove(path).some((directory) => {
       const { base, local, remote, state } = trees.get(join(directory, GITIGNORE));
@@ -262,7 +264,7 @@ export class Exclusions {
    * changed.
    */
   reviewGitignores(directory: string): void {
-    const { trees, policy } = this.#space;
+    const { trees, policy } = this.#workspace;
     if (!this.#rules?.usesGitignore || policy.mode !== 'two-way') return;
     for (const level of directoriesAbove(join(directory, GITIGNORE))) {
       const row = trees.get(join(level, GITIGNORE));
@@ -282,7 +284,7 @@ export class Exclusions {
 
   /** Ends the look-back once every requested scan has finished. @param isFull the whole folder was scanned. */
   onScanned(isFull: boolean): void {
-    const { trees, isActive } = this.#space;
+    const { trees, isActive } = this.#workspace;
     const { gitignores, privateFiles } = this;
     const { lookBack } = privateFiles;
     // An inactive folder does not scan ignored entries.
@@ -317,7 +319,7 @@ export class Exclusions {
 
   /** Whether the group has or has lost the entry, perhaps under the former name of a directory above it. */
   #isInGroup(path: string): boolean {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const row = trees.get(path);
     const former = this.privateFiles.lookBack.formerPaths(path).map(({ from }) => trees.get(from));
     const renamed = row.local?.inode ? trees.withInode(row.local.inode) : [];
@@ -329,7 +331,7 @@ export class Exclusions {
    * other are reconciled again.
    */
   #endUnapplied(root: string, isMeant: (directory: string | undefined) => boolean): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     for (const { path, marks } of trees.below(root)) {
       if (typeof marks.unapplied !== 'object') continue;
       const levels = marks.unapplied.levels.filter((level) => !isMeant(directoriesAbove(path)[level]));

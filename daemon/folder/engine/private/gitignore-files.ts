@@ -45,7 +45,7 @@ export class GitignoreFiles {
     const file = this.records.all.get(directory);
     return (file?.former ?? file)?.patterns;
   };
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   /** The directories whose file has former patterns. */
   readonly #changed = new Set<string>();
   /** The directories in which a scan has seen `.git`. `rm -r` may delete that just before the .gitignore. */
@@ -53,11 +53,11 @@ export class GitignoreFiles {
   /** Stored patterns are read once more, since another release or another disk may have made them. */
   readonly #parsed = new WeakSet<readonly string[]>();
 
-  constructor(space: FolderContext) {
-    this.#space = space;
-    this.debounce = new Debounce(space.clock);
-    this.records = new PathRecords(space.db, 'gitignore');
-    this.#gitRoots = new PathRecords(space.db, 'git-root');
+  constructor(workspace: FolderContext) {
+    this.#workspace = workspace;
+    this.debounce = new Debounce(workspace.clock);
+    this.records = new PathRecords(workspace.db, 'gitignore');
+    this.#gitRoots = new PathRecords(workspace.db, 'git-root');
     this.reload();
   }
 
@@ -103,7 +103,7 @@ export class GitignoreFiles {
     }
     // `program > .gitignore` empties the file long before it writes the new lines.
     const isUnfinished = (isOverdue: boolean): boolean => {
-      const writer = this.#space.disk.hasWriter(this.#space.diskPath(path), true);
+      const writer = this.#workspace.disk.hasWriter(this.#workspace.diskPath(path), true);
       return isOverdue ? writer === true && found.stat!.size === 0 : Boolean(writer);
     };
     const quiet = found.stat ? this.debounce.changed(path, found.stat, isUnfinished) : this.debounce.missing(path);
@@ -151,8 +151,8 @@ export class GitignoreFiles {
   prune(root: string, isMoving: (directory: string) => boolean): void {
     for (const [directory, { former }] of this.records.all) {
       if ((directory !== root && !isBelow(directory, root)) || isMoving(directory)) continue;
-      const { local } = this.#space.trees.get(join(directory, GITIGNORE));
-      const isHidden = directory !== '' && this.#space.trees.get(directory).local?.kind !== 'directory';
+      const { local } = this.#workspace.trees.get(join(directory, GITIGNORE));
+      const isHidden = directory !== '' && this.#workspace.trees.get(directory).local?.kind !== 'directory';
       if (!local && (!former || isHidden)) this.#store(directory, NO_FILE);
     }
   }
@@ -164,7 +164,7 @@ export class GitignoreFiles {
   onFullScan(): void {
     if (this.hasChanges) return;
     for (const directory of this.#gitRoots.all.keys())
-      if (!this.#space.trees.get(join(directory, '.git')).local) this.#gitRoots.delete(directory);
+      if (!this.#workspace.trees.get(join(directory, '.git')).local) this.#gitRoots.delete(directory);
   }
 
   clear(): void {
@@ -173,9 +173,9 @@ export class GitignoreFiles {
 
   /** Reads a .gitignore unless its stamp is unchanged. As in git, a symlink has no patterns. */
   #read(path: string, known: GitignoreFile): GitignoreFile {
-    const diskPath = this.#space.diskPath(path);
+    const diskPath = this.#workspace.diskPath(path);
     try {
-      const found = this.#space.disk.stat(diskPath);
+      const found = this.#workspace.disk.stat(diskPath);
       const stat = found?.kind === 'file' ? found : null;
       const isCurrent = this.#parsed.has(known.patterns) && flawOf(known.patterns) !== 'unreadable';
       if (stat ? isCurrent && hasStamp(known.stat, stat) : known.stat === null) return known;
@@ -193,7 +193,7 @@ export class GitignoreFiles {
 
   /** Parses a .gitignore. A file that cannot be read keeps its patterns. */
   #parse(diskPath: string, stat: Stat, known: GitignoreFile): string[] {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     try {
       const twin = disk.stat(join(parentOf(diskPath), GITIGNORE.toUpperCase()));
       const ignoresCase = twin?.size === stat.size && twin.mtime === stat.mtime;
@@ -209,7 +209,7 @@ export class GitignoreFiles {
    * only while the group's entry differs from the base.
    */
   #isOwnChange(path: string, { stat }: GitignoreFile): boolean {
-    const { trees, hasMarker } = this.#space;
+    const { trees, hasMarker } = this.#workspace;
     const { base, local, remote, state, marks } = trees.get(path);
     if (!hasMarker || state === 'ignored') return true;
     const isAsRead =
@@ -222,8 +222,8 @@ export class GitignoreFiles {
   /** Reports whether the file may have changed without an edit: with its directory, or by `git checkout`. */
   #mayBeAccident(path: string): boolean {
     if (directoriesAbove(path).some((directory) => this.#gitRoots.all.has(directory))) return true;
-    const { disk } = this.#space;
-    const diskPath = this.#space.diskPath(path);
+    const { disk } = this.#workspace;
+    const diskPath = this.#workspace.diskPath(path);
     try {
       if (disk.stat(parentOf(diskPath))?.kind !== 'directory' || disk.isBelowGitRoot?.()) return true;
       return directoriesAbove(diskPath).some((directory) => disk.stat(join(directory, '.git')));

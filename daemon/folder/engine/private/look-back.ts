@@ -31,18 +31,18 @@ export class LookBack {
    * gone was lifted.
    */
   formerRules: readonly IgnoreRules[] = [];
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   readonly #gitignores: GitignoreFiles;
   readonly #table: MarkTable;
   #lastOrder = 0;
   /** The directories of the base by birth time, until the end of a full scan. */
   #byBirth: Map<string, Row[]> | null = null;
 
-  constructor(space: FolderContext, gitignores: GitignoreFiles, table: MarkTable) {
-    this.#space = space;
+  constructor(workspace: FolderContext, gitignores: GitignoreFiles, table: MarkTable) {
+    this.#workspace = workspace;
     this.#gitignores = gitignores;
     this.#table = table;
-    this.moves = new PathRecords(space.db, 'move');
+    this.moves = new PathRecords(workspace.db, 'move');
   }
 
   get isActive(): boolean {
@@ -61,7 +61,7 @@ export class LookBack {
   onFullScan(): void {
     this.#byBirth = null;
     this.formerRules = [];
-    delete this.#space.db.progress.formerRules;
+    delete this.#workspace.db.progress.formerRules;
   }
 
   /**
@@ -136,7 +136,7 @@ export class LookBack {
 
   /** Returns the paths from which a directory may have come to this row. */
   sourcesOf({ base, remote }: Row, found: Local): string[] {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     // A bundle has no birth time.
     const isIt = (local: Local | null | undefined): boolean =>
       local?.kind === 'bundle' ? local.inode === found.inode : local?.kind === 'directory' && isSameFile(local, found);
@@ -152,7 +152,7 @@ export class LookBack {
    * birth time shows where it was.
    */
   #bornWith({ ctime: birth }: Local): readonly Row[] {
-    const { db, trees } = this.#space;
+    const { db, trees } = this.#workspace;
     if (db.progress.staleIdentities !== 'renumbered' || birth === NO_BIRTH) return [];
     if (!this.#byBirth) {
       const directories: Row[] = [];

@@ -48,7 +48,7 @@ type WaitingEntry = Pick<Stat, 'birth' | 'mtime'> & { readonly path: string };
 export class PrivateFiles {
   readonly table: MarkTable;
   readonly lookBack: LookBack;
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   readonly #gitignores: GitignoreFiles;
   /** Set before the first scan. */
   #rules!: IgnoreRules;
@@ -59,12 +59,12 @@ export class PrivateFiles {
   /** The directory whose entries are being marked. */
   #directory: { readonly path: string; readonly identity: DirectoryId | null } | null = null;
 
-  constructor(space: FolderContext, gitignores: GitignoreFiles) {
-    this.#space = space;
+  constructor(workspace: FolderContext, gitignores: GitignoreFiles) {
+    this.#workspace = workspace;
     this.#gitignores = gitignores;
-    this.table = new MarkTable(space.db);
-    this.#waitingEntries = new PathRecords(space.db, 'waiting');
-    this.lookBack = new LookBack(space, gitignores, this.table);
+    this.table = new MarkTable(workspace.db);
+    this.#waitingEntries = new PathRecords(workspace.db, 'waiting');
+    this.lookBack = new LookBack(workspace, gitignores, this.table);
     this.reload();
   }
 
@@ -72,14 +72,14 @@ export class PrivateFiles {
     this.table.load();
     this.lookBack.reload();
     this.#waitingEntries.reload();
-    importMarks(this.#space.db, this.table);
+    importMarks(this.#workspace.db, this.table);
   }
 
   adopt(rules: IgnoreRules): void {
-    const { progress } = this.#space.db;
+    const { progress } = this.#workspace.db;
     if (progress.rulesOfMarks !== rules.key) this.revise(liftedBy(rules, progress));
     progress.rulesOfMarks = rules.key;
-    this.#space.db.updateProgress({
+    this.#workspace.db.updateProgress({
       negations: rules.negationsOf('group'),
       localNegations: rules.negationsOf('local'),
     });
@@ -101,7 +101,7 @@ export class PrivateFiles {
     return firstOfLevels(path, isDirectory, (level, isLevelDirectory) => {
       const known = this.table.at(level);
       const mark =
-        known && rules !== this.#rules ? reviseMark(known, level, liftedBy(rules, this.#space.db.progress)) : known;
+        known && rules !== this.#rules ? reviseMark(known, level, liftedBy(rules, this.#workspace.db.progress)) : known;
       const marked = coversFor(mark, isLevelDirectory);
       const covers = marked.length > 0 ? marked : this.lookBack.covers(rules, level, isLevelDirectory);
       return (covers.find(({ isLost }) => !isLost) ?? covers[0])?.rule ?? null;
@@ -115,7 +115,7 @@ export class PrivateFiles {
     const present = found.map((match) => coverAt(path, isDirectory, match));
     const known = this.table.at(path)?.covers ?? [];
     // Temporary files and a keeper's files need a mark only once their rule has stopped matching.
-    const isKeeper = this.#space.record.mode === 'receive' && known.length === 0;
+    const isKeeper = this.#workspace.record.mode === 'receive' && known.length === 0;
     const covers = mergeCovers([...this.lookBack.covers(this.#rules, path, isDirectory), ...known, ...present]).filter(
       (cover) => !((isKeeper || cover.source === 'built-in') && present.includes(cover)),
     );
@@ -131,7 +131,7 @@ export class PrivateFiles {
     const known = this.#waitingEntryOf(stat);
     if (!known || known.path === path) return;
     const isDirectory = stat.kind === 'directory';
-    if (this.#space.policy.ignoredBy(path, isDirectory) !== null) return;
+    if (this.#workspace.policy.ignoredBy(path, isDirectory) !== null) return;
     const covers = this.#uncoveredAt(known.path)?.covers ?? [];
     this.add(
       path,
@@ -170,7 +170,7 @@ export class PrivateFiles {
    * when the line goes.
    */
   onSeenInside(path: string, isDirectory: boolean): void {
-    if (!this.#space.db.progress.hasUsedGitignore || fixedRuleOf(path)) return;
+    if (!this.#workspace.db.progress.hasUsedGitignore || fixedRuleOf(path)) return;
     const seen = join(parentOf(path), SEEN + leafName(path));
     const lines = this.#coversAbove(seen).filter(({ source }) => source === 'gitignore');
     this.add(seen, isDirectory, lines);
@@ -210,7 +210,7 @@ export class PrivateFiles {
   onReading(directory: string): void {
     this.#directory = null;
     const unread = this.table.at(join(directory, UNREAD));
-    if (!unread || !this.#space.isActive || this.#space.policy.ignoredBy(directory, true)) return;
+    if (!unread || !this.#workspace.isActive || this.#workspace.policy.ignoredBy(directory, true)) return;
     const isRead = this.forEachEntry(directory, (path, isDirectory) => {
       for (const { pattern = '', ...cover } of unread.covers) {
         const origin = originOf(cover, path);
@@ -226,7 +226,7 @@ export class PrivateFiles {
 
   /** Carries a directory's marks to its current path. @returns the paths at which it may have been marked. */
   onDirectoryFound({ path, base, local }: Row, { inode, ctime: birth }: Local): string[] {
-    const { disk, db } = this.#space;
+    const { disk, db } = this.#workspace;
     this.#directory = null;
     const isNew = local?.ctime !== birth && base?.local.ctime !== birth;
     const mayBeRenumbered = isNew && (disk.mayRenumber || db.progress.staleIdentities === 'renumbered');
@@ -241,7 +241,7 @@ export class PrivateFiles {
     this.lookBack.onMoved(from, to, wasIgnored);
     this.table.onMoved(from, to, (path, { inode, birth }) => {
       const stat = this.stat(path);
-      return stat?.birth !== birth || (stat.inode !== inode && !this.#space.disk.mayRenumber);
+      return stat?.birth !== birth || (stat.inode !== inode && !this.#workspace.disk.mayRenumber);
     });
   }
 
@@ -263,7 +263,7 @@ export class PrivateFiles {
    * is not fetched meanwhile.
    */
   *waiting(): Generator<{ path: string; cover: Cover }> {
-    const { trees, record } = this.#space;
+    const { trees, record } = this.#workspace;
     for (const path of record.mode === 'receive' ? [] : this.#unruled) {
       const mark = this.#uncoveredAt(path);
       if (!mark) continue;
@@ -306,19 +306,19 @@ export class PrivateFiles {
     if (local) this.#noteWaiting(path, false);
     if (local && mark.isDirectory && (remote ?? base?.remote)?.kind === 'directory') {
       if (!this.forEachEntry(path, (...entry) => this.inheritFromAbove(...entry))) return false;
-    } else if (local ? !isInGroup(row) : !base && this.#space.record.mode !== 'receive') {
+    } else if (local ? !isInGroup(row) : !base && this.#workspace.record.mode !== 'receive') {
       return remote?.kind === 'file' && local?.kind === 'ignored';
     }
     if (mark.isDirectory) this.#passToSeen(path);
     this.release(path);
-    if (mark.isDirectory) this.#space.trees.wake(['ignored']);
-    else this.#space.trees.setState(path, 'dirty');
+    if (mark.isDirectory) this.#workspace.trees.wake(['ignored']);
+    else this.#workspace.trees.setState(path, 'dirty');
     return true;
   }
 
   /** Once a day, removes the marks of long absent entries. Their rule would mark them again. */
   onFullScan(): void {
-    const { db, clock } = this.#space;
+    const { db, clock } = this.#workspace;
     const nowMs = Math.floor(clock.wallMs());
     this.table.prune();
     this.#waitingEntries.deleteIf(({ path }) => !this.table.at(path));
@@ -391,7 +391,7 @@ export class PrivateFiles {
   #isOnDisk({ path, local }: Row): boolean {
     if (local) return true;
     try {
-      const isInBundle = ancestorsOf(path, this.#space.trees).some((above) => above.local?.kind === 'bundle');
+      const isInBundle = ancestorsOf(path, this.#workspace.trees).some((above) => above.local?.kind === 'bundle');
       return isInBundle && this.stat(path) !== null;
     } catch {
       // The status calls this too, even while the folder is missing.
@@ -412,23 +412,23 @@ export class PrivateFiles {
   }
 
   stat(path: string): Stat | null {
-    return unlessUnreadable(() => this.#space.disk.stat(this.#space.diskPath(path))) ?? null;
+    return unlessUnreadable(() => this.#workspace.disk.stat(this.#workspace.diskPath(path))) ?? null;
   }
 
   /** The entries at and below a path. */
   statsBelow(path: string): Stat[] {
-    return unlessUnreadable(() => this.#space.disk.statsBelow(this.#space.diskPath(path))) ?? [];
+    return unlessUnreadable(() => this.#workspace.disk.statsBelow(this.#workspace.diskPath(path))) ?? [];
   }
 
   #namesIn(directory: string): Set<string> | undefined {
-    const names = unlessUnreadable(() => this.#space.disk.list(this.#space.diskPath(directory)));
+    const names = unlessUnreadable(() => this.#workspace.disk.list(this.#workspace.diskPath(directory)));
     return names && new Set(names.map((name) => name.normalize()));
   }
 
   /** Visits each entry of a directory. @returns false if the directory cannot be read. */
   forEachEntry(directory: string, visit: (path: string, isDirectory: boolean) => void): boolean {
-    const { disk } = this.#space;
-    const diskPath = this.#space.diskPath(directory);
+    const { disk } = this.#workspace;
+    const diskPath = this.#workspace.diskPath(directory);
     const entries = unlessUnreadable(() =>
       disk.list(diskPath).map((name) => ({ name, kind: disk.stat(join(diskPath, name))?.kind })),
     );

@@ -13,12 +13,12 @@ export class UndoneMoves {
   readonly own: PathRecords<number>;
   /** The other folders' records that the user has overruled here. A later undo has another time, and counts again. */
   readonly #released: PathRecords<number>;
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
 
-  constructor(space: FolderContext) {
-    this.#space = space;
-    this.own = new PathRecords(space.db, 'undone-move');
-    this.#released = new PathRecords(space.db, 'released-move');
+  constructor(workspace: FolderContext) {
+    this.#workspace = workspace;
+    this.own = new PathRecords(workspace.db, 'undone-move');
+    this.#released = new PathRecords(workspace.db, 'released-move');
   }
 
   reload(): void {
@@ -27,7 +27,7 @@ export class UndoneMoves {
   }
 
   add(entry: Local): void {
-    if (entry.inode !== '') this.own.set(identityKey(entry), Math.floor(this.#space.clock.wallMs()));
+    if (entry.inode !== '') this.own.set(identityKey(entry), Math.floor(this.#workspace.clock.wallMs()));
   }
 
   /** Returns the folder that has undone the move of the row's local entry, or of an unpublished directory above it. */
@@ -35,7 +35,7 @@ export class UndoneMoves {
     const sources = this.#sources;
     if (sources.length === 0) return undefined;
 
-    const directories = ancestorsOf(row.path, this.#space.trees).filter(({ base }) => !base);
+    const directories = ancestorsOf(row.path, this.#workspace.trees).filter(({ base }) => !base);
     const keys = [row, ...directories].flatMap(({ local }) => (local?.inode ? identityKey(local) : []));
     return sources.find(({ undoneMoves }) =>
       keys.some((key) => undoneMoves.has(key) && undoneMoves.get(key) !== this.#released.all.get(key)),
@@ -52,6 +52,6 @@ export class UndoneMoves {
   }
 
   get #sources(): Sibling[] {
-    return this.#space.siblings.filter(({ undoneMoves }) => undoneMoves.size > 0);
+    return this.#workspace.siblings.filter(({ undoneMoves }) => undoneMoves.size > 0);
   }
 }

@@ -23,14 +23,14 @@ export class WaitingEntries {
   readonly #meanwhile: PathRecords<Wait>;
   /** Those that wait for another cause than an absence. Only other folders read them. */
   readonly #others: PathRecords<true>;
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   readonly #lookBack: LookBack;
 
-  constructor(space: FolderContext, lookBack: LookBack) {
-    this.undoneMoves = new UndoneMoves(space);
-    this.#meanwhile = new PathRecords(space.db, 'meanwhile');
-    this.#others = new PathRecords(space.db, 'unconfirmed');
-    this.#space = space;
+  constructor(workspace: FolderContext, lookBack: LookBack) {
+    this.undoneMoves = new UndoneMoves(workspace);
+    this.#meanwhile = new PathRecords(workspace.db, 'meanwhile');
+    this.#others = new PathRecords(workspace.db, 'unconfirmed');
+    this.#workspace = workspace;
     this.#lookBack = lookBack;
   }
 
@@ -93,7 +93,7 @@ export class WaitingEntries {
   /** Forgets what was moved in if all of it has left again, so that the same move by a member does not wait. */
   forgetMovedOut(): void {
     const keys = [...this.#meanwhile.all].flatMap(([key, wait]) => (isOfAbsence(wait) ? [] : key));
-    if (keys.some((key) => !key.startsWith('/') && this.#space.trees.get(key).local)) return;
+    if (keys.some((key) => !key.startsWith('/') && this.#workspace.trees.get(key).local)) return;
     for (const key of keys) this.#meanwhile.delete(key);
   }
 
@@ -115,7 +115,7 @@ export class WaitingEntries {
 
   /** Returns the folder out of which the user has moved the entry while only reading here. */
   #readersSource({ remote }: Row, found: Local): Sibling | undefined {
-    const { db, siblings } = this.#space;
+    const { db, siblings } = this.#workspace;
     if (!db.progress.wasReader || found.inode === '') return undefined;
     // A first sync of a copy would query every other folder for each of the group's files.
     if (remote && db.progress.firstScan !== null) return undefined;

@@ -83,52 +83,52 @@ class Batch {
   constructor(deps: Deps, removals: boolean) {
     this.#deps = deps;
     this.#removals = removals;
-    this.#strays = new UnscannableEntries(deps.space);
+    this.#strays = new UnscannableEntries(deps.workspace);
   }
 
   async run(): Promise<string[]> {
-    const { space, publisher, preconditions, guard, directoryMoves } = this.#deps;
+    const { workspace, publisher, preconditions, guard, directoryMoves } = this.#deps;
     preconditions.reset();
-    space.inUse.reset();
+    workspace.inUse.reset();
     const stepper: Stepper = {
       reconcile: (path) => this.#reconcile(path),
       pause: () => this.#pause(),
       needsCheckpoint: () => this.#needsCheckpoint,
     };
-    const isOver = !this.#removals && !space.fullScan.isRunning && (await directoryMoves.run(stepper));
+    const isOver = !this.#removals && !workspace.fullScan.isRunning && (await directoryMoves.run(stepper));
     if (!isOver && !directoryMoves.expandStuck()) await this.#reconcileRows();
     let published: string[] = [];
     if (guard.admitsCommit() && !this.#hasStalePart) published = await publisher.flush();
-    else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
+    else for (const { paths } of publisher.clear()) for (const path of paths) workspace.trees.setState(path, 'dirty');
     if (this.#unverified.length > 0) await checkOldCopies(this.#deps, this.#unverified);
     if (this.#suspects.length > 0) await this.#checkSuspects();
     return published;
   }
 
   recordEcho(paths: readonly string[]): void {
-    const { space, preconditions } = this.#deps;
+    const { workspace, preconditions } = this.#deps;
     preconditions.reset();
-    space.inUse.reset();
+    workspace.inUse.reset();
     for (const path of paths) {
-      const { state, local, remote } = space.trees.get(path);
+      const { state, local, remote } = workspace.trees.get(path);
       if (state === 'dirty' && isSame(local, remote)) this.#reconcile(path, isEcho);
     }
   }
 
   async #reconcileRows(): Promise<void> {
-    const { space } = this.#deps;
+    const { workspace } = this.#deps;
     const state = this.#removals ? 'removing' : 'dirty';
-    const rows = space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC');
-    await noteSucceededBundles(space, rows);
+    const rows = workspace.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC');
+    await noteSucceededBundles(workspace, rows);
     for (const { path } of rows) {
       if (this.#followers || this.#isOver) break;
-      if (space.trees.get(path).state === state) this.#reconcile(path);
-      if (space.clock.isSliceOver()) await this.#pause();
+      if (workspace.trees.get(path).state === state) this.#reconcile(path);
+      if (workspace.clock.isSliceOver()) await this.#pause();
     }
     for (const path of this.#followers ?? []) {
       if (this.#isOver) break;
-      if (space.trees.get(path).state === 'dirty') this.#reconcile(path);
-      if (space.clock.isSliceOver()) await this.#pause();
+      if (workspace.trees.get(path).state === 'dirty') this.#reconcile(path);
+      if (workspace.clock.isSliceOver()) await this.#pause();
     }
   }
 
@@ -137,10 +137,10 @@ class Batch {
   }
 
   async #pause(): Promise<void> {
-    const { space, preconditions } = this.#deps;
-    await space.pause();
+    const { workspace, preconditions } = this.#deps;
+    await workspace.pause();
     preconditions.reset();
-    space.inUse.reset();
+    workspace.inUse.reset();
   }
 
   /**
@@ -148,7 +148,7 @@ class Batch {
    * its directories, or else for the scan's end.
    */
   #awaitsScan(row: Row): boolean {
-    const { fullScan, trees } = this.#deps.space;
+    const { fullScan, trees } = this.#deps.workspace;
     // Hurrying each directory of a new folder would read all of them in one step. The scanner wakes the row when its
     // turn comes.
     if (fullScan.isOfNewFolder && !row.base && !row.remote && fullScan.isUnread(row.path)) {
@@ -170,13 +170,13 @@ class Batch {
    * @param isAllowed it stops before the first step for which this is false.
    */
   #reconcile(path: string, isAllowed?: (step: Step) => boolean): void {
-    const { space, fetcher } = this.#deps;
-    if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
-    const staleCount = space.stale.size;
+    const { workspace, fetcher } = this.#deps;
+    if (workspace.fullScan.isRunning && this.#awaitsScan(workspace.trees.get(path))) return;
+    const staleCount = workspace.stale.size;
     attemptOnDisk(this.#deps, path, () => {
       for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
-        const row = space.trees.get(path);
-        const step = space.isActive ? reconcile(row, space.trees, space.policy) : onlySeed(row);
+        const row = workspace.trees.get(path);
+        const step = workspace.isActive ? reconcile(row, workspace.trees, workspace.policy) : onlySeed(row);
         if (isAllowed?.(step) === false) return;
         if (step.op !== 'pull' && step.op !== 'record' && !(step.op === 'rest' && step.state === 'waiting'))
           fetcher.drop(path);
@@ -184,13 +184,14 @@ class Batch {
       }
       throw new Error(`the reconciler does not come to rest at ${path}`);
     });
-    this.#hasStalePart ||= space.stale.size > staleCount && space.trees.get(path).marks.pendingPart !== undefined;
+    this.#hasStalePart ||=
+      workspace.stale.size > staleCount && workspace.trees.get(path).marks.pendingPart !== undefined;
   }
 
   /** Applies or queues one step. @returns whether the row is to be reconciled again at once. */
   #apply(row: Row, step: Step): boolean {
-    const { space, executor } = this.#deps;
-    const { trees } = space;
+    const { workspace, executor } = this.#deps;
+    const { trees } = workspace;
     const { path } = row;
     if (isRemoval(step, row) && !this.#removals) {
       trees.setState(path, 'removing');
@@ -207,7 +208,7 @@ class Batch {
         this.#record(row, step);
         return true;
       case 'rebase':
-        adoptMove(space, step.from, step.to ?? path);
+        adoptMove(workspace, step.from, step.to ?? path);
         this.#needsCheckpoint ||= step.to !== undefined;
         return step.to === undefined;
       case 'ask':
@@ -218,7 +219,7 @@ class Batch {
         this.#ignore(row, step.rule);
         return false;
       case 'unpack-base':
-        noteIfReplaced(space, row);
+        noteIfReplaced(workspace, row);
         this.#deps.bundles.unpackBase(row);
         this.#deps.guard.invalidate();
         return true;
@@ -237,8 +238,8 @@ class Batch {
   }
 
   #publish(row: Row, step: PublishStep): void {
-    const { space, guard, publisher, scanner } = this.#deps;
-    const instead = isUnpacking(row) && prepareUnpacking(space, scanner, row);
+    const { workspace, guard, publisher, scanner } = this.#deps;
+    const instead = isUnpacking(row) && prepareUnpacking(workspace, scanner, row);
     if (instead) return void this.#apply(row, instead);
     if (!row.remote && step.op !== 'move' && !isUnchangedBundlePart(row) && this.#awaitsRules(row)) return;
     if (this.#awaitsConfirmation(row, step)) return;
@@ -246,15 +247,15 @@ class Batch {
     const move = step.op === 'remove' && !row.local ? this.#deps.outgoingMoves.review(row) : 'publish';
     if (move === 'refused') return;
     const state = mayBeRenamed ? 'waiting' : (guard.blocks(step) ?? (move === 'pending' ? 'waiting' : null));
-    if (state) space.trees.update(row.path, { state, problem: null });
+    if (state) workspace.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
-    if (space.trees.get(row.path).state !== 'publishing') return;
+    if (workspace.trees.get(row.path).state !== 'publishing') return;
     guard.onPublishing(row, step);
-    if (isUnpacking(row)) this.#followers = [...(this.#followers ?? []), ...onUnpackingQueued(space, row)];
+    if (isUnpacking(row)) this.#followers = [...(this.#followers ?? []), ...onUnpackingQueued(workspace, row)];
   }
 
   #awaitsConfirmation(row: Row, step: PublishStep): boolean {
-    const { confirmations, trees } = this.#deps.space;
+    const { confirmations, trees } = this.#deps.workspace;
     const verdict = confirmations.review(row, step);
     if (verdict === 'ask') {
       this.#suspects.push(row);
@@ -264,17 +265,17 @@ class Batch {
   }
 
   async #checkSuspects(): Promise<void> {
-    const { confirmations, disk, trackers } = this.#deps.space;
+    const { confirmations, disk, trackers } = this.#deps.workspace;
     disk.release();
     const items = this.#suspects.map(({ path, local }) => ({ path, hash: hashBytesOf(local!.content) }));
     const verdicts = await trackers.checkPurged(items, true);
     const hashes = this.#suspects.map(({ local }) => local!.content);
-    const bundled = await inPurgedBundles(this.#deps.space, hashes);
-    const suspected = await suspectedOf(this.#deps.space, hashes);
+    const bundled = await inPurgedBundles(this.#deps.workspace, hashes);
+    const suspected = await suspectedOf(this.#deps.workspace, hashes);
     for (const [index, row] of this.#suspects.entries()) {
       const { kind, content } = row.local!;
       const isWhole = verdicts[index]!.purged || bundled.has(content);
-      const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#deps.space, content));
+      const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#deps.workspace, content));
       // The group had a lost copy, so somebody has confirmed it.
       const isGuess = !isWhole && !isLostCopy(row) && suspected.has(content);
       const verdict = { ...verdicts[index]!, purged: isWhole || isPart || isGuess };
@@ -288,15 +289,18 @@ class Batch {
    * @throws StaleScan
    */
   #awaitsRules({ path, local, problem }: Row): boolean {
-    const { space, scanner } = this.#deps;
-    for (const directory of space.exclusions.refreshAbove(path)) scanner.request(directory, true);
-    if (space.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
+    const { workspace, scanner } = this.#deps;
+    for (const directory of workspace.exclusions.refreshAbove(path)) scanner.request(directory, true);
+    if (workspace.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
       throw new StaleScan(path);
-    const isWaiting = space.exclusions.awaitsGitignore(path);
+    const isWaiting = workspace.exclusions.awaitsGitignore(path);
     if (!isWaiting) return false;
     // A refusal stands meanwhile, or each retry of the .gitignore would report two states to the trackers.
-    space.trees.update(path, problem?.retry === 'tracker' ? { state: 'problem' } : { state: 'waiting', problem: null });
-    space.exclusions.reviewGitignores(parentOf(path));
+    workspace.trees.update(
+      path,
+      problem?.retry === 'tracker' ? { state: 'problem' } : { state: 'waiting', problem: null },
+    );
+    workspace.exclusions.reviewGitignores(parentOf(path));
     return true;
   }
 
@@ -306,10 +310,10 @@ class Batch {
    * @throws MtError while its database has unpublished changes; StaleScan
    */
   #checkUse(row: Row): Row {
-    const { space, preconditions } = this.#deps;
-    const obstacle = space.isActive && space.inUse.obstacleToRest(row);
+    const { workspace, preconditions } = this.#deps;
+    const obstacle = workspace.isActive && workspace.inUse.obstacleToRest(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
-    if (!row.marks.replacedWhileOpen || space.inUse.mayBeInEditor(row.path)) return row;
+    if (!row.marks.replacedWhileOpen || workspace.inUse.mayBeInEditor(row.path)) return row;
     // The editor may have saved just before it closed.
     preconditions.require(row);
     return { ...row, marks: { ...row.marks, replacedWhileOpen: undefined } };
@@ -324,13 +328,13 @@ class Batch {
     const marks = forget ? kept : { ...row.marks, rule, ...agreed };
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
-    this.#deps.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+    this.#deps.workspace.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
     // Until that scan, the mark also covers what the user writes there from now on.
     if (marks.wasIn && row.local?.kind === 'directory' && (state === 'synced' || state === 'lingering'))
       this.#deps.scanner.request(row.path, true);
-    if (state === 'synced' || state === 'lingering') this.#deps.space.waitingEntries.release(row);
+    if (state === 'synced' || state === 'lingering') this.#deps.workspace.waitingEntries.release(row);
     if (state === 'waiting') this.#deps.holdings.onWaiting(row);
-    if (state === 'lingering') this.#deps.space.exclusions.reviewGitignores(row.path);
+    if (state === 'lingering') this.#deps.workspace.exclusions.reviewGitignores(row.path);
   }
 
   /**
@@ -338,29 +342,29 @@ class Batch {
    * again.
    */
   #ignore(row: Row, rule: string): void {
-    const { space, scanner } = this.#deps;
+    const { workspace, scanner } = this.#deps;
     const base = row.base && (row.local || row.remote) ? unconfirmedBase(row.base) : null;
     const lost = mayBeLostCopy(row) ? row.marks.lost : undefined;
     const placed = row.marks.unverified ? undefined : row.marks.placed;
     const incoming = row.local && !placed ? row.marks.incoming : undefined;
     const { spelling, wasIn } = row.marks;
     const marks = base ? { ...row.marks, rule } : { spelling, wasIn, rule, lost, incoming, placed };
-    space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
+    workspace.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
     // A move may have brought the base to a path that the scanner did not read.
     if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);
     // Such a rule spares the entries that the group has, and another member has published this path.
     if (row.remote && row.local?.kind === 'ignored' && isLeftoverRule(rule)) scanner.request(row.path, true);
-    if (space.exclusions.privateFiles.review(row)) scanner.request(row.path, true);
+    if (workspace.exclusions.privateFiles.review(row)) scanner.request(row.path, true);
   }
 
   #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {
-    const { space } = this.#deps;
-    noteIfReplaced(space, row);
-    const former = isFormerDirectory(space, row) && { wasIn: markOfFormer(space.trees, row) };
+    const { workspace } = this.#deps;
+    noteIfReplaced(workspace, row);
+    const former = isFormerDirectory(workspace, row) && { wasIn: markOfFormer(workspace.trees, row) };
     // The user's file becomes the base, so it must survive a power cut as it is.
     const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
-    if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
-    space.trees.update(row.path, { base, marks: { ...marks, ...former } });
+    if (!isKnown) workspace.relyOn(workspace.diskPath(row.path), row.local?.kind === 'file');
+    workspace.trees.update(row.path, { base, marks: { ...marks, ...former } });
   }
 }
 

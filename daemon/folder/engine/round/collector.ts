@@ -21,13 +21,13 @@ interface Candidate extends Lifetime, RetentionStatus {
 
 /** Deletes the archived files that are expired, thinned, duplicated or over the limit. @throws MtError */
 export async function collectArchive(deps: Deps): Promise<void> {
-  const { space, evictor, destroyer, budget, hasher, archive } = deps;
-  const { record, clock, quota } = space;
+  const { workspace, evictor, destroyer, budget, hasher, archive } = deps;
+  const { record, clock, quota } = workspace;
   await dropEndedLinkCopies(deps);
   const nowMs = clock.lowerBoundMs();
   const all = await withoutDuplicates(deps, await readCandidates(deps));
   archive.growth = { foundCount: all.length, count: 0, bytes: 0, hasOdd: false };
-  archive.longTermCount = countLongTerm(space, all);
+  archive.longTermCount = countLongTerm(workspace, all);
   claimRecovered(deps, all);
   // Recovered files share one path, and are not versions of one file.
   const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned && !isRecovered(one.file);
@@ -44,7 +44,7 @@ export async function collectArchive(deps: Deps): Promise<void> {
         ({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.disposition === 'evicted'),
       )
     : all;
-  const { lostInArchive } = space.db.progress;
+  const { lostInArchive } = workspace.db.progress;
   const judged = own
     .filter(({ file }) => !lostInArchive?.[file.local.content])
     .map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
@@ -59,7 +59,7 @@ export async function collectArchive(deps: Deps): Promise<void> {
  * Announces what an earlier installation has archived, so that it can be restored. A content that the trackers do not
  * know may be private.
  */
-function claimRecovered({ space: { contents } }: Deps, all: readonly Candidate[]): void {
+function claimRecovered({ workspace: { contents } }: Deps, all: readonly Candidate[]): void {
   for (const { file, retiredAtMs } of all) {
     const hash = file.local.content;
     if (!isRecovered(file) || !file.isVerified || retiredAtMs === 0) continue;
@@ -67,19 +67,19 @@ function claimRecovered({ space: { contents } }: Deps, all: readonly Candidate[]
   }
 }
 
-async function readCandidates({ space, archive }: Deps): Promise<Candidate[]> {
+async function readCandidates({ workspace, archive }: Deps): Promise<Candidate[]> {
   const candidates: Candidate[] = [];
-  for (const files of space.archived.pages(BATCH_ITEMS_MAX)) {
-    space.disk.release();
-    const answer = await space.trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
+  for (const files of workspace.archived.pages(BATCH_ITEMS_MAX)) {
+    workspace.disk.release();
+    const answer = await workspace.trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
     // The files of a changed bundle may be all that is left of it.
     const unknown = files.flatMap(({ local }, index) => (answer.retired_at[index] === 0 ? local.content : []));
-    const inSnapshot = await inPinnedBundles(space, unknown);
+    const inSnapshot = await inPinnedBundles(workspace, unknown);
     archive.check(files);
     for (const [index, file] of files.entries()) {
       const { local, archivedAtMs: untilMs } = file;
       const retiredAtMs = answer.retired_at[index] ?? null;
-      space.archived.setOrphan(file, retiredAtMs === 0);
+      workspace.archived.setOrphan(file, retiredAtMs === 0);
       candidates.push({
         file,
         retiredAtMs,
@@ -98,8 +98,11 @@ async function readCandidates({ space, archive }: Deps): Promise<Candidate[]> {
  * Deletes duplicates from the archive. Of several files with one content, the one that stays inherits the longest
  * protection.
  */
-async function withoutDuplicates({ space, archive, destroyer }: Deps, all: readonly Candidate[]): Promise<Candidate[]> {
-  const { inUse, archived, clock } = space;
+async function withoutDuplicates(
+  { workspace, archive, destroyer }: Deps,
+  all: readonly Candidate[],
+): Promise<Candidate[]> {
+  const { inUse, archived, clock } = workspace;
   const left: Candidate[] = [];
   inUse.reset();
   for (const twins of Map.groupBy(all, ({ file }) => file.local.content).values()) {
@@ -123,7 +126,7 @@ async function withoutDuplicates({ space, archive, destroyer }: Deps, all: reado
     archived.put(file);
     left.push({ ...first, file, untilMs: file.archivedAtMs });
     // The open handles stay as they were read: nobody opens a file in the archive by its name.
-    if (clock.isSliceOver()) await space.pause();
+    if (clock.isSliceOver()) await workspace.pause();
   }
   return left;
 }
@@ -133,7 +136,7 @@ async function withoutDuplicates({ space, archive, destroyer }: Deps, all: reado
  * history, but only on proof, so earlier versions do not make up for them.
  */
 function chooseOverLimit<T extends Candidate>(
-  { space: { disk, db }, budget }: Deps,
+  { workspace: { disk, db }, budget }: Deps,
   files: readonly T[],
   nowMs: number,
 ): T[] {

@@ -22,7 +22,7 @@ import { Guard } from './guard.ts';
 
 /** All components of one folder's engine. */
 export interface Deps {
-  readonly space: Workspace;
+  readonly workspace: Workspace;
   readonly scanner: Scanner;
   readonly archive: Archive;
   readonly holdings: Holdings;
@@ -44,20 +44,20 @@ export interface Deps {
 }
 
 /** Constructs and wires the components of one folder's engine. */
-export function buildDeps(space: Workspace): Deps {
-  const hasher = new Hasher(space);
-  const bundles = new Bundles(space);
-  const scanner = new Scanner(space, hasher, bundles);
-  const archive = new Archive(space, hasher, scanner, bundles);
-  const holdings = new Holdings(space);
-  const preconditions = new Preconditions(space);
-  const budget = new SpaceBudget(space);
-  const fetcher = new Fetcher(space, holdings, budget);
-  const committer = new Committer(space, holdings, scanner);
-  const protection = new WriteProtection(space);
-  const destroyer = new Destroyer(space, archive);
+export function buildDeps(workspace: Workspace): Deps {
+  const hasher = new Hasher(workspace);
+  const bundles = new Bundles(workspace);
+  const scanner = new Scanner(workspace, hasher, bundles);
+  const archive = new Archive(workspace, hasher, scanner, bundles);
+  const holdings = new Holdings(workspace);
+  const preconditions = new Preconditions(workspace);
+  const budget = new SpaceBudget(workspace);
+  const fetcher = new Fetcher(workspace, holdings, budget);
+  const committer = new Committer(workspace, holdings, scanner);
+  const protection = new WriteProtection(workspace);
+  const destroyer = new Destroyer(workspace, archive);
   const lower = {
-    space,
+    workspace,
     scanner,
     bundles,
     destroyer,
@@ -65,21 +65,21 @@ export function buildDeps(space: Workspace): Deps {
     holdings,
     preconditions,
     hasher,
-    names: new ExactNames(space),
+    names: new ExactNames(workspace),
     budget,
     fetcher,
     committer,
     protection,
   };
   const executor = new Executor(lower);
-  const guard = new Guard(space);
+  const guard = new Guard(workspace);
   return {
-    outgoingMoves: new OutgoingMoves(space),
+    outgoingMoves: new OutgoingMoves(workspace),
     ...lower,
     executor,
-    publisher: new Publisher(space, preconditions, committer),
+    publisher: new Publisher(workspace, preconditions, committer),
     evictor: new Evictor({ ...lower, executor }),
     guard,
-    directoryMoves: new DirectoryMoves(space, guard),
+    directoryMoves: new DirectoryMoves(workspace, guard),
   };
 }

@@ -29,15 +29,15 @@ type Outcome = 'moved' | 'queued' | 'later' | 'none';
 
 /** Applies moves of whole directories before any other step, so that no directory ends up as two. */
 export class DirectoryMoves {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #guard: Guard;
   /** The trees' `changeCount` after the last run. A refused move is not sent again until that has risen. */
   #ranAt = -1;
   /** The arrivals that are left from a search that queued a move of the user's, the next one last. */
   #untried: string[] = [];
 
-  constructor(space: Workspace, guard: Guard) {
-    this.#space = space;
+  constructor(workspace: Workspace, guard: Guard) {
+    this.#workspace = workspace;
     this.#guard = guard;
   }
 
@@ -46,7 +46,7 @@ export class DirectoryMoves {
    * @returns whether a move is queued. No other step may be decided in this round then.
    */
   async run(stepper: Stepper): Promise<boolean> {
-    const { trees, isActive } = this.#space;
+    const { trees, isActive } = this.#workspace;
     const later = new Set<string>();
     let outcome: Outcome = isActive ? 'moved' : 'none';
     // One move may free the name that another one needs.
@@ -66,14 +66,14 @@ export class DirectoryMoves {
    * @returns whether there was one.
    */
   expandStuck(): boolean {
-    const { trees, fullScan } = this.#space;
+    const { trees, fullScan } = this.#workspace;
     const isStuck = !fullScan.isRunning && trees.expand('', ({ from }) => isUnsettled(trees.get(from)));
     if (isStuck) this.#guard.invalidate();
     return isStuck;
   }
 
   async #searchGroupMoves(stepper: Stepper, later: Set<string>): Promise<Outcome> {
-    const { trees, clock } = this.#space;
+    const { trees, clock } = this.#workspace;
     const { arrivals } = trees;
     for (const path of arrivals.remote) {
       if (clock.isSliceOver()) await stepper.pause();
@@ -89,7 +89,7 @@ export class DirectoryMoves {
    * arrival again. Only a search of all of them shows that no move is left.
    */
   async #searchUserMoves(stepper: Stepper, later: Set<string>): Promise<Outcome> {
-    const { arrivals } = this.#space.trees;
+    const { arrivals } = this.#workspace.trees;
     const follow = (row: Row): Outcome => this.#followUser(row, stepper);
     while (this.#untried.length > 0) {
       // An ancestor may have arrived meanwhile, and moves first.
@@ -115,7 +115,7 @@ export class DirectoryMoves {
     later: Set<string>,
     follow: (row: Row) => Outcome,
   ): Promise<Outcome> {
-    const { trees, clock } = this.#space;
+    const { trees, clock } = this.#workspace;
     let hasMoved = false;
     for (const path of paths) {
       if (clock.isSliceOver()) await stepper.pause();
@@ -131,7 +131,7 @@ export class DirectoryMoves {
   }
 
   #followGroup(row: Row, stepper: Stepper): Outcome {
-    const { trees, policy } = this.#space;
+    const { trees, policy } = this.#workspace;
     const step = row.remote && !row.local ? remoteMove(row, row.remote, trees, policy) : null;
     if (!step) return 'none';
     const ancestors = ancestorsOf(row.path, trees);
@@ -142,7 +142,7 @@ export class DirectoryMoves {
   }
 
   #followUser(row: Row, stepper: Stepper): Outcome {
-    const { trees, policy } = this.#space;
+    const { trees, policy } = this.#workspace;
     if (row.local?.kind !== 'directory') return 'none';
     const step = reconcile(row, trees, policy);
     if (step.op === 'rest' && step.state === 'moving') return 'later';
@@ -154,7 +154,7 @@ export class DirectoryMoves {
   }
 
   #step({ path }: Row, stepper: Stepper): Outcome {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     trees.setState(path, 'dirty');
     stepper.reconcile(path);
     const { base, state } = trees.get(path);

@@ -21,15 +21,15 @@ import { inferOutcome } from './unconfirmed-commit.ts';
 const PAGES_PER_CHECKPOINT = 20;
 
 /** Reads the feed to its end. The reconciler must not run before this has succeeded once after every commit. */
-export async function readFeed(space: Workspace): Promise<void> {
-  const { db, trackers } = space;
-  let wantsWholeMove = mayTakeWholeMove(space);
+export async function readFeed(workspace: Workspace): Promise<void> {
+  const { db, trackers } = workspace;
+  let wantsWholeMove = mayTakeWholeMove(workspace);
   let since = db.progress.revision;
   let after: string | null = null;
   /** Removals after this revision are needed. */
   let needed = since;
   for (let pageCount = 1; ; pageCount++) {
-    space.disk.release();
+    workspace.disk.release();
     const { epoch, joined, cursor, isForgotten: hasLostCommits } = db.progress;
     const page = await trackers.changes({
       since,
@@ -43,26 +43,27 @@ export async function readFeed(space: Workspace): Promise<void> {
       after = null;
       continue;
     }
-    const madeAt = db.progress.settings?.created_at ?? space.record.groupMadeAt;
-    if (page.settings && madeAt !== null && page.settings.created_at !== madeAt) throw new GroupReplaced(space.groupId);
+    const madeAt = db.progress.settings?.created_at ?? workspace.record.groupMadeAt;
+    if (page.settings && madeAt !== null && page.settings.created_at !== madeAt)
+      throw new GroupReplaced(workspace.groupId);
     // Older trackers know no cursor, and are noticed only until they have passed the revision.
     const isOtherLog = page.epoch !== epoch || page.forked === true || page.revision < since || hasLostCommits === true;
     const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
     const move = isForgotten || page.horizon > needed ? undefined : page.move;
-    if (move) anchorSelection(space);
+    if (move) anchorSelection(workspace);
     const { ownMove } = db.progress;
-    const isMoveTaken = move && (ownMove ? isDeepStrictEqual(move, ownMove) : takeMove(space, move, page.changes));
+    const isMoveTaken = move && (ownMove ? isDeepStrictEqual(move, ownMove) : takeMove(workspace, move, page.changes));
     // The expanded feed names a file that was deleted before the move only by its old path.
-    if (ownMove && !isMoveTaken) await forgetRemote(space, ownMove.to);
+    if (ownMove && !isMoveTaken) await forgetRemote(workspace, ownMove.to);
     delete db.progress.ownMove;
     if (move && !isMoveTaken) continue;
     // A purge that this page brings counts as later than the loss. The trackers go by its time, and their clock may
     // have gone back.
     if (isForgotten) delete db.progress.isPurgedSinceLoss;
-    if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
-    noteMembership(space, page);
-    noteReopening(space, page);
-    if (isForgotten) await distrustGroup(space, isOtherLog);
+    if (page.purged !== undefined) notePurge(workspace, page.purged, isOtherLog);
+    noteMembership(workspace, page);
+    noteReopening(workspace, page);
+    if (isForgotten) await distrustGroup(workspace, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
     db.updateProgress({ epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
     const isFirstOfLoad = since === 0 && after === null;
@@ -71,27 +72,27 @@ export async function readFeed(space: Workspace): Promise<void> {
       [since, after] = [0, null];
       continue;
     }
-    if (isFirstOfLoad || page.changes.length > 0) anchorSelection(space);
+    if (isFirstOfLoad || page.changes.length > 0) anchorSelection(workspace);
     if (isFirstOfLoad) {
       needed = page.revision;
       db.progress.locks = {};
-      await forgetRemote(space, '');
+      await forgetRemote(workspace, '');
     }
-    if (page.settings) adoptSettings(space, page.settings);
+    if (page.settings) adoptSettings(workspace, page.settings);
     delete db.progress.isRemoteExact;
-    space.trees.preload(page.changes.map(({ path }) => path));
-    for (const change of page.changes) setRemote(space, change.path, remoteOf(change));
-    for (const change of page.changes) markLostCopies(space, change);
-    recordLocks(space, page.changes, move);
-    moveAnchors(space, page.changes, move);
+    workspace.trees.preload(page.changes.map(({ path }) => path));
+    for (const change of page.changes) setRemote(workspace, change.path, remoteOf(change));
+    for (const change of page.changes) markLostCopies(workspace, change);
+    recordLocks(workspace, page.changes, move);
+    moveAnchors(workspace, page.changes, move);
     after = page.next;
     if (after === null) {
       db.updateProgress({ revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
-      inferOutcome(space);
-      if (db.progress.anchors) followAnchors(space);
+      inferOutcome(workspace);
+      if (db.progress.anchors) followAnchors(workspace);
       return;
     }
-    if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
+    if (pageCount % PAGES_PER_CHECKPOINT === 0) await workspace.checkpoint();
   }
 }
 
@@ -130,14 +131,14 @@ function mayTakeWholeMove({ db, record, fullScan, isDetached }: Workspace): bool
  * Applies a whole directory's move to the remote tree.
  * @returns false if the rows below the old path may not all belong to the group's move.
  */
-function takeMove(space: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
-  const { trees } = space;
+function takeMove(workspace: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
+  const { trees } = workspace;
   const { state, local, remote } = trees.get(move.from);
   if (state !== 'synced' || local?.kind !== 'directory') return false;
   const isSameDirectory = changes.some(({ path, id }) => path === move.to && id === remote?.id);
   if (!isSameDirectory || trees.hasBelow(move.to) || changes.some(({ path }) => isBelow(path, move.from))) return false;
   trees.split({ ...move, side: 'remote' });
-  moveRemoteBelow(space, move);
+  moveRemoteBelow(workspace, move);
   return true;
 }
 
@@ -164,11 +165,11 @@ function remoteOf(change: Change): Remote | null {
 }
 
 /** Clears the remote entries below a directory, before the feed delivers them again. The base stays trusted. */
-async function forgetRemote(space: Workspace, directory: string): Promise<void> {
-  delete space.db.progress.isRemoteExact;
-  for (const row of space.trees.below(directory)) {
-    setRemote(space, row.path, null);
-    if (space.clock.isSliceOver()) await space.pause();
+async function forgetRemote(workspace: Workspace, directory: string): Promise<void> {
+  delete workspace.db.progress.isRemoteExact;
+  for (const row of workspace.trees.below(directory)) {
+    setRemote(workspace, row.path, null);
+    if (workspace.clock.isSliceOver()) await workspace.pause();
   }
 }
 
@@ -178,32 +179,32 @@ async function forgetRemote(space: Workspace, directory: string): Promise<void> 
  * the trackers have been queried about it.
  * @param isOtherLog revisions of the base mean nothing any more, so no deletion is published either.
  */
-async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<void> {
-  const { db, trees, archived, clock } = space;
+async function distrustGroup(workspace: Workspace, isOtherLog: boolean): Promise<void> {
+  const { db, trees, archived, clock } = workspace;
   if (isOtherLog) delete db.progress.unconfirmedEffects;
   else if (db.progress.intent) db.progress.unconfirmedEffects = db.progress.intent.effects;
   db.updateProgress({ revision: 0, intent: null, applied: 0, reported: '', token: 0 });
   delete db.progress.isForgotten;
   delete db.progress.cleanAfter;
-  space.purgeBacklog.reset();
+  workspace.purgeBacklog.reset();
   if (isOtherLog) db.updateProgress({ hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
-  if (isOtherLog) anchorOverRestore(space);
-  else anchorSelection(space);
+  if (isOtherLog) anchorOverRestore(workspace);
+  else anchorSelection(workspace);
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
-  space.fullScan.isOfNewFolder = false;
+  workspace.fullScan.isOfNewFolder = false;
   for (const row of trees.below('')) {
-    noteIfOnlyArchived(space, row);
+    noteIfOnlyArchived(workspace, row);
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
       wasMissing: row.local === null || undefined,
-      lost: mayBeLostCopy(row) ? row.marks.lost : lostMarkOf(space, row),
+      lost: mayBeLostCopy(row) ? row.marks.lost : lostMarkOf(workspace, row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     // A missing file may be put back, and a missing bundle may have been renamed and edited.
     const isAsked = (row.local !== null && !isRemainder(row)) || hasContent(row.base?.local);
-    const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs, space.record.mode);
+    const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs, workspace.record.mode);
     const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {
       base: row.base && isOtherLog ? unconfirmedBase(row.base) : row.base,
@@ -211,12 +212,12 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
       marks,
       state: 'dirty',
     });
-    if (clock.isSliceOver()) await space.pause();
+    if (clock.isSliceOver()) await workspace.pause();
   }
   for (const page of archived.pages(1_000)) {
     for (const file of page) archived.put({ ...file, disposition: 'unreceived' });
   }
-  space.contents.claimAll();
+  workspace.contents.claimAll();
 }
 
 /**

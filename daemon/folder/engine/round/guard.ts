@@ -31,11 +31,11 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 /** Stops publishing when too many changes delete or overwrite files, until the user confirms or undoes them. */
 export class Guard {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #recent: RecentChanges;
   readonly #additions: RecentAdditions;
   readonly #weight: number;
-  readonly #isPublished = (hash: string): boolean => this.#space.contents.isClaimed(hash);
+  readonly #isPublished = (hash: string): boolean => this.#workspace.contents.isClaimed(hash);
   /**
    * The verdict of the last review. null: the disk or the policy has changed since the last review. Publishing only
    * moves files from `pending` to `published`.
@@ -47,30 +47,30 @@ export class Guard {
   /** The files in the bundles that those steps remove. */
   #bundledCount = 0;
 
-  constructor(space: Workspace) {
-    this.#space = space;
-    this.#recent = new RecentChanges(space.db);
-    this.#additions = new RecentAdditions(space.db);
-    this.#weight = space.ports.guardWeight ?? 1;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
+    this.#recent = new RecentChanges(workspace.db);
+    this.#additions = new RecentAdditions(workspace.db);
+    this.#weight = workspace.ports.guardWeight ?? 1;
   }
 
   get isOn(): boolean {
-    const { isGuarded, settings } = this.#space.db.progress;
+    const { isGuarded, settings } = this.#workspace.db.progress;
     return isGuarded ?? settings?.team ?? false;
   }
 
   get isHolding(): boolean {
-    return this.#space.db.progress.heldAtMs !== undefined;
+    return this.#workspace.db.progress.heldAtMs !== undefined;
   }
 
   /** Whether `undo` is allowed. A reader's changes are never published, so they can be undone without a hold. */
   get isUndoable(): boolean {
-    const { db, record } = this.#space;
+    const { db, record } = this.#workspace;
     return this.isHolding || (db.progress.settings?.reader === true && record.mode === 'two-way');
   }
 
   get hold(): GuardHold | null {
-    const { db } = this.#space;
+    const { db } = this.#workspace;
     if (db.progress.heldAtMs === undefined) return null;
     const { files: published, revision } = this.#recent.totals();
     return { since: db.progress.heldAtMs, ...this.#countUnpublished(), published, revision };
@@ -85,7 +85,7 @@ export class Guard {
     this.#queued.clear();
     this.#bundledCount = 0;
     if (this.isHolding || !this.#isActive()) return;
-    const { clock, db } = this.#space;
+    const { clock, db } = this.#workspace;
     const nowMs = clock.wallMs();
     const window = { fromMs: nowMs - GUARD_WINDOW_MS, toMs: nowMs + GUARD_WINDOW_MS };
     if (this.#verdict === null || this.#addedCount > 0) this.#recent.advance(window, this.#addedCount);
@@ -110,11 +110,11 @@ export class Guard {
   onPublishing(row: Row, step: Step): void {
     if (!this.#isActive()) return;
     if (step.op === 'put' && !row.remote) this.#addedCount++;
-    const { trees, clock } = this.#space;
+    const { trees, clock } = this.#workspace;
     if (step.op === 'put' && isAddition(row, trees)) this.#additions.add(row.path, row.local!.content, clock.wallMs());
     if (!isDestructive(row, step, trees, this.#isPublished)) return;
     if (row.remote!.kind === 'bundle' && step.op !== 'put') {
-      const { files, destroyed } = destroyedIn(this.#space, row);
+      const { files, destroyed } = destroyedIn(this.#workspace, row);
       for (const [path, isDeletion] of destroyed) this.#queued.set(path, isDeletion);
       this.#bundledCount += files;
     } else if (row.local || !this.#additions.spendOn(row.path, row.remote!.content))
@@ -126,7 +126,7 @@ export class Guard {
    * @returns false if it holds them.
    */
   admitsCommit(): boolean {
-    const { clock, db, trees } = this.#space;
+    const { clock, db, trees } = this.#workspace;
     const queued = this.#queued;
     this.#queued = new Map();
     if (queued.size === 0) return true;
@@ -147,7 +147,7 @@ export class Guard {
 
   /** Ends a hold whose changes are gone, because the user has undone them or put the files back. */
   releaseIfEmpty(): void {
-    const isLeft = (state: RowState): boolean => state !== 'waiting' && this.#space.trees.has(state);
+    const isLeft = (state: RowState): boolean => state !== 'waiting' && this.#workspace.trees.has(state);
     if (!this.isHolding || UNPUBLISHED.some(isLeft)) return;
     this.#release();
     // Removals that wait for a problem would start the same hold again. Their commit is still checked.
@@ -159,7 +159,7 @@ export class Guard {
    * transaction.
    */
   setEnabled(isOn: boolean): void {
-    this.#space.db.progress.isGuarded = isOn;
+    this.#workspace.db.progress.isGuarded = isOn;
     if (!isOn) this.#recent.clear();
     if (isOn) this.invalidate();
     else this.#release();
@@ -167,7 +167,7 @@ export class Guard {
 
   /** Publishes the changes that the scanner has seen so far. They do not count toward the next hold. */
   async confirm(): Promise<void> {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     await this.#forEach(trees.changedHere(), (row) => {
       // The edit of a renamed file is published under its new name.
       for (const one of row.base && !row.local ? [row, ...successorsOf(row, trees)] : [row])
@@ -183,11 +183,11 @@ export class Guard {
    * @returns the files that move to the archive, the latest edit first.
    */
   async undo(): Promise<string[]> {
-    const space = this.#space;
-    const { trees, policy } = space;
+    const workspace = this.#workspace;
+    const { trees, policy } = workspace;
     await this.#forEach(trees.unpublished(), (row) => {
       const move = row.local && !row.base ? localMove(row, row.local, trees, policy) : null;
-      if (move?.op === 'move') adoptMove(space, move.from, row.path);
+      if (move?.op === 'move') adoptMove(workspace, move.from, row.path);
     });
     let isChanging = false;
     const archived: Row[] = [];
@@ -196,9 +196,9 @@ export class Guard {
       isChanging ||= isUnsettled(row);
       const change = undoFieldsOf(row, trees, policy);
       if (change?.marks.outdated && hasContent(row.local)) archived.push(row);
-      if (change && row.local) space.relyOn(space.diskPath(row.path), row.local.kind === 'file');
+      if (change && row.local) workspace.relyOn(workspace.diskPath(row.path), row.local.kind === 'file');
       if (change) trees.update(row.path, { ...change, state: 'dirty' });
-      if (change) abandonUnpacking(space, row);
+      if (change) abandonUnpacking(workspace, row);
     });
     if (!isChanging) this.#release();
     const writtenAt = ({ local }: Row): number => (local!.kind === 'file' ? mtimeMsOf(local!) : 0);
@@ -210,13 +210,13 @@ export class Guard {
    * rows, which look like additions.
    */
   #countUnpublished(): Pick<GuardHold, 'deleted' | 'overwritten' | 'added'> {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const counts = trees.countUnpublished();
     for (const row of trees.changedBundles().filter(({ state }) => state === 'held')) {
-      const { destroyed } = destroyedIn(this.#space, row);
+      const { destroyed } = destroyedIn(this.#workspace, row);
       const deleted = [...destroyed.values()].filter(Boolean).length;
       const withRows =
-        row.local?.kind === 'directory' ? membersOf(this.#space, row.remote!.content).length - deleted : 0;
+        row.local?.kind === 'directory' ? membersOf(this.#workspace, row.remote!.content).length - deleted : 0;
       counts.deleted += deleted - Number(row.local === null);
       counts.overwritten += destroyed.size - deleted - Number(row.local !== null);
       counts.added = Math.max(0, counts.added - withRows);
@@ -225,11 +225,11 @@ export class Guard {
   }
 
   #isActive(): boolean {
-    return this.isOn && this.#space.isActive && this.#space.policy.mode === 'two-way';
+    return this.isOn && this.#workspace.isActive && this.#workspace.policy.mode === 'two-way';
   }
 
   async #evaluate(): Promise<GuardVerdict> {
-    const { trees, policy } = this.#space;
+    const { trees, policy } = this.#workspace;
     const weight = this.#weight;
     const candidates = trees.changedHereCount();
     if (candidates === 0) return 'publish';
@@ -240,12 +240,12 @@ export class Guard {
     const files = (trees.fileCount(countMax * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage) * weight;
     if (!isMassChange(countMax * weight, files)) return 'publish';
     // The rest of the scan may show that missing files were renamed.
-    if (this.#space.fullScan.isRunning) return 'wait';
-    const strays = new UnscannableEntries(this.#space);
+    if (this.#workspace.fullScan.isRunning) return 'wait';
+    const strays = new UnscannableEntries(this.#workspace);
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     const offset = await this.#readOffsets();
     await this.#forEach(trees.changedHere(), (row) => {
-      if (this.#space.confirmations.holdsBack(row)) return;
+      if (this.#workspace.confirmations.holdsBack(row)) return;
       let kind =
         !row.local && strays.has(row.base!.local) ? null : classifyForGuard(row, trees, policy, this.#isPublished);
       if (kind === 'pending' && !row.local) kind = offset(row);
@@ -260,7 +260,7 @@ export class Guard {
    * content. An added file that is not hashed yet may be a copy.
    */
   async #readOffsets(): Promise<(deleted: Row) => 'pending' | 'unsettled' | null> {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const balance = new Map<string, number>();
     const balanceOf = (hash: string): number => balance.get(hash) ?? this.#additions.count(hash);
     let unsettledCount = 0;
@@ -280,15 +280,15 @@ export class Guard {
   }
 
   #release(): void {
-    delete this.#space.db.progress.heldAtMs;
-    this.#space.trees.wake(['held', 'waiting', 'moving']);
+    delete this.#workspace.db.progress.heldAtMs;
+    this.#workspace.trees.wake(['held', 'waiting', 'moving']);
     this.invalidate();
   }
 
   async #forEach(paths: readonly string[], visit: (row: Row) => void): Promise<void> {
     for (const path of paths) {
-      visit(this.#space.trees.get(path));
-      if (this.#space.clock.isSliceOver()) await this.#space.pause();
+      visit(this.#workspace.trees.get(path));
+      if (this.#workspace.clock.isSliceOver()) await this.#workspace.pause();
     }
   }
 }

@@ -10,16 +10,16 @@ import type { Workspace } from '../workspace/workspace.ts';
  * Marks the rows whose entry a crashed run may have removed. Call it at a restart, before any row is woken. A
  * checkpoint precedes each batch, so only the next batch's rows can be affected.
  */
-export function markInterrupted(space: Workspace): void {
-  const { trees } = space;
+export function markInterrupted(workspace: Workspace): void {
+  const { trees } = workspace;
   for (const { path, base, local, marks } of trees.inState('removing', BATCH_ITEMS_MAX, 'DESC'))
-    if (local && isSame(local, base?.local) && mayBeMissing(space, path))
+    if (local && isSame(local, base?.local) && mayBeMissing(workspace, path))
       trees.update(path, { marks: { ...marks, interrupted: true } });
 }
 
-function mayBeMissing(space: Workspace, path: string): boolean {
+function mayBeMissing(workspace: Workspace, path: string): boolean {
   try {
-    return space.disk.stat(space.diskPath(path)) === null;
+    return workspace.disk.stat(workspace.diskPath(path)) === null;
   } catch (error) {
     if (isErrno(error)) return true;
     throw error;

@@ -11,12 +11,12 @@ import type { Workspace } from '../workspace/workspace.ts';
  * Marks the local copies of a version that the trackers declared lost without knowing of these copies. The file may
  * have been edited or moved since.
  */
-export function markLostCopies(space: Workspace, change: Change): void {
-  const { trees, db } = space;
+export function markLostCopies(workspace: Workspace, change: Change): void {
+  const { trees, db } = workspace;
   for (const row of change.lost ? trees.withBaseId(change.id) : []) {
     const { path, base, local, marks } = row;
     if (!hasContent(local) || !isSame(local, base!.local) || local!.content === hexOf(change.hash!)) continue;
-    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostMarkOf(space, row);
+    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostMarkOf(workspace, row);
     if (!lost || marks.lost) continue;
     const doubt = { unverified: true, lost, listedAtMs: db.progress.revisionAtMs } as const;
     trees.update(path, { marks: { ...marks, ...doubt }, state: 'dirty' });

@@ -45,7 +45,7 @@ type RetryKind = keyof typeof RETRY_MS;
 /** Schedules a folder's periodic work: retries, safety scans, and checking and collecting the archive. */
 export class Maintenance {
   readonly #loop: Loop;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /** All times are on the monotonic clock. */
   readonly #retryAtMs: Record<RetryKind, number> = { disk: 0, source: 0, tracker: 0 };
   #sourceRetriedAtMs = 0;
@@ -70,20 +70,20 @@ export class Maintenance {
 
   constructor(loop: Loop) {
     this.#loop = loop;
-    this.#space = loop.space;
-    this.#collectAtMs = loop.space.clock.monotonicMs() + COLLECT_MS;
+    this.#workspace = loop.workspace;
+    this.#collectAtMs = loop.workspace.clock.monotonicMs() + COLLECT_MS;
   }
 
   /** Whether a retry, a poll or a collection is due within seconds. */
   get hasWorkSoon(): boolean {
-    const isCollecting = this.#collectAtMs <= this.#space.clock.monotonicMs() + COLLECT_MS;
+    const isCollecting = this.#collectAtMs <= this.#workspace.clock.monotonicMs() + COLLECT_MS;
     return this.#problemCount > 0 || this.#isPolling || isCollecting;
   }
 
   isDue(): boolean {
-    const nowMs = this.#space.clock.monotonicMs();
+    const nowMs = this.#workspace.clock.monotonicMs();
     const isRetryDue = this.#problemCount > 0 && Object.values(this.#retryAtMs).some((atMs) => atMs <= nowMs);
-    const rootCheckMs = this.#space.isDormant ? DORMANT_ROOT_CHECK_MS : ROOT_CHECK_MS;
+    const rootCheckMs = this.#workspace.isDormant ? DORMANT_ROOT_CHECK_MS : ROOT_CHECK_MS;
     return (
       isRetryDue ||
       (this.#isPolling && nowMs >= this.#pollAtMs) ||
@@ -120,7 +120,7 @@ export class Maintenance {
    */
   expediteCollection(): void {
     this.#collectCostMs = 0;
-    if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
+    if (this.#workspace.archived.hasEvicted()) this.#collectSoon(0);
   }
 
   onLinkEnded(): void {
@@ -130,12 +130,12 @@ export class Maintenance {
   /** Runs one round of the engine, with the work that is due. @returns whether more work is left. */
   async round(isOnline: boolean): Promise<boolean> {
     const loop = this.#loop;
-    const beganMs = this.#space.clock.monotonicMs();
+    const beganMs = this.#workspace.clock.monotonicMs();
     const hasMore = await loop.round(isOnline, () => this.#before(beganMs));
-    const nowMs = this.#space.clock.monotonicMs();
+    const nowMs = this.#workspace.clock.monotonicMs();
     this.#roundAtMs = nowMs;
-    this.#problemCount = this.#space.trees.problemCount();
-    const { fullScan, fullScanCount } = this.#space;
+    this.#problemCount = this.#workspace.trees.problemCount();
+    const { fullScan, fullScanCount } = this.#workspace;
     if (fullScanCount !== this.#scanCount)
       this.#cleanScanCount = fullScan.hasFoundMissed ? 0 : this.#cleanScanCount + 1;
     if (fullScanCount !== this.#scanCount && this.#scanAtMs !== 0) {
@@ -154,28 +154,28 @@ export class Maintenance {
       this.#evictedCount = loop.deps.archive.evictedCount;
       // A download that waits for this space must not wait fifty times as long as a slow collection took.
       if (loop.deps.budget.isShort) this.#collectCostMs = 0;
-      if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
+      if (this.#workspace.archived.hasEvicted()) this.#collectSoon(0);
     }
     // A collection announces the recovered files.
     if (loop.deps.archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
     this.#recoveredCount = loop.deps.archive.recoveredCount;
-    if (loop.deps.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
+    if (loop.deps.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#workspace.record.isPaused)
       this.#collectSoon(0, AWAITED_SHARE);
     if (loop.deps.budget.isShort && loop.deps.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
-    const { archiveLimitBytes } = this.#space.db.progress;
+    const { archiveLimitBytes } = this.#workspace.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;
     // A collection stays due until the folder is settled. Postponed, it would meet the retried downloads of every later
     // tick.
     if (hasMore || !isOnline || !loop.isSettled || nowMs < this.#collectAtMs) return hasMore;
     const isCollected = await loop.collectArchive();
-    this.#collectCostMs = this.#space.clock.monotonicMs() - nowMs;
+    this.#collectCostMs = this.#workspace.clock.monotonicMs() - nowMs;
     this.#collectedAtMs = nowMs;
     const { growth, longTermCount } = loop.deps.archive;
     const pauseMs =
       HOUR_MS * this.#pauseFactor + longTermPauseMs(HOUR_MS, { all: growth.foundCount, longTerm: longTermCount });
     this.#collectAtMs = nowMs + (isCollected ? pauseMs : COLLECT_MS);
-    if (isCollected && this.#space.isDormant) this.#space.db.releaseMemory();
+    if (isCollected && this.#workspace.isDormant) this.#workspace.db.releaseMemory();
     return isCollected;
   }
 
@@ -188,18 +188,18 @@ export class Maintenance {
    * or its user has left the group and come back.
    */
   #forgetReportAfterGap(): void {
-    if (this.#mustReport) this.#space.db.progress.reported = '';
+    if (this.#mustReport) this.#workspace.db.progress.reported = '';
     this.#mustReport = false;
   }
 
   get #pauseFactor(): number {
-    return this.#space.isDormant ? DORMANT_FACTOR : 1;
+    return this.#workspace.isDormant ? DORMANT_FACTOR : 1;
   }
 
   #hasGrown(): boolean {
     const { archive, budget } = this.#loop.deps;
     const { foundCount, count, bytes, hasOdd } = archive.growth;
-    const limitBytes = this.#space.db.progress.archiveLimitBytes ?? Number.POSITIVE_INFINITY;
+    const limitBytes = this.#workspace.db.progress.archiveLimitBytes ?? Number.POSITIVE_INFINITY;
     const isLarge = bytes >= Math.min(GROWTH.bytes, limitBytes * GROWTH.shareOfLimit);
     return hasOdd || isLarge || budget.isShort || count >= foundCount * GROWTH.shareOfFiles;
   }
@@ -209,7 +209,10 @@ export class Maintenance {
    */
   #collectSoon(delayMs: number, share = SCAN_SHARE): void {
     const earliestMs = this.#collectedAtMs + this.#collectCostMs / share;
-    this.#collectAtMs = Math.min(this.#collectAtMs, Math.max(earliestMs, this.#space.clock.monotonicMs() + delayMs));
+    this.#collectAtMs = Math.min(
+      this.#collectAtMs,
+      Math.max(earliestMs, this.#workspace.clock.monotonicMs() + delayMs),
+    );
   }
 
   async #before(nowMs: number): Promise<void> {
@@ -222,28 +225,28 @@ export class Maintenance {
       if (kind === 'source') this.#sourceRetriedAtMs = nowMs;
       loop.retry(kind);
     }
-    const isScanDue = this.#scanAtMs === 0 || (nowMs >= this.#scanAtMs && !this.#space.fullScan.isRunning);
+    const isScanDue = this.#scanAtMs === 0 || (nowMs >= this.#scanAtMs && !this.#workspace.fullScan.isRunning);
     if (isScanDue) {
       this.#scanAtMs = Number.POSITIVE_INFINITY;
       loop.deps.scanner.request('', true);
     }
-    if (this.#space.hasMarker) await this.#checkArchive(nowMs, isScanDue);
+    if (this.#workspace.hasMarker) await this.#checkArchive(nowMs, isScanDue);
   }
 
   async #checkArchive(nowMs: number, isAll: boolean): Promise<void> {
-    const { space, deps: parts } = this.#loop;
+    const { workspace, deps: parts } = this.#loop;
     const { archive, scanner } = parts;
-    for (const path of this.#eventPaths) archive.check(space.archived.from(path));
+    for (const path of this.#eventPaths) archive.check(workspace.archived.from(path));
     this.#eventPaths.clear();
     // Collections check the long-term versions.
-    const sinceMs = archive.longTermCount > 0 ? space.clock.wallMs() - VERSION_RETENTION_MS : 0;
-    for (const page of isAll ? space.archived.pagesSince(sinceMs, 1_000) : []) {
+    const sinceMs = archive.longTermCount > 0 ? workspace.clock.wallMs() - VERSION_RETENTION_MS : 0;
+    for (const page of isAll ? workspace.archived.pagesSince(sinceMs, 1_000) : []) {
       archive.check(page);
-      await space.pause();
+      await workspace.pause();
     }
     if (!this.#isPolling || nowMs < this.#pollAtMs) return;
-    const recent = space.archived.since(space.clock.wallMs() - POLL_AGE_MS, POLLED_MAX);
-    const ageMs = recent[0] && archive.returned.size === 0 ? space.clock.wallMs() - recent[0].archivedAtMs : 0;
+    const recent = workspace.archived.since(workspace.clock.wallMs() - POLL_AGE_MS, POLLED_MAX);
+    const ageMs = recent[0] && archive.returned.size === 0 ? workspace.clock.wallMs() - recent[0].archivedAtMs : 0;
     this.#pollAtMs = nowMs + Math.max(SECOND_MS, ageMs * POLL_BACKOFF);
     archive.check(recent);
     for (const path of archive.returned.rkeys()) scanner.request(path);
@@ -256,6 +259,6 @@ export class Maintenance {
    */
   #scanIntervalMs(): number {
     const lossy = Math.min(HOUR_MS, MINUTE_MS * 2 ** this.#cleanScanCount);
-    return { exact: HOUR_MS, lossy, coarse: MINUTE_MS, none: 10 * SECOND_MS }[this.#space.disk.events];
+    return { exact: HOUR_MS, lossy, coarse: MINUTE_MS, none: 10 * SECOND_MS }[this.#workspace.disk.events];
   }
 }

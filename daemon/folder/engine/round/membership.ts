@@ -24,8 +24,11 @@ export function noteRefusal({ db: { progress } }: Workspace, error: MtError): vo
 }
 
 /** Notices a new membership in a page of the feed. Call it before the page's `joined` is stored. */
-export function noteMembership(space: Workspace, page: { joined: number; member_since?: number | undefined }): void {
-  const { progress } = space.db;
+export function noteMembership(
+  workspace: Workspace,
+  page: { joined: number; member_since?: number | undefined },
+): void {
+  const { progress } = workspace.db;
   // Older trackers do not tell a new membership from a retirement of this computer.
   const { joined, member_since: since = joined } = page;
   const { joined: before = joined, memberSince, ownJoinAfter } = progress;
@@ -37,8 +40,8 @@ export function noteMembership(space: Workspace, page: { joined: number; member_
   if (ownJoinAfter === undefined || (ownJoinAfter === joined && !hasReturned)) return;
   if (progress.absence) progress.absence = 'joined';
   // The feed may have reported the membership before the user's command had its response.
-  space.waitingEntries.releaseBefore(joined);
-  space.trees.wake(['problem']);
+  workspace.waitingEntries.releaseBefore(joined);
+  workspace.trees.wake(['problem']);
 }
 
 /**
@@ -77,16 +80,16 @@ export function isReturning({ db: { progress }, isActive }: Workspace): boolean 
 }
 
 /** Takes every unpublished change for one from the absence. Call it after reading the feed and scanning everything. */
-export async function endAbsence(space: Workspace): Promise<void> {
-  const { db, trees, clock, record, waitingEntries } = space;
+export async function endAbsence(workspace: Workspace): Promise<void> {
+  const { db, trees, clock, record, waitingEntries } = workspace;
   for (const row of record.mode === 'receive' ? [] : trees.below('')) {
     const isHidden = ancestorsOf(row.path, trees).some(hidesDescendants);
     const change = withoutRemoval(row, isHidden);
     const isUnread = isHidden && row.local?.kind === 'directory';
     if (change) trees.update(row.path, { ...change, state: 'dirty' });
-    if (db.progress.absence === 'added' && (isUnread || mayBeChanged(row) || isBeingUncovered(space, row)))
+    if (db.progress.absence === 'added' && (isUnread || mayBeChanged(row) || isBeingUncovered(workspace, row)))
       waitingEntries.addMeanwhile(row.path, row.local!, db.progress.joined!);
-    if (clock.isSliceOver()) await space.pause();
+    if (clock.isSliceOver()) await workspace.pause();
   }
   delete db.progress.absence;
 }

@@ -29,22 +29,22 @@ interface PastQuery {
 }
 
 /** Resolves the `unverified` marks of these rows. @throws MtError, before any row has changed. */
-export async function checkOldCopies({ space, bundles, guard }: Deps, asked: readonly Row[]): Promise<void> {
-  const { trees, trackers, policy, db } = space;
-  const questions = asked.map((row) => pastQueryOf(space, row));
-  space.disk.release();
+export async function checkOldCopies({ workspace, bundles, guard }: Deps, asked: readonly Row[]): Promise<void> {
+  const { trees, trackers, policy, db } = workspace;
+  const questions = asked.map((row) => pastQueryOf(workspace, row));
+  workspace.disk.release();
   const past = [...(await trackers.checkPast(questions))];
-  await checkOldMembers(space, asked, questions, past);
-  if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
+  await checkOldMembers(workspace, asked, questions, past);
+  if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(workspace, questions, past);
   const originals = await possibleOriginals(
-    space,
+    workspace,
     asked.filter((_, index) => past[index]),
   );
-  const revisions = await revisionsWhenListed(space, asked);
-  const successors = await bundleSuccessorsOf(space, asked);
+  const revisions = await revisionsWhenListed(workspace, asked);
+  const successors = await bundleSuccessorsOf(workspace, asked);
   const mayBeUnpacked = (path: string): boolean => (successors.get(path) ?? 'other') !== 'other';
   await suspectOldMembers(
-    space,
+    workspace,
     asked.filter((_, index) => !past[index]),
   );
   for (const [index, { path }] of asked.entries()) {
@@ -57,7 +57,7 @@ export async function checkOldCopies({ space, bundles, guard }: Deps, asked: rea
     }
     const isChosen = (row.marks.wasMissing && isEditedFile(row)) || originals.has(path);
     const isPast = (past[index]! && !isChosen && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
-    if (isPast) space.relyOn(space.diskPath(path), row.local?.kind === 'file');
+    if (isPast) workspace.relyOn(workspace.diskPath(path), row.local?.kind === 'file');
     // The directory that succeeds a bundle may still have lost some of its files.
     const lost = isPast && !mayBeUnpacked(path) ? undefined : row.marks.lost;
     const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
@@ -72,7 +72,7 @@ export async function checkOldCopies({ space, bundles, guard }: Deps, asked: rea
   }
   // After the results for the files below it, which would drop their new bases.
   for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {
-    noteIfReplaced(space, row);
+    noteIfReplaced(workspace, row);
     bundles.unpackBase(row, mayBeUnpacked(row.path));
   }
   if (asked.some(({ local }) => !local)) trees.wake(['moving']);

@@ -17,31 +17,31 @@ const STAGED_NAME = /^[0-9a-f]{64}/;
 
 /** Deletes the purged contents that the backlog names. @throws MtError */
 export async function deletePurged(deps: Deps): Promise<void> {
-  const { space } = deps;
-  const { purgeBacklog: backlog, archived } = space;
+  const { workspace } = deps;
+  const { purgeBacklog: backlog, archived } = workspace;
   const { names } = backlog;
   const stuck = new Map<string, string>();
   const pages = names ? [names.flatMap((name) => archived.get(name) ?? [])] : archived.pages(BATCH_ITEMS_MAX);
   for (const files of pages) for (const { name, path } of await purgeArchived(deps, files)) stuck.set(name, path);
   deps.fetcher.dropUnwanted();
-  if (names === null && space.hasMarker) await purgeStaged(space);
+  if (names === null && workspace.hasMarker) await purgeStaged(workspace);
   backlog.onChecked(stuck);
 }
 
 /** Deletes the purged ones among these archived files. @returns the purged files that are still there. */
 async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promise<ArchivedFile[]> {
-  const { space, archive, destroyer } = deps;
-  const { disk, trackers, inUse, archived, clock } = space;
+  const { workspace, archive, destroyer } = deps;
+  const { disk, trackers, inUse, archived, clock } = workspace;
   disk.release();
   const items = files.map(({ path, local }) => itemOf(path, local.content));
   const verdicts = await trackers.checkPurged(items);
   const bundled = await inPurgedBundles(
-    space,
+    workspace,
     files.map(({ local }) => local.content),
   );
   const purged = files.filter((file, index) => isPurged(file, verdicts[index]!) || bundled.has(file.local.content));
   const partly = await partlyPurged(
-    space,
+    workspace,
     files.filter((file) => file.local.kind === 'bundle' && !purged.includes(file)),
   );
   purged.push(...partly.keys());
@@ -49,9 +49,9 @@ async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promis
   for (const file of purged) {
     const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(deps, file, partly.get(file) ?? []);
     if (isReady) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
-    space.relyOn(archive.diskPathOf(file));
+    workspace.relyOn(archive.diskPathOf(file));
     if (!clock.isSliceOver()) continue;
-    await space.pause();
+    await workspace.pause();
     inUse.reset();
   }
   return purged.filter(({ name }) => archived.get(name) !== undefined);
@@ -85,10 +85,10 @@ async function partlyPurged(
  * Archives these files of an archived bundle by themselves.
  * @returns false if that has failed, so that the bundle must stay for now.
  */
-function keepMembers({ space, archive }: Deps, bundle: ArchivedFile, members: readonly BundleMember[]): boolean {
+function keepMembers({ workspace, archive }: Deps, bundle: ArchivedFile, members: readonly BundleMember[]): boolean {
   try {
     for (const [inner, , hash] of members)
-      if (space.archived.withContent(hash).length === 0) archive.extract(bundle, inner, hash);
+      if (workspace.archived.withContent(hash).length === 0) archive.extract(bundle, inner, hash);
     return true;
   } catch (error) {
     if (!isErrno(error)) throw error;

@@ -33,7 +33,7 @@ export class TaskQueue {
 
   /** Requests a round. */
   wake(): void {
-    const { clock, signal } = this.#loop.space;
+    const { clock, signal } = this.#loop.workspace;
     if (this.#isRoundQueued || signal.aborted) return;
     this.#isRoundQueued = true;
     const round = async (): Promise<void> => {
@@ -48,7 +48,7 @@ export class TaskQueue {
 
   /** Requests a round at a given time. @param atMs on the monotonic clock. */
   wakeAt(atMs: number): void {
-    const { clock, signal } = this.#loop.space;
+    const { clock, signal } = this.#loop.workspace;
     if (atMs >= (this.#alarm?.atMs ?? Number.POSITIVE_INFINITY) || signal.aborted) return;
     this.#alarm?.timer.cancel();
     const ring = (): void => {
@@ -60,15 +60,15 @@ export class TaskQueue {
 
   /** Runs work on the trees between two rounds, and makes it durable. A round follows. @throws MtError */
   async change<T>(work: () => Promise<T> | T): Promise<T> {
-    const { space } = this.#loop;
+    const { workspace } = this.#loop;
     this.#commandCount++;
     try {
       return (await this.#queue.push(async () => {
-        space.signal.throwIfAborted();
+        workspace.signal.throwIfAborted();
         return await this.#loop.transact(work);
       })) as T;
     } catch (error) {
-      throw explainFailure(error, space.record);
+      throw explainFailure(error, workspace.record);
     } finally {
       this.#commandCount--;
       this.#loop.isIdle = false;
@@ -78,7 +78,7 @@ export class TaskQueue {
 
   /** Resolves after the next round or the next notification from the trackers, and at the latest after `withinMs`. */
   nextChange(withinMs: number, ...signals: AbortSignal[]): Promise<void> {
-    const { clock, signal } = this.#loop.space;
+    const { clock, signal } = this.#loop.workspace;
     const { promise, resolve } = Promise.withResolvers<void>();
     const either = AbortSignal.any([signal, ...signals]);
     const done = (): void => {

@@ -12,21 +12,21 @@ import type { Workspace } from '../workspace/workspace.ts';
  * Infers from the remote tree which effects of the unconfirmed commit were applied. Call it once the remote tree is
  * complete.
  */
-export function inferOutcome(space: Workspace): void {
-  const { db, trees } = space;
+export function inferOutcome(workspace: Workspace): void {
+  const { db, trees } = workspace;
   for (const effect of db.progress.unconfirmedEffects ?? []) {
     const row = trees.get(effect.path);
     if ('from' in effect) {
       const isMoved = row.remote !== null && row.remote.id === trees.get(effect.from).base?.remote.id;
-      if (isMoved) recordMove(space, { from: effect.from, to: row.path, revision: db.progress.revision }, false);
+      if (isMoved) recordMove(workspace, { from: effect.from, to: row.path, revision: db.progress.revision }, false);
     } else if (effect.base) {
-      noteDirectory(space, row.path, effect.base.local);
+      noteDirectory(workspace, row.path, effect.base.local);
     } else if (row.base?.local.kind === 'bundle' && !row.local && hasLeftGroup(row)) {
       // Taken for another member's, the removal would archive the files under the name to which the user has moved
       // them.
       trees.update(row.path, { base: unconfirmedBase(row.base), state: 'dirty' });
     }
-    for (const { path, local } of effect.parents ?? []) noteDirectory(space, path, local);
+    for (const { path, local } of effect.parents ?? []) noteDirectory(workspace, path, local);
   }
   delete db.progress.unconfirmedEffects;
 }

@@ -16,11 +16,11 @@ interface Job {
 
 /** Hashes a folder's files: small ones synchronously, and large ones in the background. */
 export class Hasher {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #jobs = new Map<string, Job>();
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   /**
@@ -30,7 +30,7 @@ export class Hasher {
    * @throws NodeJS.ErrnoException, MtError
    */
   hash(diskPath: string, stat: Stat, onDone: () => void): HashedManifest | 'pending' | 'changed' | 'secret' {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     if (stat.size <= SMALL_FILE_BYTES_MAX) {
       const bytes = disk.read(diskPath);
       if (isKeyBackup(bytes)) return 'secret';
@@ -55,7 +55,7 @@ export class Hasher {
   identify(hashed: HashedManifest, known: readonly string[]): HashedManifest {
     if (known.includes(hashed.hash)) return hashed;
     for (const hash of known) {
-      const manifest = this.#space.contents.get(hash)?.manifest;
+      const manifest = this.#workspace.contents.get(hash)?.manifest;
       if (manifest && describeSameBytes(decodeManifest(manifest), decodeManifest(hashed.manifest)))
         return { hash, manifest };
     }
@@ -78,7 +78,7 @@ export class Hasher {
 
   #start(diskPath: string, stat: Stat, onDone: () => void): 'pending' {
     this.cancel(diskPath);
-    const { disk, signal, wake } = this.#space;
+    const { disk, signal, wake } = this.#workspace;
     const job: Job = { stat, abort: new AbortController(), outcome: null };
     this.#jobs.set(diskPath, job);
     const finish = (outcome: Job['outcome']): void => {

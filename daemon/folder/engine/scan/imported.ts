@@ -13,15 +13,15 @@ import type { Workspace } from '../workspace/workspace.ts';
  * Compares an imported entry with the disk.
  * @returns the entry with its full stamp, if it was imported and is unchanged.
  */
-export function confirmImported(space: Workspace, local: Local | null, diskPath: string, stat: Stat): Local | null {
+export function confirmImported(workspace: Workspace, local: Local | null, diskPath: string, stat: Stat): Local | null {
   if (local?.ctime !== IMPORTED) return null;
   if (local.kind === 'file') return isUnchanged(local, stat) ? fileEntry(stat, local.content) : null;
-  const tree = stat.kind === 'directory' ? space.contents.get(local.content)?.tree : null;
+  const tree = stat.kind === 'directory' ? workspace.contents.get(local.content)?.tree : null;
   if (!tree) return null;
   // The stamp is taken first, so that it does not cover a change made during the comparison.
-  const isLeftOut = extrasTest(space, diskPath, local.content);
-  const mtime = bundleStamp(space.disk, diskPath, { isLeftOut, onDirectory: (path) => space.disk.watch(path) });
-  return isBundleUnchanged(space, diskPath, tree, isLeftOut)
+  const isLeftOut = extrasTest(workspace, diskPath, local.content);
+  const mtime = bundleStamp(workspace.disk, diskPath, { isLeftOut, onDirectory: (path) => workspace.disk.watch(path) });
+  return isBundleUnchanged(workspace, diskPath, tree, isLeftOut)
     ? { ...local, inode: stat.inode, birth: stat.birth, mtime, ctime: '' }
     : null;
 }

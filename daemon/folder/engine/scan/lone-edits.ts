@@ -13,19 +13,19 @@ import type { Workspace } from '../workspace/workspace.ts';
 const DOCUMENT = /^[^.~].*\.(pdf|docx?|xlsx?|pptx?|od[tsp]|txt|md|csv|jpe?g|png|heic)$/i;
 
 /** Reports whether a change looks like a completed save of a small file, which may skip its debounce. */
-export function isFinishedSave(space: Workspace, path: string, { size }: Stat): boolean {
-  const { base, remote } = space.trees.get(path);
+export function isFinishedSave(workspace: Workspace, path: string, { size }: Stat): boolean {
+  const { base, remote } = workspace.trees.get(path);
   // Only exact events show that nothing else is changing. A change of the rules has a debounce of its own.
-  if (space.disk.events !== 'exact' || leafName(path) === GITIGNORE) return false;
+  if (workspace.disk.events !== 'exact' || leafName(path) === GITIGNORE) return false;
   const isEdit = base?.local.kind === 'file' && remote?.kind === 'file';
-  if (!(isEdit || isNewDocument(space, path)) || space.db.progress.firstScan !== null) return false;
+  if (!(isEdit || isNewDocument(workspace, path)) || workspace.db.progress.firstScan !== null) return false;
   // An unread revision may have a rule that ignores the file.
-  if (space.notifiedRevision > space.db.progress.revision) return false;
+  if (workspace.notifiedRevision > workspace.db.progress.revision) return false;
   // A watch shares what programs write, often in steps.
-  if (space.record.mode !== 'two-way') return false;
+  if (workspace.record.mode !== 'two-way') return false;
   // A file that has lost half of its bytes is probably being written again.
   if (size > SMALL_FILE_BYTES_MAX || 2 * size <= (base?.local.size ?? 0)) return false;
-  return orNull(() => space.inUse.mayBeUnfinished(space.diskPath(path), size)) === false;
+  return orNull(() => workspace.inUse.mayBeUnfinished(workspace.diskPath(path), size)) === false;
 }
 
 /**

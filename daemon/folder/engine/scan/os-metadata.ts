@@ -7,15 +7,15 @@ import type { Disk, Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Deletes a directory's OS metadata, unless it has any other entry and so stays. */
-export function deleteOsMetadata(space: Workspace, directory: string): void {
-  const { disk, trees } = space;
+export function deleteOsMetadata(workspace: Workspace, directory: string): void {
+  const { disk, trees } = workspace;
   const rows = trees.children(directory).filter(isOsMetadata);
   if (rows.length === 0) return;
 
   const present = rows
-    .map(({ path }) => space.diskPath(path))
+    .map(({ path }) => workspace.diskPath(path))
     .filter((diskPath) => isOsMetadataAt(disk, diskPath, disk.stat(diskPath)));
-  if (disk.list(space.diskPath(directory)).length !== present.length) return;
+  if (disk.list(workspace.diskPath(directory)).length !== present.length) return;
 
   for (const diskPath of present) disk.removeTree(diskPath);
   for (const { path } of rows) trees.update(path, { local: null, state: 'dirty' });

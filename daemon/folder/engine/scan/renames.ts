@@ -10,18 +10,18 @@ import type { Workspace } from '../workspace/workspace.ts';
  * Returns the row that a directory has just left for this one, if the scanner would give the unchanged entries below it
  * no marks.
  */
-export function formerRowOf(space: Workspace, row: Row, found: Local): Row | undefined {
-  const { trees, db, record } = space;
+export function formerRowOf(workspace: Workspace, row: Row, found: Local): Row | undefined {
+  const { trees, db, record } = workspace;
   if (row.base || row.remote || row.local || db.progress.firstScan) return undefined;
-  const source = trees.withInode(found.inode).find((other) => hasLeft(space, other, found));
+  const source = trees.withInode(found.inode).find((other) => hasLeft(workspace, other, found));
   if (!source || isBelow(row.path, source.path) || !isSelectedWhole(row.path, record.selection)) return undefined;
   return trees.hasBelow(row.path) ? undefined : source;
 }
 
-function hasLeft(space: Workspace, { path, base, local }: Row, found: Local): boolean {
+function hasLeft(workspace: Workspace, { path, base, local }: Row, found: Local): boolean {
   if (base?.local.kind !== 'directory' || !local || !isSameFile(base.local, found)) return false;
   try {
-    return space.disk.stat(space.diskPath(path)) === null;
+    return workspace.disk.stat(workspace.diskPath(path)) === null;
   } catch (error) {
     if (isErrno(error)) return false;
     throw error;

@@ -50,7 +50,7 @@ export class Scanner {
   readonly debounce: Debounce;
   readonly bursts = new EventCoalescer();
   readonly excluded = new ExcludedEntries();
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #bundles: Bundles;
   readonly #deps: ObserverDeps;
   /** The requests, by path: whether everything below it is to be scanned too. */
@@ -67,12 +67,12 @@ export class Scanner {
   #checkpointAt = 0;
   #visitCount = 0;
 
-  constructor(space: Workspace, hasher: Hasher, bundles: Bundles) {
+  constructor(workspace: Workspace, hasher: Hasher, bundles: Bundles) {
     this.#bundles = bundles;
-    this.#space = space;
-    this.debounce = new Debounce(space.clock);
+    this.#workspace = workspace;
+    this.debounce = new Debounce(workspace.clock);
     this.#deps = {
-      space,
+      workspace,
       debounce: this.debounce,
       excluded: this.excluded,
       hasher,
@@ -87,7 +87,7 @@ export class Scanner {
   }
 
   get hasRequests(): boolean {
-    return this.#requests.size > 0 || this.#space.fullScan.isRunning;
+    return this.#requests.size > 0 || this.#workspace.fullScan.isRunning;
   }
 
   /** Whether a scan of the whole folder is requested and has not begun. A missing entry may turn up in it. */
@@ -97,7 +97,7 @@ export class Scanner {
 
   /** Whether a scan is to follow at once. The watcher's events wait for `bursts.dueMs`. */
   get isDue(): boolean {
-    return this.#isUrgent || this.#space.fullScan.isRunning;
+    return this.#isUrgent || this.#workspace.fullScan.isRunning;
   }
 
   /** When the next scan is needed, on the monotonic clock. */
@@ -113,18 +113,18 @@ export class Scanner {
   }
 
   #add(path: string, isDeep: boolean): void {
-    if (this.#requests.size === 0) this.#requestedAtMs = this.#space.clock.monotonicMs();
+    if (this.#requests.size === 0) this.#requestedAtMs = this.#workspace.clock.monotonicMs();
     this.#requests.set(path, isDeep || (this.#requests.get(path) ?? false));
   }
 
   /** Queues a scan for a watcher's event. */
   notify(diskPath: string, isDeep: boolean): void {
     const path = diskPath.normalize();
-    const { clock, flushes, signal, trees } = this.#space;
+    const { clock, flushes, signal, trees } = this.#workspace;
     flushes.onChange();
     this.bursts.onEvent(clock.monotonicMs(), () => !signal.aborted && trees.get(path).base?.local.kind === 'file');
     this.#add(path, isDeep);
-    this.#space.fullScan.report(path);
+    this.#workspace.fullScan.report(path);
     if (path !== diskPath) this.#add(join(parentOf(path), leafName(diskPath)), false);
   }
 
@@ -133,10 +133,12 @@ export class Scanner {
    * @param extent how much of a full scan it does. The caller ends that scan once nothing is unread.
    */
   async scan(extent: 'none' | 'step' | 'all'): Promise<void> {
-    const { fullScan, clock, trees } = this.#space;
+    const { fullScan, clock, trees } = this.#workspace;
     for (const path of this.debounce.due()) this.request(path);
     const mayWait =
-      extent === 'step' && !this.isDue && this.#space.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
+      extent === 'step' &&
+      !this.isDue &&
+      this.#workspace.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
     if (mayWait && this.hasRequests && this.bursts.isCollecting(clock.monotonicMs())) return;
     this.bursts.onScan();
     this.#readGitignores();
@@ -151,7 +153,7 @@ export class Scanner {
       if (isBeginning) fullScan.begin([...requests.keys(), ...this.debounce.paths]);
       if (extent !== 'none') await this.#continueFullScan(extent === 'all' || fullScan.isStarving);
       if (isBeginning && !fullScan.hasUnread) return;
-      if (isBeginning && this.#space.fullScanCount === 0) await this.#watchKnown();
+      if (isBeginning && this.#workspace.fullScanCount === 0) await this.#watchKnown();
       for (const path of [...requests.keys()].sort()) {
         if (fullScan.hasUnread) await this.#readAbove(parentOf(path));
         await this.#scanPath(path, requests.get(path)!);
@@ -166,12 +168,12 @@ export class Scanner {
   }
 
   async #scanLoneEdit(): Promise<void> {
-    const path = this.debounce.releaseLone((changed, stat) => isFinishedSave(this.#space, changed, stat));
+    const path = this.debounce.releaseLone((changed, stat) => isFinishedSave(this.#workspace, changed, stat));
     if (path !== null) await this.#scanPath(path, false);
   }
 
   async #continueFullScan(isToEnd: boolean): Promise<void> {
-    const { fullScan, ports, clock } = this.#space;
+    const { fullScan, ports, clock } = this.#workspace;
     const beganMs = clock.monotonicMs();
     const endCount = this.#visitCount + (ports.scanStepEntries ?? STEP_ENTRIES);
     for (const path of fullScan.takeUrgent()) await this.#readAbove(path);
@@ -184,23 +186,23 @@ export class Scanner {
    * have no event, and so would wait for the scan's end.
    */
   async #watchKnown(): Promise<void> {
-    const space = this.#space;
-    for (const path of space.disk.events === 'exact' ? space.trees.directories() : []) {
-      if (path !== '' && space.trees.get(path).local?.kind === 'directory')
-        orNull(() => space.disk.watch(space.diskPath(path)));
-      if (space.clock.isSliceOver()) await this.#pause();
+    const workspace = this.#workspace;
+    for (const path of workspace.disk.events === 'exact' ? workspace.trees.directories() : []) {
+      if (path !== '' && workspace.trees.get(path).local?.kind === 'directory')
+        orNull(() => workspace.disk.watch(workspace.diskPath(path)));
+      if (workspace.clock.isSliceOver()) await this.#pause();
     }
   }
 
   /** Reads the directories at and above a path that the full scan has not reached, outermost first. */
   async #readAbove(path: string): Promise<void> {
-    const { fullScan } = this.#space;
+    const { fullScan } = this.#workspace;
     for (let next = fullScan.takeAbove(path); next !== null; next = fullScan.takeAbove(path))
       await this.#readUnread(next);
   }
 
   async #readUnread(path: string): Promise<void> {
-    const { fullScan, trees, disk } = this.#space;
+    const { fullScan, trees, disk } = this.#workspace;
     this.#visitCount++;
     if (path === '') {
       disk.watch('');
@@ -214,7 +216,7 @@ export class Scanner {
 
   /** Reads the changed .gitignore files before any other path, which their rules may cover. */
   #readGitignores(): void {
-    const { exclusions, trees } = this.#space;
+    const { exclusions, trees } = this.#workspace;
     for (const path of [...exclusions.gitignores.due(), ...this.#requests.keys()]) {
       const directory = leafName(path) === GITIGNORE ? parentOf(path) : null;
       if (directory === null) continue;
@@ -225,7 +227,7 @@ export class Scanner {
   }
 
   async #scanPath(path: string, isDeep: boolean): Promise<void> {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     const parent = parentOf(path);
     // Such an ancestor is scanned instead, once for all paths below it. If it has become a directory, all its entries
     // are read.
@@ -254,8 +256,8 @@ export class Scanner {
 
   /** Returns the name on the disk that stands for `name`, if the directory may have one. */
   #spellingOf(parent: string, name: string): string | undefined {
-    const { disk } = this.#space;
-    const directory = this.#space.diskPath(parent);
+    const { disk } = this.#workspace;
+    const directory = this.#workspace.diskPath(parent);
     if (!needsListing(disk, directory, name)) return name;
     const listing = this.#listings.get(parent) ?? resolveNames(disk.stat(directory) ? disk.list(directory) : []);
     this.#listings.set(parent, listing);
@@ -268,8 +270,8 @@ export class Scanner {
 
   /** Watches a directory and scans its entries. @returns its subdirectories, as does `#scanEntries`. */
   async #readDirectory(path: string): Promise<string[]> {
-    const { disk, trees } = this.#space;
-    const diskPath = this.#space.diskPath(path);
+    const { disk, trees } = this.#workspace;
+    const diskPath = this.#workspace.diskPath(path);
     let names: string[];
     try {
       // Watched first, so that nothing is created unnoticed between the listing and the watch.
@@ -285,14 +287,14 @@ export class Scanner {
   }
 
   async #scanEntries(path: string, names: readonly string[]): Promise<string[]> {
-    const { trees, clock, fullScan } = this.#space;
+    const { trees, clock, fullScan } = this.#workspace;
     // The entries of a new directory have no events of their own.
     const isReported = path !== '' && fullScan.isReported(path) && !trees.get(path).base;
     const { stamps, others } = trees.stampedChildren(path);
     const known = new Map(others.map((row) => [leafName(row.path), row]));
     const directories: string[] = [];
-    const diskPath = this.#space.diskPath(path);
-    this.#space.exclusions.onReading(path);
+    const diskPath = this.#workspace.diskPath(path);
+    this.#workspace.exclusions.onReading(path);
     for (const [name, spelling] of resolveNames(names)) {
       const child = join(path, name);
       const stamp = stamps.get(name);
@@ -306,7 +308,7 @@ export class Scanner {
     }
     const missing = [...known.values(), ...Array.from(stamps.keys(), (name) => trees.get(join(path, name)))];
     for (const row of missing) this.#visit(row, undefined, true);
-    if (path !== '') passMarkDown(this.#space, path);
+    if (path !== '') passMarkDown(this.#workspace, path);
     return directories;
   }
 
@@ -315,9 +317,9 @@ export class Scanner {
    * @returns false if the path needs a full visit.
    */
   #visitIfUnchanged(path: string, diskPath: string, stamp: string): boolean {
-    const space = this.#space;
-    const stat = orNull(() => space.disk.stat(diskPath));
-    if (!stat || !hasStoredStamp(stamp, stat) || space.policy.ignoredBy(path, false)) return false;
+    const workspace = this.#workspace;
+    const stat = orNull(() => workspace.disk.stat(diskPath));
+    if (!stat || !hasStoredStamp(stamp, stat) || workspace.policy.ignoredBy(path, false)) return false;
     this.#visitCount++;
     this.debounce.forget(path);
     return true;
@@ -329,10 +331,10 @@ export class Scanner {
    * @returns whether its entries are to be scanned.
    */
   #visit(row: Row, spelling: string | undefined, isDeep: boolean): boolean {
-    const space = this.#space;
+    const workspace = this.#workspace;
     this.#visitCount++;
-    if (!space.isActive && !row.base) return false;
-    const diskPath = join(space.diskPath(parentOf(row.path)), spelling ?? '');
+    if (!workspace.isActive && !row.base) return false;
+    const diskPath = join(workspace.diskPath(parentOf(row.path)), spelling ?? '');
     let local = spelling === undefined ? null : observe(this.#deps, row, diskPath);
     if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
     if (local?.kind === 'ignored' && !row.base && !row.marks.lost && this.#isInIgnored(row)) local = null;
@@ -345,13 +347,13 @@ export class Scanner {
     }
     this.#store(row, local, spelling);
     if (isOtherFolder(local)) this.#watchMarker(row.path, diskPath);
-    if ((local ?? row.local)?.kind === 'ignored') space.inUse.onIgnoredSeen(row.path, local !== null);
+    if ((local ?? row.local)?.kind === 'ignored') workspace.inUse.onIgnoredSeen(row.path, local !== null);
     return local?.kind === 'directory' && (isDeep || !isIdentical(row.local, local));
   }
 
   /** Watches another folder's directory, which syncs once the user deletes its marker. */
   #watchMarker(path: string, diskPath: string): void {
-    const { disk } = this.#space;
+    const { disk } = this.#workspace;
     orNull(() => disk.watch(diskPath));
     // A deletion just before the watch has no event.
     if (orNull(() => !disk.stat(join(diskPath, PRIVATE_DIRECTORY)))) this.request(path);
@@ -362,24 +364,24 @@ export class Scanner {
    * written.
    */
   #followRename(row: Row, found: Local): void {
-    const space = this.#space;
-    const source = formerRowOf(space, row, found);
+    const workspace = this.#workspace;
+    const source = formerRowOf(workspace, row, found);
     if (!source) return;
-    space.trees.split({ from: source.path, to: row.path, side: 'local', revision: 0 });
-    space.disk.unwatch(space.diskPath(source.path), true);
+    workspace.trees.split({ from: source.path, to: row.path, side: 'local', revision: 0 });
+    workspace.disk.unwatch(workspace.diskPath(source.path), true);
     this.#visit(source, undefined, false);
     // The other entries get rows too, or the scan would miss the plain rows below one that has gone. A base brings its
     // marks later.
-    for (const below of space.trees.irregularBelow(source.path)) {
+    for (const below of workspace.trees.irregularBelow(source.path)) {
       const { path, base, local, marks } = below;
       const arrived = row.path + path.slice(source.path.length);
       // Its own directory may have left in an earlier rename. No scan would reach the row then.
-      const isOrphan = parentOf(path) !== source.path && !space.trees.get(parentOf(arrived)).local;
+      const isOrphan = parentOf(path) !== source.path && !workspace.trees.get(parentOf(arrived)).local;
       if (!local || (local.kind === 'ignored' && !marks.wasIn) || isOrphan) continue;
       const own = base
         ? { spelling: marks.spelling, wasIn: marks.wasIn, withheld: marks.withheld ?? withheldStamp(below) }
         : { ...marks, incoming: undefined };
-      space.trees.update(arrived, { local, marks: own, state: 'dirty' });
+      workspace.trees.update(arrived, { local, marks: own, state: 'dirty' });
     }
   }
 
@@ -388,30 +390,30 @@ export class Scanner {
    * once. The irregular rows below it keep theirs until its path is scanned.
    */
   #forgetOrphans(directory: string): void {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     for (const { path, local } of trees.irregularBelow(directory))
       if (local) this.#store(trees.get(path), null, undefined);
   }
 
   #store(row: Row, local: Local | null, spelling: string | undefined): void {
-    const { trees, policy } = this.#space;
+    const { trees, policy } = this.#workspace;
     const spelled = spelling === leafName(row.path) ? undefined : spelling;
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
-    this.#space.flushes.onChange();
-    this.#space.fullScan.onChanged(row.path);
-    this.#space.exclusions.onReplacing(row, local);
-    if (local) this.#space.waitingEntries.onFound(row, local);
-    else keepMarkIfIgnored(this.#space, row);
+    this.#workspace.flushes.onChange();
+    this.#workspace.fullScan.onChanged(row.path);
+    this.#workspace.exclusions.onReplacing(row, local);
+    if (local) this.#workspace.waitingEntries.onFound(row, local);
+    else keepMarkIfIgnored(this.#workspace, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have reported where it is now.
-    const isStrayGone = row.local?.kind === 'problem' && !local && !this.#space.fullScan.isRunning;
+    const isStrayGone = row.local?.kind === 'problem' && !local && !this.#workspace.fullScan.isRunning;
     if (isStrayGone && !this.isFullScanPending && this.#mayRemoveSoon()) this.request('', true);
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
     const wasFile = row.remote?.kind === 'file' || row.marks.incoming !== undefined;
     const mayBeMoved = wasFile && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
     // A watch shares an old copy again, unless it was purged.
-    const isAsked = policy.mode !== 'send' || this.#space.db.progress.purged !== undefined;
+    const isAsked = policy.mode !== 'send' || this.#workspace.db.progress.purged !== undefined;
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
     const mayBeInstalled = row.marks.rule === undefined && Boolean(row.remote || row.marks.incoming);
     const isPlaced = local?.kind === 'ignored' && !row.base && !mayBeInstalled && !this.#mayBeOld(row);
@@ -426,14 +428,14 @@ export class Scanner {
           placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
-          withheld: this.#space.exclusions.departures.withheldOf(row, local),
+          withheld: this.#workspace.exclusions.departures.withheldOf(row, local),
           ...this.#marksOfConflictCopy(row, local),
           ...markOfMoved(trees, row, local),
-          ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
-          ...this.#space.confirmations.markOfNew({ ...row, local }),
+          ...(!row.base && this.#workspace.db.progress.firstScan !== null && { preexisting: true }),
+          ...this.#workspace.confirmations.markOfNew({ ...row, local }),
         }
       : marksOfMissing(row);
-    const base = renumberedBase(this.#space, { ...row, local });
+    const base = renumberedBase(this.#workspace, { ...row, local });
     trees.update(row.path, { base, local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
   }
 
@@ -442,14 +444,14 @@ export class Scanner {
    * in ticks of some milliseconds, so the directories of one copy or download share theirs.
    */
   #isBornTogether(base: Row['base'], local: Local): true | undefined {
-    const { db, disk } = this.#space;
+    const { db, disk } = this.#workspace;
     if (local.kind !== 'directory' || base?.local.ctime !== local.ctime || local.ctime === NO_BIRTH) return undefined;
     return (base.local.inode !== local.inode && !db.progress.staleIdentities && !disk.mayRenumber) || undefined;
   }
 
   /** Reports whether a removal is blocked, due, or being debounced. */
   #mayRemoveSoon(): boolean {
-    const { trees } = this.#space;
+    const { trees } = this.#workspace;
     if (trees.hasBlockedChange() || trees.has('removing')) return true;
     return [...this.debounce.paths].some((path) => trees.get(path).local?.inode === '');
   }
@@ -462,13 +464,13 @@ export class Scanner {
   #isVanishing(row: Row, local: Local | null): boolean {
     const { path, base, local: before, marks } = row;
     // An entry that waits for confirmation keeps its mark while an editor saves it, or a rename is being scanned.
-    const isWaiting = typeof marks.unapplied === 'object' || this.#space.waitingEntries.isMeanwhile(row);
+    const isWaiting = typeof marks.unapplied === 'object' || this.#workspace.waitingEntries.isMeanwhile(row);
     if (before === null || (base === null && !isWaiting)) return false;
     const isNewDirectory =
       local?.kind === 'directory' &&
       !isIdentical(before, local) &&
       isReplaced({ base, local, marks: { bornTogether: this.#isBornTogether(base, local) } });
-    return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
+    return (local === null || isNewDirectory) && !isReplaced(this.#workspace.trees.get(parentOf(path)));
   }
 
   /**
@@ -477,7 +479,7 @@ export class Scanner {
    * could show it.
    */
   #marksOfConflictCopy({ path, base, local }: Row, found: Local): Marks | undefined {
-    const { policy, trees, exclusions } = this.#space;
+    const { policy, trees, exclusions } = this.#workspace;
     if (base || local) return undefined;
     for (let copy = path; copy !== ''; copy = parentOf(copy)) {
       const original = conflictOriginalOf(copy);
@@ -495,7 +497,7 @@ export class Scanner {
    */
   #isInIgnored({ path }: Row): boolean {
     const parent = parentOf(path);
-    return parent !== '' && this.#space.policy.ignoredBy(parent, true) !== null;
+    return parent !== '' && this.#workspace.policy.ignoredBy(parent, true) !== null;
   }
 
   /**
@@ -503,7 +505,7 @@ export class Scanner {
    * stays there. A first scan finds only what is older than the selection.
    */
   #deselected({ path, base, local: before, marks }: Row, local: Local): Marks['deselected'] {
-    const { policy, db } = this.#space;
+    const { policy, db } = this.#workspace;
     if (policy.mode !== 'two-way' || policy.isSelected(path)) return undefined;
     if (marks.deselected === 'stays') return 'stays';
     if (marks.deselected === 'vanishing' && local.kind === 'unsettled' && local.inode === '') return 'vanishing';
@@ -519,7 +521,7 @@ export class Scanner {
    * in a bundle that a crashed run installed.
    */
   #mayBeOld(row: Row): boolean {
-    const { db, trees } = this.#space;
+    const { db, trees } = this.#workspace;
     if (db.progress.firstScan !== null || (row.local?.kind === 'ignored' && !row.marks.placed)) return true;
     const parent = parentOf(row.path);
     if (parent === '') return false;
@@ -534,10 +536,10 @@ export class Scanner {
    * its descendants keep their last known state.
    */
   #leaveDirectory(row: Row, local: Local | null): void {
-    const { trees, disk } = this.#space;
+    const { trees, disk } = this.#workspace;
     const was = row.local?.kind;
     if (was === 'directory' || was === 'bundle' || isOtherFolder(row.local))
-      disk.unwatch(this.#space.diskPath(row.path));
+      disk.unwatch(this.#workspace.diskPath(row.path));
     const mayHaveChildren = was === 'directory' || was === 'problem' || was === 'unsettled' || was === 'ignored';
     if (!mayHaveChildren || local?.kind === 'unsettled' || local?.kind === 'problem') return;
     if (trees.hasChildren(row.path)) this.#forgetBelow(row.path, local);
@@ -545,13 +547,13 @@ export class Scanner {
 
   /** Clears the local entries below a path. @param local what the disk has at the path itself. */
   #forgetBelow(path: string, local: Local | null): void {
-    const { trees, disk } = this.#space;
+    const { trees, disk } = this.#workspace;
     const below = [...(trees.splitOf(path, 'local') ? trees.irregularBelow(path) : trees.below(path))].reverse();
     for (const child of below) {
       if (child.local?.kind === 'directory' || isOtherFolder(child.local))
-        disk.unwatch(this.#space.diskPath(child.path));
+        disk.unwatch(this.#workspace.diskPath(child.path));
       this.debounce.forget(child.path);
-      this.#space.exclusions.onReplacing(child, null);
+      this.#workspace.exclusions.onReplacing(child, null);
       // Only its mark distinguishes an entry that the group has lost from one that the user of a keeper has made.
       if (local?.kind === 'ignored' && !child.base && mayBeLostCopy(child)) {
         trees.update(child.path, { local, state: 'dirty' });
@@ -570,12 +572,12 @@ export class Scanner {
   }
 
   async #pause(): Promise<void> {
-    const space = this.#space;
-    if (space.trees.changeCount >= this.#checkpointAt) {
-      await space.checkpoint();
-      this.#checkpointAt = space.trees.changeCount + CHANGES_PER_CHECKPOINT;
+    const workspace = this.#workspace;
+    if (workspace.trees.changeCount >= this.#checkpointAt) {
+      await workspace.checkpoint();
+      this.#checkpointAt = workspace.trees.changeCount + CHANGES_PER_CHECKPOINT;
     }
-    await space.pause();
+    await workspace.pause();
   }
 }
 

@@ -10,7 +10,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 /** Detects entries renamed to places that cannot be scanned, so that they are not published as deletions. */
 export class UnscannableEntries {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /** The stats of those entries, by inode and, where inodes may change, by birth time. Read when it is first needed. */
   #stats: Map<string, Stat[]> | null = null;
   /**
@@ -19,8 +19,8 @@ export class UnscannableEntries {
    */
   #hasMoved = false;
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   /**
@@ -40,21 +40,21 @@ export class UnscannableEntries {
   }
 
   #read(): Map<string, Stat[]> {
-    const space = this.#space;
-    const rows = space.trees.isBlocked()
-      ? space.trees.withProblem().filter(({ local }) => local?.kind === 'problem')
+    const workspace = this.#workspace;
+    const rows = workspace.trees.isBlocked()
+      ? workspace.trees.withProblem().filter(({ local }) => local?.kind === 'problem')
       : [];
     const stats = rows.flatMap((row) => this.#statsBelow(row));
-    const born = space.disk.mayRenumber ? stats.filter(({ birth }) => birth !== '' && birth !== NO_BIRTH) : [];
+    const born = workspace.disk.mayRenumber ? stats.filter(({ birth }) => birth !== '' && birth !== NO_BIRTH) : [];
     return new Map([...Map.groupBy(stats, ({ inode }) => inode), ...Map.groupBy(born, ({ birth }) => `born ${birth}`)]);
   }
 
   #statsBelow({ path }: Row): Stat[] {
-    const space = this.#space;
+    const workspace = this.#workspace;
     // A row below such an ancestor only has its last known state.
-    if (ancestorsOf(path, space.trees).some(({ local }) => local?.kind === 'problem')) return [];
-    const isParentThere = (): boolean => space.disk.stat(space.diskPath(parentOf(path)))?.kind === 'directory';
-    const stats = orNull(() => (isParentThere() ? space.disk.statsBelow(space.diskPath(path)) : null)) ?? [];
+    if (ancestorsOf(path, workspace.trees).some(({ local }) => local?.kind === 'problem')) return [];
+    const isParentThere = (): boolean => workspace.disk.stat(workspace.diskPath(parentOf(path)))?.kind === 'directory';
+    const stats = orNull(() => (isParentThere() ? workspace.disk.statsBelow(workspace.diskPath(path)) : null)) ?? [];
     this.#hasMoved ||= stats.length === 0;
     return stats;
   }

@@ -17,13 +17,13 @@ const RSYNC_NAME = /^\..+\.(?![a-z]{6})[A-Za-z0-9]{6}$/s;
  * @throws NodeJS.ErrnoException
  */
 export function isUnfinished(
-  space: Workspace,
+  workspace: Workspace,
   row: Row,
   diskPath: string,
   { size }: Stat,
   isOverdue: boolean,
 ): boolean {
-  const { disk, inUse, record } = space;
+  const { disk, inUse, record } = workspace;
   if (!record.isActive || record.mode === 'receive' || inUse.isAwaited(row.path)) return false;
   if (size === 0 && inUse.isBeingDownloaded(diskPath)) return true;
   const isEmptied = size === 0 && row.base?.local.kind === 'file' && row.base.local.size > 0;

@@ -19,7 +19,7 @@ type Verdict =
   | { readonly outcome: 'pending' | 'refused'; readonly groupId: string };
 
 export class OutgoingMoves {
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   /** The deletions that are held back, by path. Each start reviews them again. */
   readonly #held = new Map<string, Verdict>();
   /** The groups that those wait for. */
@@ -29,8 +29,8 @@ export class OutgoingMoves {
   readonly #unscanned = new Map<string, ReadonlySet<string>>();
   #searchedForMs = 0;
 
-  constructor(space: Workspace) {
-    this.#space = space;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   /** Whether a folder that a deletion waits for has changed since the last `recheck`. */
@@ -46,7 +46,7 @@ export class OutgoingMoves {
     this.#groupIds.add(verdict.groupId);
     this.#checkedVersion = '';
     if (verdict.outcome === 'pending') return 'pending';
-    const { trees, groupId } = this.#space;
+    const { trees, groupId } = this.#workspace;
     const problem = { code: 'NEEDS_ATTENTION', ...because('moved_away', { group: groupId, to: verdict.groupId }) };
     trees.update(row.path, { state: 'problem', problem, marks: { ...row.marks, movedTo: verdict.groupId } });
     return 'refused';
@@ -54,10 +54,10 @@ export class OutgoingMoves {
 
   /** Has the rows reconciled again whose verdict has changed. */
   async recheck(): Promise<void> {
-    const { trees, clock } = this.#space;
+    const { trees, clock } = this.#workspace;
     this.#checkedVersion = this.#version();
     for (const [path, before] of this.#held) {
-      if (clock.isSliceOver()) await this.#space.pause();
+      if (clock.isSliceOver()) await this.#workspace.pause();
       const row = trees.get(path);
       // The guard may have held the deletion while its verdict was pending.
       const isHeld = row.base && !row.local && ['waiting', 'problem', 'held'].includes(row.state);
@@ -69,7 +69,7 @@ export class OutgoingMoves {
   }
 
   #judge(row: Row): Verdict {
-    const { trees, siblings } = this.#space;
+    const { trees, siblings } = this.#workspace;
     const { movedTo, isMoveConfirmed } = row.marks;
     if (isMoveConfirmed || (siblings.length === 0 && !movedTo) || isRenamed(row, trees)) return { outcome: 'publish' };
     const ancestors = ancestorsOf(row.path, trees);
@@ -97,7 +97,7 @@ export class OutgoingMoves {
 
   /** Looks for a missing entry, or for its missing directories, where the other folders do not scan. */
   #judgeUnscanned(entries: readonly Local[]): Verdict {
-    const { siblings, exclusions } = this.#space;
+    const { siblings, exclusions } = this.#workspace;
     const { lastDepartureMs } = exclusions.crossings;
     if (lastDepartureMs !== this.#searchedForMs) this.#unscanned.clear();
     this.#searchedForMs = lastDepartureMs;
@@ -114,11 +114,11 @@ export class OutgoingMoves {
   }
 
   #isBehind(sibling: Sibling): boolean {
-    return sibling.isBehind(this.#space.exclusions.crossings.lastDepartureMs);
+    return sibling.isBehind(this.#workspace.exclusions.crossings.lastDepartureMs);
   }
 
   #version(): string {
-    const awaited = this.#space.siblings.filter(({ groupId }) => this.#groupIds.has(groupId));
+    const awaited = this.#workspace.siblings.filter(({ groupId }) => this.#groupIds.has(groupId));
     return JSON.stringify(awaited.map((sibling) => [sibling.version, this.#isBehind(sibling)]));
   }
 }

@@ -20,41 +20,41 @@ import { identitiesBelow } from './unscanned-entries.ts';
 export class SiblingView implements Sibling {
   readonly folderId: string;
   readonly groupId: string;
-  readonly #space: Workspace;
+  readonly #workspace: Workspace;
   readonly #scanner: Scanner;
   /** The stored rules, for a folder that has not adopted any yet. */
   #storedRules: IgnoreRules | undefined;
 
-  constructor(space: Workspace, scanner: Scanner) {
-    this.folderId = space.record.id;
-    this.groupId = space.groupId;
-    this.#space = space;
+  constructor(workspace: Workspace, scanner: Scanner) {
+    this.folderId = workspace.record.id;
+    this.groupId = workspace.groupId;
+    this.#workspace = workspace;
     this.#scanner = scanner;
   }
 
   get version(): string {
-    const { trees, fullScanCount } = this.#space;
+    const { trees, fullScanCount } = this.#workspace;
     return [trees.changeCount, fullScanCount, this.#isScanning, this.#mayPublish, this.#isWorking].join();
   }
 
   get hasUnpublished(): boolean {
-    const { trees, record } = this.#space;
+    const { trees, record } = this.#workspace;
     return record.mode === 'receive' || [...PENDING, 'problem' as const, 'held' as const].some((one) => trees.has(one));
   }
 
   get undoneMoves(): ReadonlyMap<string, number> {
-    return this.#space.waitingEntries.undoneMoves.own.all;
+    return this.#workspace.waitingEntries.undoneMoves.own.all;
   }
 
   hasHad(entry: Local): boolean {
-    const { trees, exclusions } = this.#space;
+    const { trees, exclusions } = this.#workspace;
     const known = trees.withInode(entry.inode).flatMap(({ base, local }) => [base?.local, local]);
     if (known.some((other) => other && isSameFile(other, entry))) return true;
     return entry.kind === 'directory' && exclusions.crossings.lastPlaceOf(entry) !== undefined;
   }
 
   isBehind(atMs: number): boolean {
-    const { fullScan, fullScanCount } = this.#space;
+    const { fullScan, fullScanCount } = this.#workspace;
     const isStarting = fullScanCount === 0 && !fullScan.isOfNewFolder;
     return this.#isScanning && (isStarting || this.#scanner.oldestRequestMs <= atMs);
   }
@@ -62,29 +62,29 @@ export class SiblingView implements Sibling {
   receptionOf(entry: Local): Reception | null {
     const isIt = ({ local }: Row): boolean =>
       local?.inode === entry.inode && (isSameFile(entry, local) || (local.kind === 'unsettled' && local.birth === ''));
-    const row = this.#isScanning ? this.#space.trees.withInode(entry.inode).find(isIt) : undefined;
+    const row = this.#isScanning ? this.#workspace.trees.withInode(entry.inode).find(isIt) : undefined;
     if (!row) return null;
     if (isSame(row.local, row.remote) || isSame(row.local, row.base?.local)) return 'published';
     return this.#mayPublish && IN_PROGRESS.includes(row.state) ? 'pending' : 'refused';
   }
 
   excludes(entry: Local): boolean {
-    const space = this.#space;
+    const workspace = this.#workspace;
     const path = this.#scanner.excluded.pathOf(entry.inode);
     if (path === undefined || !this.#isScanning) return false;
-    const stat = orNull(() => space.disk.stat(space.diskPath(path)));
+    const stat = orNull(() => workspace.disk.stat(workspace.diskPath(path)));
     return stat !== null && identityKey(stat) === identityKey(entry);
   }
 
   searchUnscanned(): ReadonlySet<string> {
-    const space = this.#space;
-    if (this.#isScanning) return identitiesBelow(space, this.#scanner.excluded.directories());
+    const workspace = this.#workspace;
+    if (this.#isScanning) return identitiesBelow(workspace, this.#scanner.excluded.directories());
     // A former watch, such as one of Downloads, does not look like a group's directory.
-    return identitiesBelow(space, space.isActive || space.hasMarker ? [''] : []);
+    return identitiesBelow(workspace, workspace.isActive || workspace.hasMarker ? [''] : []);
   }
 
   originOf(directory: Local): ReturnType<Sibling['originOf']> {
-    const { privateFiles, crossings } = this.#space.exclusions;
+    const { privateFiles, crossings } = this.#workspace.exclusions;
     const { inode, ctime: birth } = directory;
     const place = privateFiles.table.placeOf({ inode, birth });
     // Without a birth time, the directory might only reuse the inode of a deleted one.
@@ -105,29 +105,29 @@ export class SiblingView implements Sibling {
   }
 
   ruleOf(entry: Stat): string | null {
-    const { exclusions, waitingEntries } = this.#space;
+    const { exclusions, waitingEntries } = this.#workspace;
     const rule = exclusions.privateFiles.waitingRuleOf(entry) ?? exclusions.crossings.ruleOfDirectory(entry);
     return rule ?? (waitingEntries.has(entry) ? MESSAGES.unconfirmedRule : null);
   }
 
   get #rules(): IgnoreRules {
-    const { exclusions, settings, db } = this.#space;
+    const { exclusions, settings, db } = this.#workspace;
     if (exclusions.rules) return exclusions.rules;
     this.#storedRules ??= rulesOf(settings, db.progress.settings ?? { team: false, rules: [] }, db.progress.keptRules);
     return this.#storedRules;
   }
 
   get #isScanning(): boolean {
-    const { isActive, failure, record, db } = this.#space;
+    const { isActive, failure, record, db } = this.#workspace;
     return isActive && !failure && !record.movingFrom && db.progress.settings !== null;
   }
 
   get #isWorking(): boolean {
-    return IN_PROGRESS.some((state) => this.#space.trees.has(state));
+    return IN_PROGRESS.some((state) => this.#workspace.trees.has(state));
   }
 
   get #mayPublish(): boolean {
-    const { record, trackerError } = this.#space;
+    const { record, trackerError } = this.#workspace;
     return !record.isPaused && (!trackerError || isTemporary(trackerError));
   }
 }

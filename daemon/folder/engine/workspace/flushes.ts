@@ -9,7 +9,7 @@ type Written = Pick<Local, 'inode' | 'size' | 'mtime'>;
 
 /** Tracks the files and directories to fsync before the next checkpoint, and those whose fsync has failed. */
 export class Flushes {
-  readonly #space: FolderContext;
+  readonly #workspace: FolderContext;
   readonly #archiveDirectory: string;
   readonly #files = new Set<string>();
   readonly #directories = new Set<string>();
@@ -23,10 +23,10 @@ export class Flushes {
    */
   readonly #failed: Map<string, boolean>;
 
-  constructor(space: FolderContext, archiveDirectory: string) {
-    this.#space = space;
+  constructor(workspace: FolderContext, archiveDirectory: string) {
+    this.#workspace = workspace;
     this.#archiveDirectory = archiveDirectory;
-    this.#failed = new Map(space.db.progress.failedFlushes?.map((key) => [key, false]));
+    this.#failed = new Map(workspace.db.progress.failedFlushes?.map((key) => [key, false]));
   }
 
   /** Records that an event or a scan shows a change. */
@@ -42,7 +42,7 @@ export class Flushes {
     // marker.
     for (let path = parentOf(diskPath); path !== '' && path !== this.#archiveDirectory; path = parentOf(path)) {
       const parent = parentOf(path);
-      if (!this.#directories.has(parent) && !isPlain(this.#space.trees.get(path))) this.#directories.add(parent);
+      if (!this.#directories.has(parent) && !isPlain(this.#workspace.trees.get(path))) this.#directories.add(parent);
     }
   }
 
@@ -51,14 +51,14 @@ export class Flushes {
    * that follow a scan.
    */
   addScanned({ path, local }: Row): void {
-    if (this.#wholeAt !== this.#changeCount) this.add(this.#space.diskPath(path), local?.kind === 'file');
+    if (this.#wholeAt !== this.#changeCount) this.add(this.#workspace.diskPath(path), local?.kind === 'file');
   }
 
   /** Flushes the scheduled files and directories. @throws NodeJS.ErrnoException */
   async run(): Promise<void> {
     if (this.#directories.size === 0) return;
     const changeCount = this.#changeCount;
-    await this.#space.disk.flush(this.#files, this.#directories, {
+    await this.#workspace.disk.flush(this.#files, this.#directories, {
       onWhole: () => {
         this.#wholeAt = changeCount;
       },
@@ -96,7 +96,7 @@ export class Flushes {
   }
 
   #storeFailures(): void {
-    const { progress } = this.#space.db;
+    const { progress } = this.#workspace.db;
     if (this.#failed.size > 0) progress.failedFlushes = [...this.#failed.keys()];
     else delete progress.failedFlushes;
   }

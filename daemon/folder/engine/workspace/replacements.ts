@@ -17,9 +17,9 @@ import type { Workspace } from './workspace.ts';
  * Records the group's entries that this row shows as replaced on the disk. Call it before the row's local entry becomes
  * its base.
  */
-export function noteIfReplaced(space: Workspace, row: Row): void {
-  if (row.remote?.id && isReplaced(space, row)) note(space, row.remote.id);
-  for (const { remote } of overwrittenBy(space, row)) note(space, remote!.id);
+export function noteIfReplaced(workspace: Workspace, row: Row): void {
+  if (row.remote?.id && isReplaced(workspace, row)) note(workspace, row.remote.id);
+  for (const { remote } of overwrittenBy(workspace, row)) note(workspace, remote!.id);
 }
 
 /**
@@ -40,12 +40,12 @@ function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
  * Records the replacements of the row's entry and its ancestors. Call it when a step for this row is queued for a
  * commit.
  */
-export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep): void {
-  for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
+export function noteReplacedAbove(workspace: Workspace, row: Row, step: PublishStep): void {
+  for (const level of [...ancestorsOf(row.path, workspace.trees), row]) noteIfReplaced(workspace, level);
   // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would
   // follow it.
   const isDoubtful = step.op === 'move' && row.local!.kind === 'directory' && row.local!.ctime === NO_BIRTH;
-  if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
+  if (isDoubtful) note(workspace, workspace.trees.get(step.from).remote!.id);
 }
 
 /**
@@ -53,14 +53,14 @@ export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep)
  * stay.
  */
 export async function reportingReplaced(
-  space: Workspace,
+  workspace: Workspace,
   ids: readonly number[],
   send: () => Promise<CommitResult>,
 ): Promise<CommitResult> {
-  const added = new Set(ids.filter((id) => !space.db.progress.replaced?.includes(id)));
-  for (const id of added) note(space, id);
+  const added = new Set(ids.filter((id) => !workspace.db.progress.replaced?.includes(id)));
+  for (const id of added) note(workspace, id);
   const result = await send();
-  const { progress } = space.db;
+  const { progress } = workspace.db;
   if (result.outcome !== 'applied' && progress.replaced) {
     progress.replaced = progress.replaced.filter((id) => !added.has(id));
     if (progress.replaced.length === 0) delete progress.replaced;
@@ -93,10 +93,10 @@ export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Wor
  * move would not find the directory again. A bundle's base gets it too: a limit may delay its unpacking until another
  * inode counts as a replacement again.
  */
-export function renumberedBase(space: Workspace, row: Row): Row['base'] {
+export function renumberedBase(workspace: Workspace, row: Row): Row['base'] {
   const { base, local, remote } = row;
-  if (!space.db.progress.staleIdentities || !base || local?.kind !== 'directory') return base;
-  if (base.local.kind === 'bundle' && remote?.kind === 'bundle' && !isReplaced(space, row))
+  if (!workspace.db.progress.staleIdentities || !base || local?.kind !== 'directory') return base;
+  if (base.local.kind === 'bundle' && remote?.kind === 'bundle' && !isReplaced(workspace, row))
     return { ...base, local: { ...base.local, inode: local.inode, birth: local.ctime } };
   if (remote || base.local.kind !== 'directory') return base;
   const isSameBirth = base.local.ctime === local.ctime && local.ctime !== NO_BIRTH;
@@ -109,24 +109,24 @@ export function hasBirths(disk: Disk): boolean {
   return root !== null && root.birth !== root.ctime;
 }
 
-function isReplaced(space: Workspace, row: Row): boolean {
+function isReplaced(workspace: Workspace, row: Row): boolean {
   const { local, base } = row;
   const before = base?.local;
-  const { staleIdentities } = space.db.progress;
+  const { staleIdentities } = workspace.db.progress;
   // Only its birth time can distinguish an entry from another one then.
-  if (staleIdentities && before && local && (birthOf(before) === birthOf(local) || !hasBirths(space.disk)))
+  if (staleIdentities && before && local && (birthOf(before) === birthOf(local) || !hasBirths(workspace.disk)))
     return false;
   if (local?.kind === 'file') {
     // Programs save by renaming a new file onto the old one.
     if (!before || isSameFile(before, local)) return false;
-    return formerRows(space, row).some(({ path }) => !isTemporaryName(leafName(path)));
+    return formerRows(workspace, row).some(({ path }) => !isTemporaryName(leafName(path)));
   }
   if (local?.kind !== 'directory') return false;
   // An undo has made the file that replaced the group's directory the base.
   if (row.marks.outdated && before?.kind === 'file' && row.remote!.kind === 'directory') return true;
   const isKnown = (before?.kind === 'directory' || before?.kind === 'bundle') && before.inode !== '';
-  if (isKnown && isSameDirectory(space.disk, before, local)) return false;
-  return (isKnown && staleIdentities !== 'copied') || formerRows(space, row).length > 0;
+  if (isKnown && isSameDirectory(workspace.disk, before, local)) return false;
+  return (isKnown && staleIdentities !== 'copied') || formerRows(workspace, row).length > 0;
 }
 
 function isSameDirectory(disk: Disk, before: Local, now: Local): boolean {
