@@ -21,8 +21,8 @@ import { compareShare, findChangedFile, readTreeIndex } from '../../../storage/d
 import { TreeSource } from '../../../storage/disk/tree/tree-source.ts';
 import type { Shares } from '../registry.ts';
 import type { PieceChecker } from './check-pieces.ts';
-import { nearbyFiles } from './nearby-files.ts';
 import { type Candidate, isSearchDue, rankCandidates, type SearchState } from './search-plan.ts';
+import { SharedWalks } from './shared-walks.ts';
 
 /** The most candidate directories with matching names and sizes. Even two are rare. */
 const TREES_MAX = 4;
@@ -40,6 +40,7 @@ export interface FinderDeps {
 export class MovedShareFinder {
   readonly #deps: FinderDeps;
   readonly #searches = new Map<string, SearchState>();
+  readonly #walks = new SharedWalks();
   readonly #waiting = new Set<string>();
   /** Moved directories by their old path. Their other files are probably at the same new location. */
   readonly #movedTo = new Map<string, string>();
@@ -72,7 +73,14 @@ export class MovedShareFinder {
     if (!hasChanged && !isSearchDue(state, nowMs)) return;
     this.#searches.set(key, { attempts: hasChanged ? 1 : (state?.attempts ?? 0) + 1, lastAtMs: nowMs, problem });
     this.#waiting.add(key);
-    const search = this.#work.then(() => this.#search(record, problem)).finally(() => this.#waiting.delete(key));
+
+    const number = this.#walks.register();
+    const search = this.#work
+      .then(() => this.#search(record, problem, number))
+      .finally(() => {
+        this.#waiting.delete(key);
+        this.#walks.finish(number);
+      });
     this.#work = search.catch((error: unknown) => {
       if (this.#closing.signal.aborted) return;
       this.#deps.log.warn({ err: error, file: record.fileName }, 'a search for a lost file ended early');
@@ -99,7 +107,7 @@ export class MovedShareFinder {
     await this.#work;
   }
 
-  async #search(record: ShareRecord, problem: 'missing' | 'changed'): Promise<void> {
+  async #search(record: ShareRecord, problem: 'missing' | 'changed', number: number): Promise<void> {
     const { shares, log } = this.#deps;
     if (this.#closing.signal.aborted || !(await shares.checkFile(record))) return;
     if (shares.folders.owns(record.groupId, record.path)) return;
@@ -112,7 +120,7 @@ export class MovedShareFinder {
     // Touched, or written anew with the same content.
     const atOldPlace = problem === 'changed' ? await candidateAt(record.path) : null;
     if (atOldPlace) inSight.push(atOldPlace);
-    for await (const candidate of this.#candidatesFor(record)) {
+    for await (const candidate of this.#candidatesFor(record, number)) {
       if (this.#closing.signal.aborted) return;
       if (shares.folders.owns(record.groupId, candidate.path)) continue;
       if (await isMoved(candidate, record)) {
@@ -142,11 +150,11 @@ export class MovedShareFinder {
     }
   }
 
-  async *#candidatesFor({ path }: ShareRecord): AsyncGenerator<Candidate> {
+  async *#candidatesFor({ path, tree, sizeBytes }: ShareRecord, search: number): AsyncGenerator<Candidate> {
     const moved = this.#movedTo.get(dirname(path));
     const likely = moved === undefined ? null : await candidateAt(join(moved, basename(path)));
     if (likely) yield likely;
-    yield* nearbyFiles(path);
+    yield* this.#walks.near(path, tree ? 'directory' : sizeBytes, search, this.#closing.signal);
   }
 
   /** Searches these directories, nearest first, but prefers those with the share's name. */

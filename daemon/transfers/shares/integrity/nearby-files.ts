@@ -53,7 +53,7 @@ async function* below(root: string, seen: Set<string>, budget: { entries: number
 }
 
 /** Returns the directory itself or, if it is gone too, its nearest existing ancestor. */
-async function nearestDirectory(path: string): Promise<string> {
+export async function nearestDirectory(path: string): Promise<string> {
   for (let at = path; ; at = dirname(at)) {
     const stats = await lstat(at).catch(() => null);
     if (stats?.isDirectory() || at === dirname(at)) return at;
