@@ -51,6 +51,11 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'params.name': "The snapshot's name",
   'params.file_name': 'The path in the group, with `∕` (U+2215) for each `/`',
   'params.umask': "The umask for new files and directories. Default: the daemon's",
+  'create_user.similar': 'Another account, whose name differs only in case',
+  'login.requests': 'How many requests to join wait for this user',
+  'list_members.everyone_edits': "Every member may replace, restore and remove the group's files",
+  'list_members.is_team': 'The group was created with `team`',
+  'list_members.was_stored': 'The server no longer stores the group, but may still have its directory',
   'login.params.otp': "The authenticator app's code, or a recovery code",
   'create_group.params.team': 'Every member may edit, and the server stores the group',
   'create_group.params.display_name': 'The name that people see',
@@ -104,7 +109,7 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'download_snapshot.params.update': 'As [`--update`](downloads.md)',
   'download_snapshot.params.force': 'As [`--force`](downloads.md)',
   'download_snapshot.params.exclude': 'Patterns to leave out, in the syntax of `.gitignore`',
-  'event.rate': 'In bytes per second',
+  'event.state': '',
   'event.reason': 'Why nothing arrives; null while data flows',
 
   'create_link.params.path': 'The path in the group; empty for the whole group',
@@ -114,6 +119,8 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'create_link.params.files_max': 'The most files that an upload link takes; otherwise 0',
   'create_link.params.bytes_max': 'The most bytes that an upload link takes; otherwise 0',
   'create_link.params.password': 'What visitors must type',
+  'list_links.may_link': 'This user may make links',
+  'list_links.may_live': 'The trackers can make live links',
   'list_links.params.check':
     "Find the files of fixed links that no computer has. `quick` checks a link's first entries",
 };

@@ -9,7 +9,10 @@ import { loadAllCommands } from '../../cli/help/command-table.ts';
 import { AUDIT_DETAILS, AUDIT_TYPES } from '../../cli/reference/audit-meanings.ts';
 import { fieldsOf } from '../../cli/reference/fields.ts';
 import { meaningKeyOf } from '../../cli/reference/meanings.ts';
+import { ownerOf, PARTS } from '../../cli/reference/method-meanings.ts';
 import { DETAILS } from '../../cluster/state/rules/cluster/audit.ts';
+import { type PublicMethod, publicApi } from '../../codec/control/public-api.ts';
+import type { Method } from '../../codec/wire/rpc.ts';
 import { PROJECT } from '../harness/program.ts';
 import { answerBlocks } from './json-page.ts';
 
@@ -38,6 +41,18 @@ test('each field has a meaning in answer-meanings.ts, or is listed there as need
   const unexplained = tables.flatMap(({ owner, fields }) =>
     fields.filter(({ path }) => meaningKeyOf(owner, path) === undefined).map(({ path }) => `${owner}.${path}`),
   );
+  assert.equal(unexplained, []);
+});
+
+test('each field of a public method has a meaning, or is listed in method-meanings.ts as needing none', () => {
+  const unexplained: string[] = [];
+  for (const [name, method] of Object.entries<Method>(publicApi)) {
+    for (const part of PARTS.filter((part) => part in method)) {
+      const owner = ownerOf(name as PublicMethod, part);
+      for (const { path } of fieldsOf(owner, method[part]!))
+        if (meaningKeyOf(owner, path) === undefined) unexplained.push(`${owner}.${path}`);
+    }
+  }
   assert.equal(unexplained, []);
 });
 
