@@ -41,12 +41,14 @@ COPY --from=build /src/cli/bin ./cli/bin
 COPY --from=build /src/daemon/bin ./daemon/bin
 COPY --from=build /src/cluster/bin ./cluster/bin
 COPY --from=build /src/codec/bin ./codec/bin
+# /data has a file, because Docker resets an empty volume's owner for each new container, which would undo a chown.
 RUN ln -s /app/cli/bin/mt.cjs /usr/local/bin/mt \
  && ln -s /app/cli/bin/mt-healthcheck.cjs /usr/local/bin/mt-healthcheck \
  && ln -s /app/daemon/bin/mt-peerd.cjs /usr/local/bin/mt-peerd \
  && ln -s /app/cluster/bin/mt-trackerd.cjs /usr/local/bin/mt-trackerd \
  && mkdir -p /data /key /config /run/mini-torrent \
- && chown 1000:1000 /data /key /config /run/mini-torrent \
+ && touch /data/.keep \
+ && chown -R 1000:1000 /data /key /config /run/mini-torrent \
  && chmod 700 /data /key /run/mini-torrent
 USER 1000:1000
 VOLUME /data
