@@ -122,12 +122,22 @@ const LONG = files(
   'sim/keeper/keepers',
   'soak/cluster/plant',
 );
+/** The tests of docs/deploy that run containers. */
+const DEPLOYMENTS = [
+  'deploy/keepers',
+  'deploy/kubernetes',
+  'deploy/prometheus',
+  'deploy/server-image',
+  'deploy/traefik',
+];
 /**
  * CI has no time for these, so they run before a release and after a change to their subject: other ways to install,
  * Windows, routers, scale and the tuning of transfers. A test that guards against a loss or a leak does not belong
  * here.
  */
 const RELEASE = files(
+  ...DEPLOYMENTS,
+  'deploy/alert-rules',
   'e2e/programs/desktop-journey',
   'e2e/programs/from-checkout',
   'e2e/programs/git-install',
@@ -204,6 +214,8 @@ export const ALONE = files(
   'e2e/programs/desktop-journey',
   // It rebuilds dist/, which invalidates the code caches that another file checks.
   'build',
+  // Their networks have fixed addresses, and Chromium aborts its requests when a network appears.
+  ...DEPLOYMENTS,
   // It runs whole gates.
   'set-ups/set-ups',
 );
@@ -227,6 +239,7 @@ export const LONGEST = files(
  * they never run again.
  */
 const PROGRAMS = files(
+  ...DEPLOYMENTS,
   'cli/commands/commands',
   'cli/commands/sync',
   'cli/desktop/web/server',

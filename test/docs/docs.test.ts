@@ -57,6 +57,7 @@ test('every page and heading that the source names exists', () => {
       '*.{md,ts,yaml}',
       'Dockerfile',
       '.github/**/*.yml',
+      'docs/deploy/**/*.yaml',
       '{cli,cluster,codec,daemon,test}/**/*.{ts,tsx,cjs,md,service,sh,sql}',
     ],
     { cwd: PROJECT, exclude: ['**/node_modules', 'test/fixtures'] },

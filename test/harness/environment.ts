@@ -19,7 +19,7 @@ const TOOLS = 'npm_config_.* NODE_EXTRA_CA_CERTS SSL_CERT_.* DOCKER_.* TESTCONTA
 /** What a developer may set to control a test. */
 const TEST_OPTIONS = `CASE CHAOS_SEEDS? FLIPS HISTORIES KEEP_PACKAGES LOG REQUESTS ROUNDS RUNS SAVES SCHEDULES SEEDS?
   SHOTS? UPDATE MT_AS_MACOS MT_BROWSER MT_BUDGETS MT_ENGINE_STATE MT_IMAGE MT_KEEP MT_NODE_ARGS MT_ONE_LOOPBACK
-  MT_REQUIRE_ENGINE MT_S3_TOOLS MT_TEST_.* MT_TRACKERD MT_VERBOSE`;
+  MT_DEPLOY_TOOLS MT_REQUIRE_ENGINE MT_S3_TOOLS MT_TEST_.* MT_TRACKERD MT_VERBOSE`;
 
 /** Returns the environment of a test file, whose home is the given empty directory. */
 export function testEnvironment(home: string): NodeJS.ProcessEnv {
