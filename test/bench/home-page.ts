@@ -12,7 +12,7 @@ import { browseReads } from '../../codec/tracker/browse-rpc.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { searchGroups } from '../../daemon/folder/browse/search.ts';
 import { TestFolder } from '../cluster/state/folder.ts';
-import { ok, World } from '../cluster/state/world.ts';
+import { ok, StateWorld } from '../cluster/state/world.ts';
 
 const HOME_MS_MAX = 300;
 const RUNS = 5;
@@ -25,8 +25,8 @@ const { values } = parseArgs({
 const groupIds = Array.from({ length: Number(values.groups) }, (_, at) => `group-${at}`);
 const filesPerGroup = Math.ceil(Number(values.files) / groupIds.length);
 
-function buildFirm(): World {
-  const world = World.ofToday().people('ann');
+function buildFirm(): StateWorld {
+  const world = StateWorld.ofToday().people('ann');
   const pathAt = (at: number): string => `clients/${Math.floor(at / 50)}/${WORDS[at % WORDS.length]} ${at}.pdf`;
   const folders = groupIds.map((group_id) => {
     ok(world.run('ann', 'create_group', { group_id, team: true }));

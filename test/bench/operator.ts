@@ -14,7 +14,7 @@ import {
 import { planRemoval, planSuspension } from '../../cluster/state/queries/offboarding.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { TestFolder } from '../cluster/state/folder.ts';
-import { fingerprintOf, ok, START_MS, secretHashOf, World } from '../cluster/state/world.ts';
+import { fingerprintOf, ok, START_MS, StateWorld, secretHashOf } from '../cluster/state/world.ts';
 
 const STALL_MS_MAX = 100;
 const GROUPS_PER_PERSON = 5;
@@ -34,8 +34,8 @@ const rowCount = Number(values.rows);
 const personAt = (at: number): string => `person-${at % personCount}`;
 const groupAt = (at: number): string => `group-${at % groupCount}`;
 
-function buildFirm(): World {
-  const world = World.ofToday().people('ops', ...Array.from({ length: personCount }, (_, at) => personAt(at)));
+function buildFirm(): StateWorld {
+  const world = StateWorld.ofToday().people('ops', ...Array.from({ length: personCount }, (_, at) => personAt(at)));
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
   for (let at = 0; at < groupCount; at++) {
     const group_id = groupAt(at);
@@ -61,7 +61,7 @@ function buildFirm(): World {
 }
 
 /** Written directly, since a million commands would take minutes. */
-function addAuditRows({ state }: World): void {
+function addAuditRows({ state }: StateWorld): void {
   const row = { elapsed: 0, log_index: 0, type: 'downloaded', address: '192.0.2.7', user: '', tally: '', count: 0 };
   for (let first = 0; first < rowCount; first += ROWS_PER_CHANGE) {
     state.change(noManifests, () => {

@@ -11,16 +11,16 @@ import type { ConnectionOwner, PeerConnection } from '../../daemon/network/peer/
 import { dial } from '../../daemon/network/peer/dial.ts';
 import { budget } from '../harness/budget.ts';
 import { until } from '../harness/until.ts';
-import { GROUP, type TestDaemon, World } from './data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from './data-plane-world.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const LINKS = 500;
 /** Dialled at once: strangers of one address are limited. */
 const AT_ONCE = 50;
-const test = suite<{ world: World }>('data plane, many');
+const test = suite<{ world: DataPlaneWorld }>('data plane, many');
 test.before.each((context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
 });
 test.after.each(({ world }) => world.close());
 
@@ -60,7 +60,7 @@ class Taker implements ConnectionOwner {
 }
 
 async function enter(
-  world: World,
+  world: DataPlaneWorld,
   seeder: TestDaemon,
   number: number,
 ): Promise<{ link: PeerConnection; taker: Taker }> {

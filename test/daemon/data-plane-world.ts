@@ -39,7 +39,7 @@ interface KnownFile {
   readonly holders: Map<string, { complete: boolean }>;
 }
 
-export class World {
+export class DataPlaneWorld {
   readonly dir = mkdtempSync(join(tmpdir(), 'mt-data-plane-'));
   readonly clusterKey: KeyObject = generateKeyPairSync('ed25519').privateKey;
   readonly files = new Map<string, KnownFile>();

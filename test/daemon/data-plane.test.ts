@@ -8,12 +8,12 @@ import { encodeTree } from '../../codec/content/tree.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { manifestOf } from '../harness/files.ts';
 import { until } from '../harness/until.ts';
-import { GROUP, World } from './data-plane-world.ts';
+import { DataPlaneWorld, GROUP } from './data-plane-world.ts';
 
 const MiB = 1024 * 1024;
-const test = suite<{ world: World }>('data plane');
+const test = suite<{ world: DataPlaneWorld }>('data plane');
 test.before.each((context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
 });
 test.after.each(({ world }) => world.close());
 

@@ -15,7 +15,7 @@ import type { ServableShare } from '../../daemon/storage/database/share-table.ts
 import { Sha1StateCache } from '../../daemon/storage/disk/sha1-state-cache.ts';
 import type { FetchContext } from '../../daemon/transfers/fetch/context.ts';
 import { manifestOf } from '../harness/files.ts';
-import { GROUP, type World } from './data-plane-world.ts';
+import { type DataPlaneWorld, GROUP } from './data-plane-world.ts';
 import { TestFolder } from './test-folder.ts';
 
 /** What a daemon is started with; a restart takes the same again. */
@@ -36,9 +36,9 @@ export class TestDaemon {
   address!: Address;
   session: string | null;
   #db!: Sqlite;
-  readonly #world: World;
+  readonly #world: DataPlaneWorld;
 
-  constructor(world: World, user: string, identity: TlsIdentity, dir: string) {
+  constructor(world: DataPlaneWorld, user: string, identity: TlsIdentity, dir: string) {
     this.#world = world;
     this.user = user;
     this.identity = identity;

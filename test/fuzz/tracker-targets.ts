@@ -21,7 +21,7 @@ import { decodeRows, encodeRows } from '../../codec/wire/byte-rows.ts';
 import { manifestOf, TestFolder } from '../cluster/state/folder.ts';
 import { releasedSnapshotOf } from '../cluster/state/released-form.ts';
 import { checkTree } from '../cluster/state/tree-invariants.ts';
-import { closeState, emptyState, restoreFrom, snapshotOf, World } from '../cluster/state/world.ts';
+import { closeState, emptyState, restoreFrom, StateWorld, snapshotOf } from '../cluster/state/world.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 
@@ -96,7 +96,7 @@ const log: Target = {
 
 /** A group with every kind of tree record, and a commit with every kind of step that would be applied to it. */
 const tree = (() => {
-  const world = World.ofToday().people('ann', 'bob').group('g', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob').group('g', 'ann', 'bob');
   const ann = new TestFolder(world, 'ann');
   ann.commit(['d/a', 'd/b', 'c', 'e', '.gone'].map((path) => ann.put(path)));
   ann.commit([ann.link('l', 'c'), ann.remove('.gone')]);
@@ -143,13 +143,13 @@ const pack: Target = {
 
 const sha256 = (bytes: Uint8Array): Uint8Array => createHash('sha256').update(bytes).digest();
 const snapshotChunks = (() => {
-  const world = new World().people('ann', 'bob').group('lab', 'ann', 'bob');
+  const world = new StateWorld().people('ann', 'bob').group('lab', 'ann', 'bob');
   world.share('ann', 'lab', 'f');
   world.beginDownload('bob', 'lab', 'f');
   return releasedSnapshotOf(world.state);
 })();
 const treeChunks = (() => {
-  const world = World.ofToday(3).people('ann').group('g', 'ann');
+  const world = StateWorld.ofToday(3).people('ann').group('g', 'ann');
   const ann = new TestFolder(world, 'ann');
   ann.commit(['d/a', 'c', '.gone'].map((path) => ann.put(path)));
   ann.commit([ann.link('l', 'c'), ann.remove('.gone')]);

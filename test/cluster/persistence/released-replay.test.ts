@@ -16,7 +16,7 @@ import { batchesOf } from '../publisher.ts';
 import { TestFolder } from '../state/folder.ts';
 import { RandomLog } from '../state/random-log.ts';
 import { releasedHashOf } from '../state/released-form.ts';
-import { closeState, World } from '../state/world.ts';
+import { closeState, StateWorld } from '../state/world.ts';
 
 const SEEDS = Number(process.env.SEEDS ?? 2);
 /** Beyond 8,192, rules 3 forget events. Beyond 100,000 they forget versions, and beyond 500,000 spans: SAVES=520000. */
@@ -36,7 +36,7 @@ async function eventsBy(bin: string, dataDir: string): Promise<object[]> {
 }
 
 /** @returns a data directory with the world's log. */
-function stored({ log }: World, name: string): string {
+function stored({ log }: StateWorld, name: string): string {
   const dataDir = join(dir, name);
   mkdirSync(dataDir);
   const store = new TrackerDatabase(dataDir, 1, 'f'.repeat(32));
@@ -59,7 +59,7 @@ function stored({ log }: World, name: string): string {
 }
 
 /** With the latest release that has this form of the hash, since the hash covers the wording of stored refusals. */
-async function compareStates(world: World, dataDir: string): Promise<void> {
+async function compareStates(world: StateWorld, dataDir: string): Promise<void> {
   const replayBy = async (bin: string) => JSON.parse(await output(bin, 'replay', '--data-dir', dataDir));
   const isOldForm = world.state.version <= 3;
   const { index, state_hash } = await replayBy(isOldForm ? programs[2]! : programs.at(-1)!);
@@ -90,7 +90,7 @@ for (const [position, version] of RELEASES.entries()) {
 
   if (newest !== 3) continue;
   test(`${version}: the limits by count`, async () => {
-    const world = World.ofToday(newest).people('ann').group('g', 'ann');
+    const world = StateWorld.ofToday(newest).people('ann').group('g', 'ann');
     const ann = new TestFolder(world, 'ann');
     const fileCount = Math.ceil(SAVES / 3_000) * 100;
     for (const batch of batchesOf(0, SAVES, Math.min(fileCount, 1_000))) {

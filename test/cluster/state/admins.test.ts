@@ -8,7 +8,7 @@ import { changes } from '../../../cluster/state/queries/tree-queries.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { TestFolder } from './folder.ts';
 import { asOperator } from './operator.ts';
-import { ALL, ok, refused, secretHashOf, World } from './world.ts';
+import { ALL, ok, refused, StateWorld, secretHashOf } from './world.ts';
 
 const G = { group_id: 'g' };
 const OLD = 'aaaaaaaaaaaa';
@@ -16,20 +16,20 @@ const NEW = 'bbbbbbbbbbbb';
 const test = suite('cluster/state admins');
 
 /** ann owns the group, and bob is an admin where the rules have them. */
-function team(rules?: number): World {
-  const world = World.ofToday(rules).people('ann', 'bob', 'cat', 'dan').group('g', 'ann', 'bob', 'cat');
+function team(rules?: number): StateWorld {
+  const world = StateWorld.ofToday(rules).people('ann', 'bob', 'cat', 'dan').group('g', 'ann', 'bob', 'cat');
   world.run('ann', 'make_admin', { ...G, user_id: 'bob' });
   return world;
 }
 
-function invite(world: World, maker: string, invitation_id: string, more: { reader?: true } = {}): void {
+function invite(world: StateWorld, maker: string, invitation_id: string, more: { reader?: true } = {}): void {
   const terms = { secret_hash: secretHashOf('s'), uses: 10, life_ms: HOUR_MS };
   ok(world.run(maker, 'invite', { ...G, invitation_id, ...terms, ...more }));
 }
 
-const accept = (world: World, user: string, invitation_id: string) =>
+const accept = (world: StateWorld, user: string, invitation_id: string) =>
   world.run(user, 'accept_invitation', { invitation_id, secret_hash: secretHashOf('s') });
-const invitationsFor = (world: World, user: string) =>
+const invitationsFor = (world: StateWorld, user: string) =>
   listInvitations(world.state, world.actor(user), { ...G, ...ALL }, world.state.elapsed);
 
 test("an admin changes the settings, and others' files, locks and snapshots", () => {
@@ -49,7 +49,7 @@ test("an admin changes the settings, and others' files, locks and snapshots", ()
 });
 
 test('a refusal names the admins where they have the right, also while the group has none', () => {
-  const world = World.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   const publisher = new TestFolder(world, 'bob');
   publisher.commit([publisher.put('a')]);
   ok(world.run('bob', 'create_snapshot', { ...G, name: 's' }));

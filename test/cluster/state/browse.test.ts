@@ -4,12 +4,12 @@ import * as assert from 'uvu/assert';
 import { browse, RANKED_PER_CALL } from '../../../cluster/state/queries/browse-queries.ts';
 import { type EntryQuery, sortKeyOf } from '../../../codec/entry-order.ts';
 import { TestFolder } from './folder.ts';
-import { World } from './world.ts';
+import { StateWorld } from './world.ts';
 
 const test = suite('cluster/state browse');
 
 const NUMBERED = Array.from({ length: 250 }, (_, index) => `many/${index}.txt`);
-const world = World.ofToday().people('ann', 'bob').group('g', 'ann');
+const world = StateWorld.ofToday().people('ann', 'bob').group('g', 'ann');
 const folder = new TestFolder(world, 'ann');
 folder.commit(['a/b/Größe.txt', 'a.txt', 'a b', 'a0', 'Étude.md', ...NUMBERED].map((path) => folder.put(path)));
 
@@ -55,7 +55,7 @@ test('a search does not count what was removed', () => {
 });
 
 test('a directory too large for one call is ranked in ranges, and each entry in exactly one', () => {
-  const large = World.ofToday().people('ann').group('g', 'ann');
+  const large = StateWorld.ofToday().people('ann').group('g', 'ann');
   const maker = new TestFolder(large, 'ann');
   const paths = Array.from({ length: RANKED_PER_CALL + 2 }, (_, index) => `d/${100_000 + index}`);
   for (let at = 0; at < paths.length; at += 1_000)

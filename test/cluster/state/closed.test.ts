@@ -2,13 +2,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInvitationExhausted } from '../../../cluster/state/access/open-invitations.ts';
-import { ok, passwordOf, refused, tokenOf, World } from './world.ts';
+import { ok, passwordOf, refused, StateWorld, tokenOf } from './world.ts';
 
 const test = suite('cluster/state closed');
 const WEEK_MS = 7 * 86_400_000;
 
 test("an operator's account needs no invitation, may be added twice, and replaces no other", () => {
-  const world = World.ofToday();
+  const world = StateWorld.ofToday();
   ok(world.runCluster('set_limits', { groups_per_user: 9, files_per_user: 9, by_invitation: true }));
   refused(world.createUser('ann'), 'FORBIDDEN');
   for (let n = 0; n < 2; n++) ok(world.runCluster('add_user', { user_id: 'ann', password: passwordOf('first') }));
@@ -18,7 +18,7 @@ test("an operator's account needs no invitation, may be added twice, and replace
 
 test('a removal says whether it was from the last group, since rules 6', () => {
   const answers = (version: number) => {
-    const world = World.ofToday(version).people('ann', 'bob').group('a', 'ann', 'bob').group('b', 'ann', 'bob');
+    const world = StateWorld.ofToday(version).people('ann', 'bob').group('a', 'ann', 'bob').group('b', 'ann', 'bob');
     const replies = ['a', 'b'].map((group_id) => world.run('ann', 'remove_member', { group_id, user_id: 'bob' }).reply);
     world.restart();
     return replies.map((reply) => reply.ok && reply.result);
@@ -29,7 +29,7 @@ test('a removal says whether it was from the last group, since rules 6', () => {
 
 test('an invitation keeps its date over the upgrade and a month without commands', () => {
   for (const version of [5, 6]) {
-    const world = World.ofToday(version).people('ann');
+    const world = StateWorld.ofToday(version).people('ann');
     const invitation_id = tokenOf('invitation').slice(0, 12);
     ok(
       world.run('ann', 'invite', {

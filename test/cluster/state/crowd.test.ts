@@ -17,7 +17,7 @@ import { checkFolder } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
 import { type Holdings, hashOf, TestFolder } from './folder.ts';
 import { checkTree, rowsOf } from './tree-invariants.ts';
-import { hashHex, ok, restoreFrom, snapshotOf, World } from './world.ts';
+import { hashHex, ok, restoreFrom, StateWorld, snapshotOf } from './world.ts';
 
 const test = suite('cluster/state crowd');
 const G = { group_id: 'g' };
@@ -25,7 +25,7 @@ const TWINS = JOB_ROWS_PER_COMMAND + 50;
 
 function team(size: number, version?: number) {
   const names = Array.from({ length: size }, (_, at) => `user${at}`);
-  const world = World.ofToday(version).people(...names);
+  const world = StateWorld.ofToday(version).people(...names);
   world.group('g', names[0]!, ...names.slice(1));
   ok(world.run(names[0]!, 'allow_edits', { ...G, everyone: true }));
   const folders = names.map((name) => new TestFolder(world, name));
@@ -34,7 +34,7 @@ function team(size: number, version?: number) {
 }
 
 /** A leader whose clock the test sets. */
-function leaderOf(world: World) {
+function leaderOf(world: StateWorld) {
   const batches = new ReportBatches(
     () => world.state,
     () => 0,
@@ -45,7 +45,12 @@ function leaderOf(world: World) {
   };
 }
 
-function reportOf(world: World, folder: TestFolder, holdings: Holdings, more: Partial<Commit['folder']> = {}): Command {
+function reportOf(
+  world: StateWorld,
+  folder: TestFolder,
+  holdings: Holdings,
+  more: Partial<Commit['folder']> = {},
+): Command {
   folder.pull();
   const params = folder.params([], holdings);
   folder.token++;
@@ -92,7 +97,7 @@ test('each report in an entry is applied once and checked by itself', () => {
 });
 
 test('waiting reports enter the log before a member leaves, and before any other change of the group', () => {
-  const cases: Record<string, (world: World, folder: TestFolder) => Command> = {
+  const cases: Record<string, (world: StateWorld, folder: TestFolder) => Command> = {
     leave: (world) => world.next('user1', 'leave_group', G),
     logout: (world) => world.next('user1', 'logout', {}),
     eviction: (world, folder) => reportOf(world, folder, { evict: [['a', 1]] }),
@@ -173,7 +178,7 @@ function twins(before?: string, version?: number) {
   return { world, ann, bob, carol, census };
 }
 
-function evicts(world: World, folder: TestFolder, by: TestFolder): boolean {
+function evicts(world: StateWorld, folder: TestFolder, by: TestFolder): boolean {
   const proof = { asked_at: world.index, confirmers: [world.actor(by.daemon).fingerprint!] };
   const commit = { ...folder.params([]), proof, evict: [{ hash: hashOf('same'), others: 1, by: [0] }] };
   const { reply } = ok(world.run(folder.daemon, 'commit', payloadOfCommit(commit)));

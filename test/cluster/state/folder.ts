@@ -1,12 +1,12 @@
 // A synced folder as the trackers see it: makes steps against the revisions that the change feed shows, and commits
-// them to a World.
+// them to a StateWorld.
 import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
 import { changes, checkPast } from '../../../cluster/state/queries/tree-queries.ts';
 import { listVersions } from '../../../cluster/state/queries/version-queries.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Change, Commit, CommitResult, CommitStep, FolderMode } from '../../../codec/tracker/tree-rpc.ts';
-import { contentOf, ok, sha256, tokenOf, type World } from './world.ts';
+import { contentOf, ok, type StateWorld, sha256, tokenOf } from './world.ts';
 
 export const MTIME_MS = 1_600_000_000_000;
 
@@ -29,7 +29,7 @@ export interface Holdings {
 }
 
 export class TestFolder {
-  readonly #world: World;
+  readonly #world: StateWorld;
   readonly daemon: string;
   readonly group_id: string;
   id = tokenOf('folder');
@@ -39,7 +39,7 @@ export class TestFolder {
   readonly tree = new Map<string, Change>();
   since = 0;
 
-  constructor(world: World, daemon: string, group_id = 'g') {
+  constructor(world: StateWorld, daemon: string, group_id = 'g') {
     this.#world = world;
     this.daemon = daemon;
     this.group_id = group_id;

@@ -28,7 +28,7 @@ import { HOUR_MS } from '../../../codec/time.ts';
 import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
-import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, tokenOf, World } from './world.ts';
+import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, StateWorld, secretHashOf, tokenOf } from './world.ts';
 
 const test = suite('cluster/state gateway');
 const G = { group_id: 'g' };
@@ -36,7 +36,7 @@ const ADDRESS = { host: '192.0.2.1', port: 18_443 };
 const HOLDER = { fingerprint: fingerprintOf('gateway'), address: ADDRESS };
 
 function team() {
-  const world = World.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
   const ann = new TestFolder(world, 'ann');
@@ -44,7 +44,7 @@ function team() {
   return { world, ann };
 }
 
-function logIn(world: World, user_id: string, key: string, visitor = '198.51.100.1') {
+function logIn(world: StateWorld, user_id: string, key: string, visitor = '198.51.100.1') {
   const actor = { fingerprint: fingerprintOf(key), session: tokenOf(`browser ${key} ${world.index}`) };
   const applied = world.run('gateway', 'login', {
     user_id,
@@ -57,7 +57,7 @@ function logIn(world: World, user_id: string, key: string, visitor = '198.51.100
   return { applied, actor };
 }
 
-function makeLink(world: World, maker: string, secret: string, more: Partial<Payloads['create_link']> = {}) {
+function makeLink(world: StateWorld, maker: string, secret: string, more: Partial<Payloads['create_link']> = {}) {
   return world.run(maker, 'create_link', {
     ...G,
     path: 'pub',
@@ -72,7 +72,7 @@ function makeLink(world: World, maker: string, secret: string, more: Partial<Pay
   });
 }
 
-const linkOf = (world: World, secret: string) =>
+const linkOf = (world: StateWorld, secret: string) =>
   requireLink(world.state, toHex(secretHashOf(secret)), world.state.elapsed);
 const idOf = (secret: string) => toHex(secretHashOf(secret)).slice(0, 12);
 
@@ -86,9 +86,9 @@ function codeOf(query: () => unknown): string {
   }
 }
 
-const upload = (world: World, user: string, path: string, text: string, expect = 0) =>
+const upload = (world: StateWorld, user: string, path: string, text: string, expect = 0) =>
   world.run(user, 'upload', { ...G, path, expect, mtime_ms: 1, holder: HOLDER, ...realContentOf(text) });
-const send = (world: World, secret: string, name: string, text = name) =>
+const send = (world: StateWorld, secret: string, name: string, text = name) =>
   world.run('gateway', 'link_upload', {
     secret_hash: secretHashOf(secret),
     name,
@@ -278,7 +278,7 @@ test('a link to the newest reaches no version from before it, and no directory t
 });
 
 test('a link ends for good when it is revoked, expires, or its maker loses the right', () => {
-  const endings: Record<string, (world: World) => unknown> = {
+  const endings: Record<string, (world: StateWorld) => unknown> = {
     revoked: (world) => ok(world.run('ann', 'revoke_link', { ...G, link_id: idOf('s') })),
     expired: (world) => world.passHours(2),
     reader: (world) => {
@@ -550,7 +550,7 @@ test("a retired spool's copies return with its user's next upload, and it can cl
 });
 
 test("a leaver's uploads pass to the owner's spool, which learns only of what it holds", () => {
-  const endings: Record<string, (world: World) => unknown> = {
+  const endings: Record<string, (world: StateWorld) => unknown> = {
     left: (world) => ok(world.run('bob', 'leave_group', G)),
     removed: (world) => ok(world.run('ann', 'remove_member', { ...G, user_id: 'bob' })),
     // The group's owner holds it, suspended, until she decides.
@@ -633,7 +633,7 @@ test('a link that follows its path ends when the path is deleted or moved away, 
     fixed: { path: 'pub/a', mode: 'fixed' },
   } as const;
   const all = Object.keys(links);
-  const cases: [string, (ann: TestFolder, world: World) => unknown, string[]][] = [
+  const cases: [string, (ann: TestFolder, world: StateWorld) => unknown, string[]][] = [
     ['edited', (ann) => ann.commit([ann.put('pub/a', 'v2'), ann.remove('pub/sub/b')]), all],
     [
       'saved by a rename',

@@ -1,4 +1,4 @@
-// The daemon's rewind and restore, against a World.
+// The daemon's rewind and restore, against a StateWorld.
 import { listDifferences, resolveMoment } from '../../../cluster/state/queries/timeline-queries.ts';
 import { listDeleted } from '../../../cluster/state/queries/trash.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -6,9 +6,9 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Revert } from '../../../codec/tracker/rewind-rpc.ts';
 import type { RestoreTrackers } from '../../../daemon/folder/rewind/restore.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../../daemon/folder/rewind/rewind.ts';
-import { ok, type World } from './world.ts';
+import { ok, type StateWorld } from './world.ts';
 
-export function trackersOf(world: World, daemon: string, group_id = 'g'): RewindTrackers & RestoreTrackers {
+export function trackersOf(world: StateWorld, daemon: string, group_id = 'g'): RewindTrackers & RestoreTrackers {
   return {
     resolve: async (moment) => resolveMoment(world.state, world.actor(daemon), { group_id, moment }),
     differences: async (scope) => listDifferences(world.state, world.actor(daemon), { group_id, ...scope }),
@@ -24,7 +24,7 @@ export function trackersOf(world: World, daemon: string, group_id = 'g'): Rewind
 
 /** @param batches receives what is sent. */
 export function rewindIn(
-  world: World,
+  world: StateWorld,
   daemon: string,
   request: Pick<RewindRequest, 'to'> & Partial<RewindRequest>,
   batches: Revert[][] = [],

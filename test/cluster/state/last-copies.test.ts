@@ -11,14 +11,14 @@ import { lastCopiesCondition } from '../../../codec/tracker/last-copies.ts';
 import { endMembership } from '../../../daemon/control/accounts/leaving.ts';
 import { collectOnlyCopies } from '../../../daemon/control/base/only-copies.ts';
 import { TestFolder } from './folder.ts';
-import { fingerprintOf, ok, refused, World } from './world.ts';
+import { fingerprintOf, ok, refused, StateWorld } from './world.ts';
 
 const test = suite('cluster/state last copies');
 const G = { group_id: 'g' };
 
 /** Bob has two computers. */
 function team(version = 5) {
-  const world = World.ofToday(version);
+  const world = StateWorld.ofToday(version);
   world.people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   ok(world.login('bob', 'desk'));
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
@@ -27,7 +27,7 @@ function team(version = 5) {
 }
 
 /** Read in pages of one file. */
-function named(world: World, caller: string, computer: string | null): string[] {
+function named(world: StateWorld, caller: string, computer: string | null): string[] {
   const leavers = { ...G, user_id: 'bob', fingerprint: computer && fingerprintOf(computer), limit: 1 };
   const paths: string[] = [];
   for (let after: string | null = null; ; ) {
@@ -38,7 +38,7 @@ function named(world: World, caller: string, computer: string | null): string[] 
   }
 }
 
-function changesIn(world: World): string[] {
+function changesIn(world: StateWorld): string[] {
   const { events } = history(world.state, world.actor('ann'), { ...G, file_name: null, after: null, limit: 100 });
   const later = events.slice(events.findIndex(({ type }) => type === 'left') + 1);
   return later.map(({ type, user_id, file_name, version }) => `${user_id} ${type} ${file_name} v${version}`);
@@ -62,8 +62,9 @@ test("a member's last copies include those on two of the member's computers, and
 
 test('a member does not leave with more last copies than were listed', () => {
   const leave = [
-    (world: World, last_copies: number) => world.run('ann', 'remove_member', { ...G, user_id: 'bob', last_copies }),
-    (world: World, last_copies: number) => world.run('bob', 'leave_group', { ...G, last_copies }),
+    (world: StateWorld, last_copies: number) =>
+      world.run('ann', 'remove_member', { ...G, user_id: 'bob', last_copies }),
+    (world: StateWorld, last_copies: number) => world.run('bob', 'leave_group', { ...G, last_copies }),
   ];
   for (const send of leave) {
     const { world, ann, bob } = team();

@@ -15,7 +15,7 @@ import { rulesNeeded, since } from '../../../codec/tracker/since.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
 import { acceptedBy } from './accepted.ts';
 import { EXAMPLES } from './examples.ts';
-import { hashHex, passwordOf, World } from './world.ts';
+import { hashHex, passwordOf, StateWorld } from './world.ts';
 
 const FILE = new URL('testdata/accepted.txt', import.meta.url);
 const test = suite('cluster/state gate');
@@ -82,8 +82,8 @@ test('the gate refuses what would stop a tracker', () => {
 });
 
 test('a malformed entry is a refusal that changes nothing', () => {
-  const world = World.ofToday().people('ann');
-  const twin = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
+  const twin = StateWorld.ofToday().people('ann');
   const command = world.command('ann', 'create_user', { user_id: 'bob', password: passwordOf('bob') }, 0, 0);
   const { applied } = applyEntry(world.state, world.index + 1, encodeCommand({ ...command, at: world.at + 1000 }));
   assert.is(applied.reply.ok || applied.reply.error.code, 'PROTOCOL');

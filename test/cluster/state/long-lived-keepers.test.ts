@@ -5,20 +5,20 @@ import { KEEPERS_PER_MEMBER_MAX, SESSIONS_PER_USER_MAX } from '../../../cluster/
 import { changes } from '../../../cluster/state/queries/tree-queries.ts';
 import { safety } from '../../harness/safety.ts';
 import { TestFolder } from './folder.ts';
-import { fingerprintOf, hashHex, ok, refused, World } from './world.ts';
+import { fingerprintOf, hashHex, ok, refused, StateWorld } from './world.ts';
 
 const test = suite('cluster/state long-lived keepers');
 const G = { group_id: 'g' };
 
-function team(rules?: number): { world: World; ann: TestFolder } {
-  const world = World.ofToday(rules).people('ann', 'node').group('g', 'ann', 'node');
+function team(rules?: number): { world: StateWorld; ann: TestFolder } {
+  const world = StateWorld.ofToday(rules).people('ann', 'node').group('g', 'ann', 'node');
   const ann = new TestFolder(world, 'ann');
   ann.commit([ann.put('data')]);
   return { world, ann };
 }
 
 /** Logs in from a new disk, keeps the group, and disappears unless it stays online. */
-function runJob(world: World, name: string, hold = ['data'], staysOnline = false): TestFolder {
+function runJob(world: StateWorld, name: string, hold = ['data'], staysOnline = false): TestFolder {
   world.at += 60_000;
   ok(world.login('node', name));
   const folder = Object.assign(new TestFolder(world, name), { mode: 'receive' });
@@ -28,7 +28,7 @@ function runJob(world: World, name: string, hold = ['data'], staysOnline = false
   return folder;
 }
 
-function isKeeper({ state }: World, name: string): boolean {
+function isKeeper({ state }: StateWorld, name: string): boolean {
   return state.keepers.items().some(({ daemon }) => daemon.fingerprint === fingerprintOf(name));
 }
 
@@ -65,7 +65,7 @@ test('no only copy is dropped, and a dropped keeper is told to declare its copie
 });
 
 test("a keeper stays if the only other copy of a file is a guest's", () => {
-  const world = World.ofToday().people('ann', 'node', 'gil').group('g', 'ann', 'node', 'gil');
+  const world = StateWorld.ofToday().people('ann', 'node', 'gil').group('g', 'ann', 'node', 'gil');
   ok(world.runCluster('set_guest', { user_id: 'gil', on: true }));
   const guest = new TestFolder(world, 'gil');
   guest.commit([guest.put('report')]);

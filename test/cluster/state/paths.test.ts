@@ -6,12 +6,12 @@ import { findEntry, listDirectory, listHolders } from '../../../cluster/state/qu
 import { parentOf } from '../../../codec/group-path.ts';
 import { fc } from '../../harness/fast-check.ts';
 import { hashOf, TestFolder } from './folder.ts';
-import { World } from './world.ts';
+import { StateWorld } from './world.ts';
 
 const test = suite('cluster/state paths');
 
 function scene() {
-  const world = World.ofToday().people('ann', 'bob', 'eve').group('g', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'eve').group('g', 'ann', 'bob');
   const find = (path: string, revision: number | null = null, user = 'bob') =>
     findEntry(world.state, world.actor(user), { group_id: 'g', path, revision }).entry;
   const pages = (path: string, revision: number | null = null, user = 'bob') => {

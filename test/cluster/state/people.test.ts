@@ -6,7 +6,18 @@ import { listGroups, listInvitations, listMembers } from '../../../cluster/state
 import { HOUR_MS } from '../../../codec/time.ts';
 import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import { TestFolder } from './folder.ts';
-import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, START_MS, secretHashOf, told, World } from './world.ts';
+import {
+  ALL,
+  fingerprintOf,
+  hashHex,
+  ok,
+  passwordOf,
+  refused,
+  START_MS,
+  StateWorld,
+  secretHashOf,
+  told,
+} from './world.ts';
 
 const test = suite('cluster/state people');
 const ID = 'aaaaaaaaaaaa';
@@ -15,27 +26,27 @@ const user = (id: string): NameSubject => ({ kind: 'user', id });
 const group = (id: string): NameSubject => ({ kind: 'group', id });
 
 /** ann owns g (with bob and cat), h and i. dan and eve are in no group. */
-function firm(by_invitation = true): World {
-  const world = World.ofToday().people('ann', 'bob', 'cat', 'dan', 'eve');
+function firm(by_invitation = true): StateWorld {
+  const world = StateWorld.ofToday().people('ann', 'bob', 'cat', 'dan', 'eve');
   world.group('g', 'ann', 'bob', 'cat').group('h', 'ann').group('i', 'ann');
   const limits = { groups_per_user: 9, files_per_user: 99, metadata_per_user: 999_000 };
   ok(world.runCluster('set_limits', { ...limits, by_invitation }));
   return world;
 }
 
-function restart(world: World): void {
+function restart(world: StateWorld): void {
   const before = hashHex(world.state);
   world.restart();
   assert.is(hashHex(world.state), before);
 }
 
-const add = (world: World, by: string, group_id: string, user_id: string, role = 'member') =>
+const add = (world: StateWorld, by: string, group_id: string, user_id: string, role = 'member') =>
   world.run(by, 'add_member', { group_id, user_id, role: role as 'member' });
-const ownGroups = (world: World, id: string) => listOwnGroups(world.state, world.actor(id), ALL).groups;
-const ownGroup = (world: World, id: string, groupId: string) =>
+const ownGroups = (world: StateWorld, id: string) => listOwnGroups(world.state, world.actor(id), ALL).groups;
+const ownGroup = (world: StateWorld, id: string, groupId: string) =>
   ownGroups(world, id).find(({ group_id }) => group_id === groupId)!;
-const idsOf = (world: World, id: string) => ownGroups(world, id).map(({ group_id }) => group_id);
-const invite = (world: World, by: string, group_id: string, ...further: string[]) =>
+const idsOf = (world: StateWorld, id: string) => ownGroups(world, id).map(({ group_id }) => group_id);
+const invite = (world: StateWorld, by: string, group_id: string, ...further: string[]) =>
   world.run(by, 'invite', {
     invitation_id: ID,
     secret_hash: secretHashOf('s'),
@@ -44,12 +55,13 @@ const invite = (world: World, by: string, group_id: string, ...further: string[]
     uses: 2,
     life_ms: HOUR_MS,
   });
-const accept = (world: World, id: string) =>
+const accept = (world: StateWorld, id: string) =>
   world.run(id, 'accept_invitation', { invitation_id: ID, secret_hash: secretHashOf('s') });
-const setName = (world: World, by: string, of: NameSubject, display_name: string | null) =>
+const setName = (world: StateWorld, by: string, of: NameSubject, display_name: string | null) =>
   world.run(by, 'set_display_name', { of, display_name });
-const nameOf = (world: World, of: NameSubject) => findDisplayName(world.state, world.actor('ann'), { of }).display_name;
-const retire = (world: World, group_id: string, user_id: string) =>
+const nameOf = (world: StateWorld, of: NameSubject) =>
+  findDisplayName(world.state, world.actor('ann'), { of }).display_name;
+const retire = (world: StateWorld, group_id: string, user_id: string) =>
   ok(world.run('ann', 'retire_computer', { group_id, user_id, fingerprint: fingerprintOf(user_id) }));
 
 test('the owner and admins add an account, which learns who did it', () => {
@@ -131,9 +143,9 @@ test('one use of an invitation joins all of its groups, and changes no existing 
 
 test('an invitation ends when its maker loses any of its groups', () => {
   for (const lose of [
-    (world: World) => world.run('ann', 'leave_group', { group_id: 'h' }),
-    (world: World) => world.run('ann', 'transfer_ownership', { group_id: 'g', user_id: 'bob' }),
-    (world: World) => world.runCluster('remove_group', { group_id: 'h' }),
+    (world: StateWorld) => world.run('ann', 'leave_group', { group_id: 'h' }),
+    (world: StateWorld) => world.run('ann', 'transfer_ownership', { group_id: 'g', user_id: 'bob' }),
+    (world: StateWorld) => world.runCluster('remove_group', { group_id: 'h' }),
   ]) {
     const world = firm();
     ok(invite(world, 'ann', 'i', 'g', 'h'));

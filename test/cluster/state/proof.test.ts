@@ -8,13 +8,13 @@ import { changes, checkContents, listDevices } from '../../../cluster/state/quer
 import type { Commit, CommitResult, Cursor, FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import { stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
-import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
+import { hashHex, ok, refused, restoreFrom, StateWorld, snapshotOf } from './world.ts';
 
 const test = suite('cluster/state proof');
 const G = { group_id: 'g' };
 
 function team(version = 4) {
-  const world = new World();
+  const world = new StateWorld();
   world.runCluster('upgrade', { version });
   world.people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
   ok(world.run('alice', 'allow_edits', { ...G, everyone: true }));
@@ -22,7 +22,7 @@ function team(version = 4) {
   return { world, alice, bob, carol };
 }
 
-function attempt(world: World, folder: TestFolder, more: Partial<Commit>, state: FolderState = 'up_to_date') {
+function attempt(world: StateWorld, folder: TestFolder, more: Partial<Commit>, state: FolderState = 'up_to_date') {
   const params = folder.params([]);
   const commit = { ...params, folder: { ...params.folder, state }, ...more };
   const applied = world.run(folder.daemon, 'commit', payloadOfCommit(commit));
@@ -32,7 +32,7 @@ function attempt(world: World, folder: TestFolder, more: Partial<Commit>, state:
 
 /** @returns whether the log lets the copy go. */
 function evicts(
-  world: World,
+  world: StateWorld,
   folder: TestFolder,
   text: string,
   by: TestFolder[],
@@ -44,11 +44,11 @@ function evicts(
   return (reply as { result: CommitResult & { outcome: 'applied' } }).result.kept.length === 0;
 }
 
-function feed(world: World, cursor?: Cursor) {
+function feed(world: StateWorld, cursor?: Cursor) {
   return changes(world.state, world.actor('alice'), { ...G, since: 0, after: null, cursor });
 }
 
-function cursorOf(world: World): Cursor {
+function cursorOf(world: StateWorld): Cursor {
   const { revision, revision_at } = feed(world);
   return { revision, at: revision_at! };
 }
@@ -133,7 +133,7 @@ test('the online holders of contents are located, with a version that opens a li
   assert.equal([locate().copies, shown()], [[1, 2, 0], ['bob 1 b']]);
 });
 
-function confirmersOf(world: World, text: string): string[] {
+function confirmersOf(world: StateWorld, text: string): string[] {
   const { holders } = locateHolders(world.state, world.actor('alice'), { ...G, hashes: [hashOf(text)] });
   return holders.map(({ peer, items }) => `${peer.user_id}${items.length > 0 ? '' : ' (archive)'}`);
 }

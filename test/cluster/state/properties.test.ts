@@ -22,9 +22,9 @@ import {
   hashHex,
   passwordOf,
   restoreFrom,
+  StateWorld,
   secretHashOf,
   snapshotOf,
-  World,
 } from './world.ts';
 
 const RUNS = Number(process.env.RUNS ?? 100);
@@ -70,7 +70,7 @@ const OPENING: readonly Step[] = ['0', '1', '2'].flatMap((n) => {
 });
 const steps = fc.array(step, { maxLength: 120, size: 'max' }).map((tail) => [...OPENING, ...tail]);
 
-function runStep(world: World, step: Step): Applied {
+function runStep(world: StateWorld, step: Step): Applied {
   const { type, daemon, user, group, file, content, invitation: invitation_id, secret, uses } = step;
   const group_id = group;
   const file_name = file;
@@ -280,7 +280,7 @@ const test = suite('cluster/state properties');
 test('agrees with the dumb model after every command', () => {
   fc.assert(
     fc.property(steps, fc.constantFrom(2, 3, 4), (all, rules) => {
-      const world = new World();
+      const world = new StateWorld();
       world.runCluster('upgrade', { version: rules });
       const model = new Model(rules);
       for (const one of all) {
@@ -299,7 +299,7 @@ test('agrees with the dumb model after every command', () => {
 test('a snapshot gives back the same content, derived data and behaviour; a replay the same hash', () => {
   fc.assert(
     fc.property(steps, fc.nat(120), (all, cut) => {
-      const world = World.ofToday();
+      const world = StateWorld.ofToday();
       for (const one of all.slice(0, cut)) runStep(world, one);
       const chunks = snapshotOf(world.state);
       const twin = restoreFrom(chunks);
@@ -326,7 +326,7 @@ test('a snapshot gives back the same content, derived data and behaviour; a repl
 test('a repeated request changes nothing but the use of its client', () => {
   fc.assert(
     fc.property(steps, (all) => {
-      const world = World.ofToday();
+      const world = StateWorld.ofToday();
       for (const one of all) {
         const first = runStep(world, one);
         const command = decodeCommand(world.log.at(-1)!);
@@ -345,7 +345,7 @@ test('a repeated request changes nothing but the use of its client', () => {
 test('two states with different content have different hashes', () => {
   fc.assert(
     fc.property(steps, (all) => {
-      const world = World.ofToday();
+      const world = StateWorld.ofToday();
       const seen = new Map<string, string>();
       for (const one of all) {
         runStep(world, one);

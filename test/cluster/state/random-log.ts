@@ -8,7 +8,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { CommitStep } from '../../../codec/tracker/tree-rpc.ts';
 import { Prng } from '../../sim/cluster/prng.ts';
 import { hashOf, manifestOf, realContentOf } from './folder.ts';
-import { fingerprintOf, tokenOf, World } from './world.ts';
+import { fingerprintOf, StateWorld, tokenOf } from './world.ts';
 
 /** Each user has a daemon of that name; `ann` has a second one. `dan` has no folder. */
 const DAEMONS = ['ann', 'ann 2', 'bob', 'cat', 'dan'];
@@ -17,14 +17,14 @@ const TEXTS = ['1', '2', '3', '4', '5', '6', '7', '8'];
 const userOf = (daemon: string) => daemon.split(' ')[0]!;
 
 export class RandomLog {
-  readonly world: World;
+  readonly world: StateWorld;
   readonly random: Prng;
   /** The kinds of commands and steps that were accepted. */
   readonly seen = new Set<string>();
   /** The share of commands that are commits, under rules 3 and later. */
   commitShare = 0.55;
 
-  constructor(seed: number, world = new World()) {
+  constructor(seed: number, world = new StateWorld()) {
     this.world = world;
     this.random = new Prng(seed);
     world.people('ann', 'bob', 'cat', 'dan').login('ann', 'ann 2');

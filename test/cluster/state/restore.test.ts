@@ -6,12 +6,12 @@ import { listDeleted, restoreDirectory } from '../../../daemon/folder/rewind/res
 import { hashOf, TestFolder } from './folder.ts';
 import { rewindIn, trackersOf } from './group-trackers.ts';
 import { checkTree } from './tree-invariants.ts';
-import { World } from './world.ts';
+import { StateWorld } from './world.ts';
 
 const test = suite('cluster/state restore');
 
 function setUp(rules?: number) {
-  const world = World.ofToday(rules).people('alice', 'bob').group('g', 'alice', 'bob');
+  const world = StateWorld.ofToday(rules).people('alice', 'bob').group('g', 'alice', 'bob');
   const alice = new TestFolder(world, 'alice');
   const bob = new TestFolder(world, 'bob');
   const paths = () => alice.picture().map((line) => line.replace(/ v\d+$/, ''));

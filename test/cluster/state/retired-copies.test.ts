@@ -5,7 +5,7 @@ import { lastCopiesOf } from '../../../cluster/state/queries/computer-queries.ts
 import { safety } from '../../harness/safety.ts';
 import { hashOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
-import { ok, refused, World } from './world.ts';
+import { ok, refused, StateWorld } from './world.ts';
 
 const test = suite('cluster/state retired copies');
 const G = { group_id: 'g' };
@@ -13,7 +13,7 @@ const BOB = { user_id: 'bob' };
 
 /** Ann has version 1 of `video`. Only Bob has version 2, and only Cat has `notes`. */
 function team(rules?: number) {
-  const world = World.ofToday(rules).people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
+  const world = StateWorld.ofToday(rules).people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   const [ann, bob, cat] = ['ann', 'bob', 'cat'].map((name) => new TestFolder(world, name));
   ann.commit([ann.put('video', 'first')]);

@@ -7,12 +7,12 @@ import { REVERTS_MAX, type Revert } from '../../../codec/tracker/rewind-rpc.ts';
 import { COMMIT_BYTES_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { rewindIn } from './group-trackers.ts';
-import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
+import { hashHex, ok, refused, restoreFrom, StateWorld, snapshotOf } from './world.ts';
 
 const G = { group_id: 'g' };
 
 function setUp() {
-  const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
+  const world = StateWorld.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
   const batches: Revert[][] = [];
   const run = (user: string, request: Parameters<typeof rewindIn>[2]) => rewindIn(world, user, request, batches);
   return { world, run, batches, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };

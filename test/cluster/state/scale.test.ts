@@ -17,7 +17,7 @@ import { RULES_VERSION } from '../../../codec/versions.ts';
 import { budget } from '../../harness/budget.ts';
 import { MTIME_MS, manifestOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
-import { contentOf, hashHex, ok, World } from './world.ts';
+import { contentOf, hashHex, ok, StateWorld } from './world.ts';
 
 const FILES = 6_000;
 const BATCH = 500;
@@ -86,7 +86,7 @@ const put = (path: string, text: string, expect = 0): CommitStep => {
 
 function large() {
   const meter = new Meter();
-  const world = new World();
+  const world = new StateWorld();
   world.state = createState(meter);
   world.runCluster('upgrade', { version: RULES_VERSION });
   world.people('alice', 'bob').group('g', 'alice', 'bob');

@@ -12,13 +12,23 @@ import { SEED } from '../../harness/seed.ts';
 import { Prng } from '../../sim/cluster/prng.ts';
 import { converted, releasedSnapshotOf } from './released-form.ts';
 import { listedIn } from './rows.ts';
-import { closeState, contentOf, emptyState, hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
+import {
+  closeState,
+  contentOf,
+  emptyState,
+  hashHex,
+  ok,
+  refused,
+  restoreFrom,
+  StateWorld,
+  snapshotOf,
+} from './world.ts';
 
 const test = suite('cluster/state snapshot');
 
 /** Every table has rows, some many. */
-function busy(files = 3000, rules?: number): World {
-  const world = World.ofToday(rules).people('alice', 'bob', 'carol').group('g', 'alice', 'bob');
+function busy(files = 3000, rules?: number): StateWorld {
+  const world = StateWorld.ofToday(rules).people('alice', 'bob', 'carol').group('g', 'alice', 'bob');
   ok(world.run('carol', 'join_group', { group_id: 'g' }));
   for (let i = 0; i < files; i++) {
     ok(world.share('alice', 'g', `file ${i} ${'ä'.repeat(i % 40)}`, `content ${i}`));
@@ -149,7 +159,7 @@ test('every flipped byte, lost, repeated or swapped chunk of a released snapshot
 
 test('what an error says is no part of the state: two releases may word it in two ways', () => {
   const said = (version: number, message: string) => {
-    const { state } = (version === 1 ? new World() : World.ofToday()).people('alice');
+    const { state } = (version === 1 ? new StateWorld() : StateWorld.ofToday()).people('alice');
     const [client] = state.clients.values();
     const reply = { ok: false, error: { code: 'GROUP_EXISTS', message } };
     state.addReply(new StoredReply(client!, 99, JSON.stringify(reply)));

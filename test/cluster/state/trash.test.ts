@@ -4,12 +4,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { deletedRowsUnder, directoriesWithDeleted, listDeleted } from '../../../cluster/state/queries/trash.ts';
 import { TestFolder } from './folder.ts';
-import { World } from './world.ts';
+import { StateWorld } from './world.ts';
 
 const test = suite('cluster/state trash');
 
 function setUp(directoryCount: number) {
-  const world = World.ofToday().people('ann').group('g', 'ann');
+  const world = StateWorld.ofToday().people('ann').group('g', 'ann');
   const ann = new TestFolder(world, 'ann');
   const paths = Array.from({ length: directoryCount }, (_, at) => `d${at}/f`);
   // The second version is history, and nothing deleted.
@@ -18,7 +18,7 @@ function setUp(directoryCount: number) {
 }
 
 /** The deleted paths, and the queries for rows that finding them took. */
-function list(world: World): { paths: string[]; queryCount: number } {
+function list(world: StateWorld): { paths: string[]; queryCount: number } {
   world.restart();
   const { entries } = world.state;
   const select = entries.select.bind(entries);

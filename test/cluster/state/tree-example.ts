@@ -1,9 +1,9 @@
 // The log from which testdata/tree-log.txt was made: data of rules 2, the upgrade, and every kind of step and holding.
 import { realContentOf, TestFolder } from './folder.ts';
-import { ok, World } from './world.ts';
+import { ok, StateWorld } from './world.ts';
 
 export function treeLog(): Uint8Array[] {
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob');
   const group_id = 'g';
   const publish = (file_name: string, text: string) =>
     ok(world.run('alice', 'replace_file', { group_id, file_name, ...realContentOf(text), replaces: null }));

@@ -13,7 +13,7 @@ import type { Change, CommitStep } from '../../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { contentsOf, shareCountOf } from './rows.ts';
 import { checkTree } from './tree-invariants.ts';
-import { hashHex, restoreFrom, sha256, snapshotOf, World } from './world.ts';
+import { hashHex, restoreFrom, StateWorld, sha256, snapshotOf } from './world.ts';
 
 const OPTIONS = { numRuns: Number(process.env.RUNS ?? 150), seed: Number(process.env.SEED ?? 1) };
 const USERS = ['alice', 'bob', 'carol'];
@@ -105,7 +105,7 @@ function naiveStep(tree: Naive, one: CommitStep, user: string, mayEditAll: boole
 }
 
 class Run {
-  readonly world = new World().people(...USERS);
+  readonly world = new StateWorld().people(...USERS);
   readonly folders = USERS.map((user) => new TestFolder(this.world, user));
   readonly seen = new Set<string>();
 
@@ -190,7 +190,7 @@ class Run {
 }
 
 /** Everything that a refused commit must leave alone. */
-function hashesOf({ state }: World): unknown {
+function hashesOf({ state }: StateWorld): unknown {
   const { tree } = state.groups.get('g')!;
   const records = [...(tree ? [tree] : []), ...state.folders.items()].map((record) => record.row());
   return [shareCountOf(state), state.keepers.size, records, state.storage.tables.map(({ digest }) => digest)];

@@ -97,7 +97,7 @@ type ClusterCommand =
 /** What a secret is to the log. */
 export const secretHashOf = (secret: string) => bytesOf(`secret ${secret}`, 32);
 
-export class World {
+export class StateWorld {
   state = emptyState();
   index = 0;
   at = START_MS;
@@ -201,8 +201,8 @@ export class World {
   }
 
   /** Follows the newest rules from the start, or those that are named. */
-  static ofToday(version = RULES_VERSION): World {
-    const world = new World();
+  static ofToday(version = RULES_VERSION): StateWorld {
+    const world = new StateWorld();
     world.runCluster('upgrade', { version });
     return world;
   }

@@ -5,7 +5,7 @@ import Database, { type Statement } from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { TestFolder } from './folder.ts';
-import { ok, World } from './world.ts';
+import { ok, StateWorld } from './world.ts';
 
 const test = suite('cluster/state write costs');
 const WRITE_COUNT = 100;
@@ -18,7 +18,7 @@ function sizeOf(value: unknown): number {
 }
 
 /** Asserts the average costs of a write. Its bytes are those of the values that it stores. */
-function assertCosts(world: World, write: (index: number) => void, budget: Costs): void {
+function assertCosts(world: StateWorld, write: (index: number) => void, budget: Costs): void {
   const { state } = world;
   write(WRITE_COUNT);
   state.save();
@@ -45,14 +45,14 @@ function assertCosts(world: World, write: (index: number) => void, budget: Costs
 }
 
 test('create_group reads no row, and keeps its budget', () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   ok(world.runCluster('set_limits', { groups_per_user: 999, files_per_user: 999 }));
   const create = (index: number) => ok(world.run('ann', 'create_group', { group_id: `group-${index}` }));
   assertCosts(world, create, { statements: 3.2, rowsRead: 0.1, rowsWritten: 3.2, bytesWritten: 250 });
 });
 
 test('a commit of one new file keeps its budget', () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   ok(world.run('ann', 'create_group', { group_id: 'g' }));
   const folder = new TestFolder(world, 'ann');
   const commit = (index: number) => folder.commit([folder.putAsPulled(`file-${index}`)]);
@@ -60,7 +60,7 @@ test('a commit of one new file keeps its budget', () => {
 });
 
 test('a commit of one new file costs two more statements for each directory above it', () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   ok(world.run('ann', 'create_group', { group_id: 'g' }));
   const folder = new TestFolder(world, 'ann');
   const commit = (index: number) => folder.commit([folder.putAsPulled(`a/b/c/file-${index}`)]);

@@ -1,14 +1,14 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BLOCK_SIZE } from '../../../codec/limits.ts';
-import { alive, bytesOf, endgameOffer, have, offer, picture, type Scene, withdraw } from './picture.ts';
+import { alive, bytesOf, endgameOffer, have, offer, type PolicyPicture, picture, withdraw } from './picture.ts';
 
 const test = suite('receiver');
-const verified = (scene: Scene, piece: number) => scene.on({ type: 'verified', piece });
-const rejected = (scene: Scene, piece: number) => scene.on({ type: 'rejected', piece });
-const down = (scene: Scene, neighbour: number) => scene.on({ type: 'link-down', neighbour, role: 'download' });
+const verified = (scene: PolicyPicture, piece: number) => scene.on({ type: 'verified', piece });
+const rejected = (scene: PolicyPicture, piece: number) => scene.on({ type: 'rejected', piece });
+const down = (scene: PolicyPicture, neighbour: number) => scene.on({ type: 'link-down', neighbour, role: 'download' });
 /** Once any content has come, the line is known not to be a thin one. */
-const sends = (scene: Scene, peer: number, piece: number) => {
+const sends = (scene: PolicyPicture, peer: number, piece: number) => {
   scene.hears(peer, offer(piece));
   scene.gets(peer, piece);
   verified(scene, piece);

@@ -1,13 +1,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { have, offer, picture, type Scene } from './picture.ts';
+import { have, offer, type PolicyPicture, picture } from './picture.ts';
 
 const test = suite('holdback');
 const SEEDER = 1;
 const LEECHER = 2;
 
 /** A seeder and so many leechers that have nothing, as this node has. */
-function crowd({ pieces = 64, leechers = 3 } = {}): Scene {
+function crowd({ pieces = 64, leechers = 3 } = {}): PolicyPicture {
   const none = '.'.repeat(pieces);
   return picture({ have: none, peers: ['#'.repeat(pieces), ...Array.from({ length: leechers }, () => none)] });
 }
@@ -15,7 +15,7 @@ function crowd({ pieces = 64, leechers = 3 } = {}): Scene {
 const offers = (lines: readonly string[]) => lines.filter((line) => line.includes('offer')).sort();
 
 /** @returns the offers that follow at once. */
-function receive(scene: Scene, from: number, piece = 0): string[] {
+function receive(scene: PolicyPicture, from: number, piece = 0): string[] {
   scene.hears(from, offer(piece));
   scene.gets(from, piece);
   return offers(scene.on({ type: 'verified', piece }));

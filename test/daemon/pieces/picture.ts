@@ -32,7 +32,7 @@ export interface Picture {
   readonly rttMs?: number;
 }
 
-export class Scene {
+export class PolicyPicture {
   readonly transfer: Transfer;
   nowMs = 1000;
   /** What the last step said, news included. */
@@ -103,8 +103,8 @@ export class Scene {
  * Everybody knows everything before the first upload link comes up; what follows from those is in `opening`. They come
  * up in order, so a first peer may be offered things before the second one is there.
  */
-export function picture(spec: Picture): Scene & { opening: string[] } {
-  const scene = new Scene(spec);
+export function picture(spec: Picture): PolicyPicture & { opening: string[] } {
+  const scene = new PolicyPicture(spec);
   const link = (type: 'link-up' | 'link-down', neighbour: number, role: ConnectionRole): string[] => {
     const userId = spec.users?.[neighbour - 1] ?? `user${neighbour}`;
     return scene.on({ type, neighbour, role, userId, rttMs: spec.rttMs ?? 0, takesRuns: spec.takesRuns ?? false });

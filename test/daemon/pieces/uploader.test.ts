@@ -1,10 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { UserFileCounts } from '../../../daemon/pieces/user-shares.ts';
-import { accept, bytesOf, cancel, decline, got, have, picture, type Scene, want } from './picture.ts';
+import { accept, bytesOf, cancel, decline, got, have, type PolicyPicture, picture, want } from './picture.ts';
 
 const test = suite('uploader');
-const sent = (scene: Scene, neighbour: number, piece: number) => scene.on({ type: 'upload-sent', neighbour, piece });
+const sent = (scene: PolicyPicture, neighbour: number, piece: number) =>
+  scene.on({ type: 'upload-sent', neighbour, piece });
 
 /** Runs a seeder of two receivers; answers the pieces in order of offering. */
 function offered(lines: readonly string[]): number[] {

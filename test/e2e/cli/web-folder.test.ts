@@ -6,6 +6,7 @@ import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findBrowser } from '../../cli/page/browser.ts';
+import { inspectWidths } from '../../cli/page/inspect.ts';
 import { wavOf } from '../../cli/page/samples.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { type Content, Folder, Scene, settle } from '../../harness/folders.ts';
@@ -54,19 +55,6 @@ const click = (page: Page, name: string) => page.getByRole('button', { name, exa
 const follow = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).click();
 const row = (page: Page, name: string) => page.locator('.row', { hasText: name });
 
-async function inspect(page: Page, view: string): Promise<void> {
-  await isAccessible(page);
-  for (const [width, colorScheme] of [
-    [390, 'dark'],
-    [1280, 'light'],
-  ] as const) {
-    await page.setViewportSize({ width, height: 800 });
-    await page.emulateMedia({ colorScheme });
-    assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits ${width} px`);
-    if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${view}-${width}.png`) });
-  }
-}
-
 const NOTES = {
   'docs/Résumé of the field trip to the northern coast.txt': 'cv',
   'docs/old/a.txt': 'a',
@@ -85,7 +73,7 @@ atPage(
     await until('the order is reversed', async () => (await names()).join() === 'docs,n10.txt,n2.txt');
     await follow(page, 'docs');
     await row(page, 'Résumé').waitFor();
-    await inspect(page, 'files');
+    await inspectWidths(page, 'files');
     await page.goBack();
     await row(page, 'n2.txt').waitFor();
     await page.getByLabel('Find a file').fill('COAST resume');
@@ -124,7 +112,7 @@ atPage(
     await page.getByText(/2 files, 3 B · deleted by ann/).waitFor();
     await click(page, 'docs');
     await page.getByText('Résumé').waitFor();
-    await inspect(page, 'trash');
+    await inspectWidths(page, 'trash');
     await page.getByRole('button', { name: 'Restore docs/Résumé' }).click();
     await b.untilHas(Object.keys(NOTES)[0]!, 'cv');
     assert.is(b.read('docs/old/a.txt'), null);
@@ -142,7 +130,7 @@ atPage(
     await page.getByLabel('New rule').fill(a.path('docs\\old'));
     await page.keyboard.press('Enter');
     await page.getByText('Added /docs/old (matches 2 paths)').waitFor();
-    await inspect(page, 'settings');
+    await inspectWidths(page, 'settings');
     a.write({ 'run.log': 'noise' });
     await follow(page, 'Files');
     await row(page, 'drafts').getByText('Only in the group').waitFor();
@@ -159,7 +147,7 @@ atPage(
     await follow(page, 'This computer');
     await page.getByText(/synced · offline/).waitFor();
     assert.is(await page.getByRole('button', { name: /^Stop/ }).count(), 0, "a folder's files are not shares");
-    await inspect(page, 'computer');
+    await inspectWidths(page, 'computer');
   },
 );
 
@@ -172,17 +160,17 @@ atPage('free up space, keep on this computer, sizes and copies, the gateway', NO
   await page.getByText('1 file (1 B) has only one copy: on this computer').waitFor();
   await row(page, 'docs').getByText('1 copy').waitFor();
   for (const name of ['docs', 'n2.txt']) await page.getByLabel(`Select ${name}`).check();
-  await inspect(page, 'copies');
+  await inspectWidths(page, 'copies');
   await click(page, 'Free up space');
   await page.getByRole('dialog').getByText('docs/old/a.txt: It stays on this computer until another one').waitFor();
   safety.equal(a.content(), { 'docs/old/a.txt': 'a', 'n10.txt': 'ten' });
-  await inspect(page, 'kept');
+  await inspectWidths(page, 'kept');
   await click(page, 'OK');
   await row(page, 'n2.txt').getByText('Only in the group').waitFor();
   await click(page, 'n2.txt');
   await click(page, 'Details');
   await page.getByText('This file is not on this computer').waitFor();
-  await inspect(page, 'keep');
+  await inspectWidths(page, 'keep');
   await click(page, 'Keep on this computer');
   await a.untilHas('n2.txt', 'second');
 
@@ -192,7 +180,7 @@ atPage('free up space, keep on this computer, sizes and copies, the gateway', NO
   await page.goto(new URL('/#/', page.url()).href);
   await follow(page, 'This computer');
   assert.is(await page.getByRole('link', { name: url }).getAttribute('href'), url);
-  await inspect(page, 'gateway');
+  await inspectWidths(page, 'gateway');
 });
 
 atPage('the warning about a single copy ends when the file arrives', {}, async ({ page, b }) => {
@@ -231,7 +219,7 @@ atPage(
         (await page.locator('mark').allInnerTexts()).map((line) => line.trim()),
         ['bob', 'ann'],
       );
-      if (name === 'a') await inspect(page, 'conflict');
+      if (name === 'a') await inspectWidths(page, 'conflict');
       await click(page, `Keep ${choice}`);
       await page.getByRole('dialog', { name: 'Two versions' }).waitFor({ state: 'detached' });
       assert.is(await page.getByRole('button', { name: `Compare ${name} (ann` }).count(), 0);
@@ -245,7 +233,7 @@ atPage(
     });
     a.remove('data');
     await page.getByText('Did you mean to change this many files?').waitFor();
-    await inspect(page, 'guard');
+    await inspectWidths(page, 'guard');
     await click(page, 'Get the files back');
     await a.untilHas('data/7.txt', '7');
     await click(page, '2 of 2 computers current');
@@ -261,12 +249,12 @@ atPage('locks and roles', { 'a.txt': 'a', 'b.txt': 'b' }, async ({ page, b }) =>
   await row(page, 'a.txt').getByText('Locked by you').waitFor();
   await b.member.fails('LOCKED', 'lock', 'lab', 'a.txt');
   await page.keyboard.press('Escape');
-  await inspect(page, 'locks');
+  await inspectWidths(page, 'locks');
   await follow(page, 'People');
   await click(page, 'Manage bob');
   const changeRole = async (role: string, button: string) => {
     await page.getByRole('combobox', { name: 'Role' }).selectOption(role);
-    await inspect(page, 'role');
+    await inspectWidths(page, 'role');
     await click(page, button);
     await page.getByRole('row', { name: `bob ${role} online` }).waitFor();
   };
@@ -275,7 +263,7 @@ atPage('locks and roles', { 'a.txt': 'a', 'b.txt': 'b' }, async ({ page, b }) =>
     await click(page, 'Manage bob');
   }
   await changeRole('owner', 'Make bob the owner');
-  await inspect(page, 'people');
+  await inspectWidths(page, 'people');
 });
 
 atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({ page, a, b }) => {
@@ -339,7 +327,7 @@ atPage(
     await page.getByRole('button', { name: /^mine\.txt/ }).waitFor();
     await click(page, 'Use this folder');
     await page.getByText('publishes 1 file (3 B) to 1 other person in lab').waitFor();
-    await inspect(page, 'first-sync');
+    await inspectWidths(page, 'first-sync');
     await click(page, 'Go back');
     await click(page, 'Sync a folder');
     await page.getByRole('button', { name: 'New folder “lab” here' }).click();
@@ -401,7 +389,7 @@ atPage('previews run nothing, and Open launches no program', HOSTILE, async ({ p
   const part = await fetch(url, { headers: { range: 'bytes=2-4' } });
   assert.equal([part.status, await part.text()], [206, '234']);
   safety.is((await fetch(`${url}x`)).status, 401);
-  await inspect(page, 'preview');
+  await inspectWidths(page, 'preview');
   await click(page, 'Open');
   const opened = join(world.dir, 'opened');
   await until(
@@ -423,7 +411,7 @@ atPage('files that are only in the group are previewed, and a recording seeks', 
   };
   await show('far.txt');
   assert.is(await page.getByLabel('Text of far.txt').inputValue(), files['far.txt']);
-  await inspect(page, 'remote-preview');
+  await inspectWidths(page, 'remote-preview');
   await show('long.wav');
   const audio = page.locator('audio');
   await until('the length is known', () => audio.evaluate(({ duration }) => duration > 6_000));
@@ -434,7 +422,7 @@ atPage('files that are only in the group are previewed, and a recording seeks', 
   await b.member.program.stop();
   await show('late.txt');
   await page.getByText('Who has it: bob (offline)').waitFor();
-  await inspect(page, 'remote-offline');
+  await inspectWidths(page, 'remote-offline');
 });
 
 atPage('waiting files are published or kept private one by one', { '.gitignore': '*.env' }, async ({ page, a, b }) => {
@@ -443,7 +431,7 @@ atPage('waiting files are published or kept private one by one', { '.gitignore':
   a.write({ 'example.env': 'public', 'site/[live].env': 'secret' });
   b.remove('.gitignore');
   await page.getByRole('button', { name: /^Publish.*example/ }).waitFor();
-  await inspect(page, 'waiting');
+  await inspectWidths(page, 'waiting');
   await page.getByRole('button', { name: /^Publish.*example/ }).click();
   await click(page, 'Publish');
   await b.untilHas('example.env', 'public');
@@ -476,7 +464,7 @@ atPage(
     await page.getByText('You moved it to another group').waitFor();
     a.write(Object.fromEntries(Object.keys(MANY).map((path) => [path, 'edited'])));
     await page.getByRole('button', { name: 'Get the files back' }).waitFor();
-    await inspect(page, 'moved');
+    await inspectWidths(page, 'moved');
     await click(page, 'Get it back');
     await page.getByText('You moved it to another group').waitFor({ state: 'detached' });
     safety.is((await a.status()).status, 'held');
@@ -510,7 +498,7 @@ atPage(
       await page.getByRole('checkbox', { name: 'notes' }).check();
       await page.getByRole('checkbox', { name: 'old' }).uncheck();
       await page.getByText('2 files (6 B). That fits').waitFor();
-      await inspect(page, 'part');
+      await inspectWidths(page, 'part');
       await click(page, 'Sync this part');
       await page.getByText('is not on this computer yet').waitFor({ state: 'detached' });
       const part = new Folder(a.member, 'films', join(disk, 'Firm', 'films'));

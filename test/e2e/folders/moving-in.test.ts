@@ -2,11 +2,11 @@
 // saves what it sees.
 import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import type { ComparisonFinding } from '../../../codec/control/preview-api.ts';
 import { findBrowser } from '../../cli/page/browser.ts';
-import { isAccessible, visit } from '../../cli/page/visit.ts';
+import { inspectWidths } from '../../cli/page/inspect.ts';
+import { visit } from '../../cli/page/visit.ts';
 import { RunningMt } from '../../cli/run-mt.ts';
 import { ARCHIVE, Folder, manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
@@ -21,15 +21,6 @@ const offersOf = (author: string) =>
 async function dryRun(folder: Folder): Promise<{ counts: object; examples: ComparisonFinding[] }> {
   const { examples, ...counts } = await folder.ok<{ examples: ComparisonFinding[] }>('sync', folder.root, '--dry-run');
   return { counts, examples };
-}
-
-async function inspect(page: Page, view: string): Promise<void> {
-  await isAccessible(page);
-  for (const width of [390, 1280]) {
-    await page.setViewportSize({ width, height: 800 });
-    assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits ${width} px`);
-    if (SHOTS) await page.screenshot({ path: join(SHOTS, `${view}-${width}.png`) });
-  }
 }
 
 runSideBySide('moving in', [
@@ -147,20 +138,20 @@ runSideBySide('moving in', [
         await page.evaluate("localStorage.setItem('mini-torrent set-up', 'folder')");
         await page.reload();
         await page.getByRole('button', { name: 'Browse' }).waitFor();
-        await inspect(page, 'first-run');
+        await inspectWidths(page, 'first-run');
         await press('I already have a folder for a group');
         await press('Browse');
         await page.getByLabel('Folder', { exact: true }).fill(own.root);
         await page.keyboard.press('Enter');
         await see('Offers');
-        await inspect(page, 'chooser');
+        await inspectWidths(page, 'chooser');
         await press('Use this folder');
         await page.getByRole('dialog').waitFor({ state: 'detached' });
         assert.is(await page.getByLabel('Folder for Planning').inputValue(), own.root);
         await press('Continue');
         await see('The folder Harbour/ is 2026 Harbour/ in the group');
         await see('<b>own');
-        await inspect(page, 'comparison');
+        await inspectWidths(page, 'comparison');
         await page.keyboard.press('Escape');
         await page.locator('button[type=submit]:enabled').waitFor();
         safety.equal(await member.ok('sync'), { synced: [] });
@@ -176,10 +167,10 @@ runSideBySide('moving in', [
         await page.evaluate("localStorage.removeItem('mini-torrent set-up')");
         await page.reload();
         await see('4 files were changed in two places');
-        await inspect(page, 'conflict-line');
+        await inspectWidths(page, 'conflict-line');
         await press('Show conflicts');
         await see('Conflicts in Planning');
-        await inspect(page, 'conflicts');
+        await inspectWidths(page, 'conflicts');
         await press(/^Compare Offers\/3/);
         await page.locator('mark').first().waitFor();
         await press('Keep both');

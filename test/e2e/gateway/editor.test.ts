@@ -1,12 +1,11 @@
 // The text editor in a real browser, for Bob at the gateway and in `mt web`, while Ann changes the same files. The
 // cases of a page share one tab. With SHOTS=directory it saves screenshots.
 import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
-import { isAccessible } from '../../cli/page/visit.ts';
+import { inspect } from '../../cli/page/inspect.ts';
 import { type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
@@ -61,14 +60,6 @@ async function save(): Promise<string> {
 async function discard(): Promise<void> {
   await click('Close the editor');
   await click('Discard');
-}
-
-async function inspect(name: string): Promise<void> {
-  await isAccessible(page);
-  for (const width of process.env.SHOTS ? [390, 1_280] : []) {
-    await page.setViewportSize({ width, height: 640 });
-    await page.screenshot({ path: join(process.env.SHOTS!, `editor-${name}-${width}.png`) });
-  }
 }
 
 function on(side: Side, name: string, body: () => Promise<void>): void {
@@ -127,7 +118,7 @@ on('gateway', 'Escape, Back and a reload ask first, and the preview shows the dr
   await click('Preview');
   await page.getByRole('heading', { name: 'Plan', exact: true }).waitFor();
   await page.keyboard.press('ArrowLeft');
-  await inspect('preview');
+  await inspect(page, 'preview');
   await click('Preview');
   const closeAsAndroid = () => page.evaluate(`document.querySelector('.editor').close()`);
   for (const leave of [() => page.keyboard.press('Escape'), closeAsAndroid, () => page.goBack()]) {
@@ -146,7 +137,7 @@ on('gateway', 'a draft outlasts its session, and is hidden from another user', a
   await edit('gateway/plan.md', 'by bob');
   await endSession();
   await click('Log in again');
-  await inspect('login');
+  await inspect(page, 'login');
   await logIn('ann');
   safety.is(await field().or(button('Show my text')).count(), 0);
   await endSession();
@@ -177,7 +168,7 @@ on('gateway', 'another encoding keeps the typing, and Ctrl-S works on a Russian 
   assert.match(await save(), 'is a guess');
   await page.locator('.editor').getByLabel('Encoding (guessed)').selectOption('windows-1250');
   safety.is(await field().inputValue(), 'cafč ř');
-  await inspect('encoding');
+  await inspect(page, 'encoding');
   await field().dispatchEvent('keydown', { key: 'ы', code: 'KeyS', ctrlKey: true });
   await until('it arrives', () => readFileSync(a.path('guess.txt'), 'latin1') === 'caf\xe8 \xf8');
   await see(/^Saved$/);
@@ -194,7 +185,7 @@ for (const side of SIDES) {
     await page.locator('.editor textarea:focus').waitFor();
     await page.keyboard.type('5 ₹ ');
     safety.match(await save(), 'Line 1 has the character “₹”');
-    await inspect('character');
+    await inspect(page, 'character');
     // The character is selected.
     await page.keyboard.type('€');
     assert.is(await save(), 'Saved');
@@ -210,7 +201,7 @@ for (const side of SIDES) {
     safety.is(statSync(b.path(path)).mode & 0o777, 0o750);
     await click('Versions');
     await button('Restore version 1').waitFor();
-    await inspect(`versions-${side}`);
+    await inspect(page, `versions-${side}`);
   });
 
   on(side, "a colleague's edit or deletion stays, and the text becomes a copy", async () => {

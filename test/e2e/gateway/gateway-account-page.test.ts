@@ -1,11 +1,10 @@
 // Somebody who has only a phone: joins by a web address, manages a group, and deals with a lost laptop. In a real
-// browser 390 px wide, with axe. With SHOTS=directory it saves screenshots, and checks the dark scheme too.
-import { join } from 'node:path';
-import type { Page, Route } from 'playwright-core';
+// browser 390 px wide, with axe. With SHOTS=directory it saves screenshots.
+import type { Route } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
-import { isAccessible } from '../../cli/page/visit.ts';
+import { inspect } from '../../cli/page/inspect.ts';
 import { Scene, settle } from '../../harness/folders.ts';
 import { Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
@@ -14,16 +13,6 @@ import { inWorld } from '../../harness/world.ts';
 
 const test = suite('the account on a phone');
 const PHONE = { viewport: { width: 390, height: 780 }, ignoreHTTPSErrors: true, reducedMotion: 'reduce' } as const;
-
-async function inspect(page: Page, view: string): Promise<void> {
-  const { SHOTS } = process.env;
-  for (const colorScheme of SHOTS ? (['dark', 'light'] as const) : (['light'] as const)) {
-    await page.emulateMedia({ colorScheme });
-    if (SHOTS) await page.screenshot({ path: join(SHOTS, `account-${view}-${colorScheme}.png`) });
-    await isAccessible(page);
-  }
-  assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
-}
 
 testOrSkip(
   test,

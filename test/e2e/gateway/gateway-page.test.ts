@@ -6,7 +6,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
-import { downloadEntry, isAccessible, visit } from '../../cli/page/visit.ts';
+import { inspect } from '../../cli/page/inspect.ts';
+import { downloadEntry, visit } from '../../cli/page/visit.ts';
 import { contentOf, expectEverywhere, type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, LARGE, linkTo, MIB, runTool, whyNo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
@@ -75,12 +76,6 @@ const fileOf = (name: string, buffer: string | Buffer) => ({
   mimeType: 'text/plain',
   buffer: Buffer.from(buffer),
 });
-
-async function inspect(page: Page, view: string): Promise<void> {
-  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `gateway-${view}.png`) });
-  await isAccessible(page);
-  assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
-}
 
 async function doctorOf({ member }: Folder): Promise<string[]> {
   const { checks } = JSON.parse((await member.mt('doctor', '--json')).stdout) as { checks: Finding[] };

@@ -1,24 +1,15 @@
 // Managing a group without a terminal: ignore rules, locks, extending a link and deleting for good, on both pages.
 // With SHOTS=directory it saves screenshots.
-import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import { DAY_MS } from '../../../codec/time.ts';
 import { findBrowser } from '../../cli/page/browser.ts';
-import { isAccessible, visit } from '../../cli/page/visit.ts';
+import { inspectWidths } from '../../cli/page/inspect.ts';
+import { visit } from '../../cli/page/visit.ts';
 import { type Folder, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
-
-async function inspect(page: Page, view: string): Promise<void> {
-  for (const width of [390, 1280]) {
-    await page.setViewportSize({ width, height: 800 });
-    if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${view}-${width}.png`) });
-    assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
-  }
-  await isAccessible(page);
-}
 
 async function daysLeft(folder: Folder): Promise<number> {
   const { links } = await folder.ok<{ links: { expires_at: number }[] }>('link');
@@ -150,14 +141,14 @@ runSideBySide("a group's settings", [
         await page.getByLabel('Password', { exact: true }).fill('pw-ann');
         await press(page, 'Log in');
         await see(page, 'Delete for good');
-        await inspect(page, 'trash');
+        await inspectWidths(page, 'trash');
         await press(page, 'Delete for good: Payroll');
         await see(page, 'This destroys 2 files with 2 versions');
         await see(page, 'The same content under another name: copy.csv.');
         await page.getByLabel('Your password').fill('mistyped');
         await page.keyboard.press('Enter');
         await see(page, 'The password is wrong, so nothing was deleted');
-        await inspect(page, 'purge');
+        await inspectWidths(page, 'purge');
         await page.getByLabel('Your password').fill('pw-ann');
         await page.keyboard.press('Enter');
         await see(page, 'Deleted Payroll for good.');
@@ -167,17 +158,17 @@ runSideBySide("a group's settings", [
         await page.getByRole('link', { name: 'Links' }).press('Enter');
         await press(page, 'Extend the link to copy.csv');
         await page.getByLabel('Days until it ends').fill('60');
-        await inspect(page, 'extend');
+        await inspectWidths(page, 'extend');
         await press(page, 'Extend link');
         await see(page, 'The link now lasts until');
-        await inspect(page, 'links');
+        await inspectWidths(page, 'links');
         assert.is(await daysLeft(a), 60);
 
         await page.getByRole('link', { name: 'Settings' }).press('Enter');
         await page.getByLabel('New rule').fill('*.draft');
         await page.keyboard.press('Enter');
         await see(page, 'For everybody');
-        await inspect(page, 'settings');
+        await inspectWidths(page, 'settings');
         assert.match(JSON.stringify(await a.ok('ignore')), '*.draft');
         await press(page, 'Remove the rule *.draft');
         await press(page, 'Share them');

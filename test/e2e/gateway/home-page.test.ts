@@ -1,11 +1,11 @@
 // Home and History in a real browser, at the gateway and in `mt web`, with axe. With SHOTS=directory it saves
 // screenshots.
-import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findBrowser } from '../../cli/page/browser.ts';
-import { isAccessible, visit } from '../../cli/page/visit.ts';
+import { inspectWidths } from '../../cli/page/inspect.ts';
+import { visit } from '../../cli/page/visit.ts';
 import { type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
@@ -26,20 +26,11 @@ async function closeDialog(page: Page): Promise<void> {
   await page.locator('dialog').waitFor({ state: 'detached' });
 }
 
-async function inspect(page: Page, view: string): Promise<void> {
-  await isAccessible(page);
-  for (const width of [390, 1280]) {
-    await page.setViewportSize({ width, height: 800 });
-    if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${view}-${width}.png`) });
-    assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits ${width} px`);
-  }
-}
-
 async function useHome(page: Page, where: string): Promise<void> {
   await follow(page, /^club plan\.txt/);
   assert.is(await page.getByLabel(/^Text of/).inputValue(), 'a picnic');
   await closeDialog(page);
-  await inspect(page, `${where}-home`);
+  await inspectWidths(page, `${where}-home`);
   safety.is(await page.getByText('secret').count(), 0);
   const cutNames = "[...document.querySelectorAll('.side .name')].filter((one) => one.scrollWidth > one.clientWidth)";
   assert.is(await page.evaluate(`${cutNames}.length`), 0);
@@ -49,7 +40,7 @@ async function useHome(page: Page, where: string): Promise<void> {
   assert.is(await page.getByLabel(/^Text of/).inputValue(), 'third draft');
   await closeDialog(page);
   await see(page, '2 results for “plan”');
-  await inspect(page, `${where}-search`);
+  await inspectWidths(page, `${where}-search`);
   await follow(page, 'lab');
   await follow(page, 'History');
 }
@@ -59,11 +50,11 @@ async function undoFromRows(page: Page, a: Folder): Promise<void> {
   await follow(page, '2 & #.txt offers');
   assert.is(await page.getByLabel(/^Text of/).inputValue(), 'offer 2');
   await closeDialog(page);
-  await inspect(page, 'history');
+  await inspectWidths(page, 'history');
   await press(page, 'Undo: bob changed plan.txt (version 2)');
   await see(page, 'was changed again later');
   safety.is(await button(page, 'Undo').count(), 0);
-  await inspect(page, 'refused');
+  await inspectWidths(page, 'refused');
   await closeDialog(page);
   await press(page, 'Undo: bob changed plan.txt (version 3)');
   await press(page, 'Undo');
@@ -86,7 +77,7 @@ async function rewindFiltered(page: Page, a: Folder, b: Folder): Promise<void> {
   await press(page, /^Rewind to here: before bob changed offers/);
   await see(page, 'This restores 1 file for everybody');
   assert.is(await page.locator('.change').count(), 1);
-  await inspect(page, 'rewind');
+  await inspectWidths(page, 'rewind');
   await press(page, 'Rewind');
   await see(page, 'The link to offers/5 & #.txt is suspended');
   await b.untilHas('offers/1 & #.txt', 'offer 1');
@@ -96,7 +87,7 @@ async function rewindFiltered(page: Page, a: Folder, b: Folder): Promise<void> {
   await page.getByRole('dialog').getByLabel('Name').fill('friday');
   await press(page, 'Save');
   await button(page, 'Rewind: the snapshot friday').waitFor();
-  await inspect(page, 'snapshots');
+  await inspectWidths(page, 'snapshots');
 }
 
 async function refuseOthers(gateway: Gateway, a: Folder, b: Folder): Promise<void> {

@@ -14,7 +14,8 @@ import { CONCURRENCY } from '../../../daemon/gateway/http/limits.ts';
 import { convertHeic } from '../../../daemon/transfers/reader/heic.ts';
 import { ThumbnailDecoder } from '../../../daemon/transfers/reader/thumbnail-decoder.ts';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
-import { isAccessible, visit } from '../../cli/page/visit.ts';
+import { inspect } from '../../cli/page/inspect.ts';
+import { visit } from '../../cli/page/visit.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, linkTo, type Visitor } from '../../harness/gateway.ts';
@@ -242,15 +243,6 @@ check('a corrupt thumbnail is made again, and files in a bundle have their own',
   assert.is(await askDaemon(bob, 'item/0.jpg'), image);
   assert.is.not(await askDaemon(bob, 'item/250.jpg'), image);
 });
-
-async function inspect(page: Page, view: string): Promise<void> {
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme });
-    if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${view}-${colorScheme}.png`) });
-    if (colorScheme === 'light' || process.env.SHOTS) await isAccessible(page);
-  }
-  assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
-}
 
 const tile = (page: Page, name: string) => page.locator('.tile', { hasText: name });
 const untilShown = (page: Page, name: string) =>

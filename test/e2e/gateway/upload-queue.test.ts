@@ -8,7 +8,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SPOOL_NAME } from '../../../codec/tracker/link-api.ts';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
-import { isAccessible, type Visit, visit } from '../../cli/page/visit.ts';
+import { inspectSchemes } from '../../cli/page/inspect.ts';
+import { type Visit, visit } from '../../cli/page/visit.ts';
 import { contentOf, Folder, Scene } from '../../harness/folders.ts';
 import { downloadPath, formOf, Gateway, linkTo, MIB, type Visitor } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
@@ -97,15 +98,6 @@ async function drop(page: Page, ...files: string[]): Promise<void> {
     await devtools.send('Input.dispatchDragEvent', { type, ...drag });
 }
 
-async function inspect(page: Page, view: string): Promise<void> {
-  for (const colorScheme of ['dark', 'light'] as const) {
-    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `queue-${view}-${colorScheme}.png`) });
-    await isAccessible(page);
-  }
-  assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
-}
-
 /** Holds the first PATCH at this offset back. `offsets` gets those of all. */
 async function holdPatch(page: Page, offset: number) {
   const offsets: number[] = [];
@@ -145,7 +137,7 @@ async function dropRepeatedly(page: Page, name: string, verb: string): Promise<v
   source.write({ 'a.txt': 'A'.repeat(55), 'deep/er/b.txt': 'edited', 'new.txt': 'new' });
   await drop(page, source.path(''));
   await page.getByText('2 files differ').waitFor();
-  await inspect(page, `question-${verb}`);
+  await inspectSchemes(page, `question-${verb}`);
   await click(page, 'Replace them');
   await summary(page, `3 of 6 ${verb}, 3 skipped`);
   for (const path of ['a.txt', 'deep/er/b.txt', 'new.txt'])
@@ -175,12 +167,12 @@ onPhone('a gap in the network pauses the batch, and a refused name does not end 
   await page.getByText('The uploads resume automatically').waitFor();
   await summary(page, '0 of 7 uploaded');
   assert.is(await asksBeforeClosing(page), true);
-  await inspect(page, 'gap');
+  await inspectSchemes(page, 'gap');
   await page.context().setOffline(false);
   await summary(page, '6 of 7 uploaded, 1 failed');
   await page.getByText('Not uploaded: ._notes.txt').waitFor();
   assert.is(await asksBeforeClosing(page), false);
-  await inspect(page, 'refused');
+  await inspectSchemes(page, 'refused');
   for (const [name, text] of Object.entries(photos)) await a.untilHas(name, text);
 });
 
@@ -198,7 +190,7 @@ onPhone('after kill -9 of the gateway, sent files are there, and a partial one r
   await gateway.program.kill();
   await route.continue();
   await page.getByText('The uploads resume automatically').waitFor();
-  if (process.env.SHOTS) await inspect(page, 'paused');
+  if (process.env.SHOTS) await inspectSchemes(page, 'paused');
   await gateway.start();
   await summary(page, '3 of 3 uploaded');
   assert.equal(offsets, [0, CHUNK, CHUNK, 2 * CHUNK]);
@@ -237,7 +229,7 @@ onPhone("a link's page sends each file once, although an answer is lost", async 
   await pick(page, { 'one.txt': '1', '.hidden': 'no', 'Thumbs.db': 'litter', 'two.txt': '2' });
   await click(page, 'Upload');
   await summary(page, '2 of 4 uploaded, 1 skipped, 1 failed');
-  await inspect(page, 'link');
+  await inspectSchemes(page, 'link');
   safety.equal([lostCount, await listed('inbox')], [3, ['inbox/one.txt', 'inbox/two.txt']]);
 });
 

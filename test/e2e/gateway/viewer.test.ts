@@ -2,13 +2,14 @@
 // error is recorded. With SHOTS=directory it saves screenshots.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { inspect } from '../../cli/page/inspect.ts';
 import { bombOf, docxOf, docxPictureOf, flatPngOf, pdfOf, wavOf, xlsxOf } from '../../cli/page/samples.ts';
-import { isAccessible, visit } from '../../cli/page/visit.ts';
+import { visit } from '../../cli/page/visit.ts';
 import { type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, hostIn, linkTo } from '../../harness/gateway.ts';
 import { heicOf, noHeic, startVips } from '../../harness/pictures.ts';
@@ -217,24 +218,11 @@ async function show(page: Page, path: string): Promise<void> {
   await page.getByRole('dialog', { name: path.split('/').at(-1)!, exact: true }).waitFor();
 }
 
-async function inspect(page: Page, view: string): Promise<void> {
-  await isAccessible(page);
+async function inspectViewer(page: Page, view: string): Promise<void> {
+  await inspect(page, view);
   const { width, height } = page.viewportSize()!;
   assert.equal(await viewer(page).boundingBox(), { x: 0, y: 0, width, height }, `${view} fills the window`);
   assert.ok(await viewer(page).evaluate((one) => one.scrollWidth <= one.clientWidth), `${view} fits`);
-  if (!process.env.SHOTS) return;
-  for (const [shotWidth, colorScheme] of [
-    [1280, 'light'],
-    [1280, 'dark'],
-    [390, 'dark'],
-    [390, 'light'],
-  ] as const) {
-    await page.setViewportSize({ width: shotWidth, height });
-    await page.emulateMedia({ colorScheme });
-    await page.screenshot();
-    await page.screenshot({ path: join(process.env.SHOTS, `viewer-${view}-${shotWidth}-${colorScheme}.png`) });
-  }
-  await page.setViewportSize({ width, height });
 }
 
 /** Moves fingers across the middle of the screen. @param fingers where each begins and ends. */
@@ -300,7 +288,7 @@ onPhone('its address leads through the login, and Back closes it', async (page, 
     .getByRole('button', { name: /^Delete/ })
     .waitFor();
   assert.match((await viewer(page).getByRole('button').allInnerTexts()).join(), /Download,.*Delete/);
-  await inspect(page, 'details');
+  await inspectViewer(page, 'details');
   await click(page, 'Close');
   await isClosed(page);
   assert.is(new URL(page.url()).hash, '#/group/lab/files/Docs');
@@ -312,7 +300,7 @@ onPhone('pictures are swiped and zoomed, a video plays, and a huge picture gets 
   await logInAt(page, '/#/group/lab/files/Photos');
   await click(page, '1.png');
   await fits(page, 'Photos/1.png');
-  await inspect(page, 'picture');
+  await inspectViewer(page, 'picture');
   await fits(page, 'Photos/1.png');
   await touch(page, [350, 40]);
   await isShown(page, '2 of 7');
@@ -322,10 +310,10 @@ onPhone('pictures are swiped and zoomed, a video plays, and a huge picture gets 
   await untilBox(page, 'Photos/2.png', 'is zoomed', ({ width }) => width > 800);
   await page.keyboard.press('ArrowRight');
   await fits(page, 'Photos/3.svg');
-  await inspect(page, 'drawing');
+  await inspectViewer(page, 'drawing');
   await click(page, 'Next');
   await isShown(page, /This picture is .*too large/);
-  await inspect(page, 'too-large');
+  await inspectViewer(page, 'too-large');
   await click(page, 'Next');
   await isShown(page, 'This picture is too large to show: 16,000 × 16,000 pixels.');
   await touch(page, [350, 40]);
@@ -336,7 +324,7 @@ onPhone('pictures are swiped and zoomed, a video plays, and a huge picture gets 
     page.locator('video').evaluate((video) => video.videoWidth === 300 && video.currentTime > 0),
   );
   await isShown(page, 'No sound');
-  await inspect(page, 'video');
+  await inspectViewer(page, 'video');
   await page.goBack();
   await isClosed(page);
 });
@@ -364,7 +352,7 @@ onPhone(
     await logInAt(page, '/#/group/lab/files/Scans?view=Scans/pages.tif');
     await fits(page, 'Scans/pages.tif');
     await isShown(page, 'Only the first page is shown.');
-    await inspect(page, 'tiff');
+    await inspectViewer(page, 'tiff');
     await show(page, 'Scans/renamed.jpg');
     await fits(page, 'Scans/renamed.jpg');
     await page.goto((await linkTo(a, 'Scans/phone.HEIC')).page);
@@ -391,7 +379,7 @@ onPhone("Markdown's relative pictures and links work, and never reach outside a 
   await page.goto(`${(await linkTo(a, 'Guide')).page}#?view=read%20me.md`);
   await page.getByAltText('near').waitFor();
   safety.is(await page.getByText('outside the shared files').count(), 3);
-  await inspect(page, 'relative');
+  await inspectViewer(page, 'relative');
   await follow();
   await page.goto((await linkTo(a, 'Guide/read me.md')).page);
   await isShown(page, 'Picture: near (outside the shared files)');
@@ -404,7 +392,7 @@ onPhone("Markdown's relative pictures and links work, and never reach outside a 
 onPhone("it names an encoding, a missing codec, a PDF's notes, and a browser that is too old", async (page) => {
   await logInAt(page, '/#/group/lab/files/Guide?view=Guide/old.txt');
   assert.is(await page.locator('textarea').inputValue(), 'Привет');
-  await inspect(page, 'encoding');
+  await inspectViewer(page, 'encoding');
   await page.getByLabel('Encoding').selectOption('windows-1252');
   await until('it is decoded again', async () => (await page.locator('textarea').inputValue()) === 'Ïðèâåò');
   await show(page, 'Guide/sound only.mov');
@@ -418,7 +406,7 @@ onPhone("it names an encoding, a missing codec, a PDF's notes, and a browser tha
     'Note on page 1: <b>Too low',
     'An attachment on page 1 is not shown.',
   ]);
-  await inspect(page, 'notes');
+  await inspectViewer(page, 'notes');
   await page.evaluate('delete Promise.withResolvers');
   await show(page, 'Docs/paper.pdf');
   await isShown(page, 'This browser is too old to show PDFs.');
@@ -456,14 +444,14 @@ onPhone('text, Markdown, CSV and audio are shown, and run nothing', async (page)
   await viewer(page).getByRole('heading', { name: 'Plan' }).waitFor();
   await isShown(page, 'Picture: a cat');
   assert.equal(await viewer(page).getByRole('link').allInnerTexts(), ['the site', TRAP]);
-  await inspect(page, 'markdown');
+  await inspectViewer(page, 'markdown');
   await click(page, 'Show as text');
   await until('its source is shown', async () => (await page.locator('textarea').inputValue()).startsWith('# Plan'));
   await show(page, 'Docs/data.csv');
   await isShown(page, 'Only the first');
   const cells = viewer(page).locator('tr:nth-child(1) > *');
   assert.equal(await cells.allInnerTexts(), ['Name', 'Preis', 'Müller; "Q"', '1,5']);
-  await inspect(page, 'csv');
+  await inspectViewer(page, 'csv');
   await click(page, 'Show more rows');
   await isShown(page, 'row 998');
   await show(page, 'Docs/talk.wav');
@@ -476,7 +464,7 @@ onPhone('a PDF is drawn page by page, and runs nothing', async (page) => {
   await logInAt(page, '/#/group/lab/files/Docs?view=Docs/paper.pdf');
   await showsPdf(page);
   await page.mouse.click(200, 300);
-  await inspect(page, 'pdf');
+  await inspectViewer(page, 'pdf');
   assert.ok((await page.locator('.page canvas').count()) < 10);
   const { headers } = await gateway.visitor().send(new URL(page.workers()[0]!.url()).pathname);
   safety.is(headers['content-security-policy'], "default-src 'none'; script-src 'wasm-unsafe-eval'");
@@ -514,11 +502,11 @@ onPhone('office files are shown in a frame that has no rights, and a bomb gets a
   );
   assert.is(await frame(page).locator('iframe, [href]').count(), 0);
   safety.is(await page.frames()[1]!.evaluate('origin'), 'null');
-  await inspect(page, 'docx');
+  await inspectViewer(page, 'docx');
   await show(page, 'Docs/budget.xlsx');
   await frame(page).getByText('Item').waitFor();
   assert.equal(await frame(page).locator('td').allInnerTexts(), ['<b>Tea', '0.3', '2026-12-25', '#DIV/0!']);
-  await inspect(page, 'xlsx');
+  await inspectViewer(page, 'xlsx');
   await frame(page).getByRole('button', { name: 'Notes' }).click();
   await frame(page).getByText('second sheet').waitFor();
   await page.keyboard.press('Escape');
@@ -550,7 +538,7 @@ onPhone('a link has the same viewer, and its address leads through the password'
   await fits(page, '2.png');
   await click(page, 'Details');
   await isShown(page, 'Shared by ann');
-  await inspect(page, 'link');
+  await inspectViewer(page, 'link');
   const [download] = await Promise.all([
     page.waitForEvent('download'),
     page.getByRole('link', { name: 'Download' }).click(),
@@ -619,7 +607,7 @@ if ('mt web'.includes(process.env.CASE ?? '')) {
       await show(page, 'Photos/1.png');
       await picture(page, 'Photos/1.png').click();
       await untilBox(page, 'Photos/1.png', 'is zoomed', ({ width }) => width > 1_500);
-      await inspect(page, 'local');
+      await inspectViewer(page, 'local');
       safety.is(trapCount, 0);
     }),
   );

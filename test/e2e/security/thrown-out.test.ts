@@ -35,7 +35,7 @@ interface Guest {
   readonly leecher: Leecher;
 }
 
-class Scene {
+class RevocationFixture {
   readonly world: World;
   readonly alice: Daemon;
   readonly tracker;
@@ -48,8 +48,8 @@ class Scene {
   }
 
   /** alice shares a file in her group, at a low rate. */
-  static async make(world: World, alice: Daemon): Promise<Scene> {
-    const scene = new Scene(world, alice);
+  static async make(world: World, alice: Daemon): Promise<RevocationFixture> {
+    const scene = new RevocationFixture(world, alice);
     await alice.ok('create_group', 'lab');
     const { path } = alice.file('f', SIZE);
     await alice.ok('upload_file', path, 'lab');
@@ -125,7 +125,7 @@ const newEpoch = begun(
   inWorld(async (world) => {
     await world.startTracker(1);
     const { alice, bob } = await world.people('alice', 'bob');
-    const scene = await Scene.make(world, alice);
+    const scene = await RevocationFixture.make(world, alice);
     const mallory = await scene.enter('mallory');
     const carol = await scene.enter('carol');
     await bob.ok('join_group', 'lab');
@@ -148,7 +148,7 @@ const trackersDown = begun(
   inWorld(async (world) => {
     await world.startTracker(1);
     const { alice } = await world.people('alice');
-    const scene = await Scene.make(world, alice);
+    const scene = await RevocationFixture.make(world, alice);
     const mallory = await scene.enter('mallory');
     const carol = await scene.enter('carol');
     mallory.leecher.close();
@@ -181,7 +181,7 @@ test(
   inWorld(async (world) => {
     await world.startTracker(1);
     const { alice } = await world.people('alice');
-    const scene = await Scene.make(world, alice);
+    const scene = await RevocationFixture.make(world, alice);
     const laptop = await world.daemon('laptop').start();
     const [removed, leaver, gone, revoked, carol] = (await Promise.all(
       ['removed', 'leaver', 'gone', 'revoked', 'carol'].map((user) => scene.enter(user)),
@@ -222,7 +222,7 @@ test(
   inWorld(async (world) => {
     const { relay, real } = await trackerBehindWire(world);
     const { alice } = await world.people('alice');
-    const scene = await Scene.make(world, alice);
+    const scene = await RevocationFixture.make(world, alice);
     const bob = await (await world.daemon('bob').start()).enter();
     const [gone, removed, carol] = (await Promise.all(
       ['gone', 'removed', 'carol'].map((user) => scene.enter(user, real)),

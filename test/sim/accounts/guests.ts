@@ -15,9 +15,9 @@ import {
   fingerprintOf,
   hashHex,
   ok,
+  StateWorld,
   secretHashOf,
   tokenOf,
-  World,
 } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 
@@ -37,7 +37,7 @@ export function runGuestHistory(seed: number): Set<string> {
 }
 
 class GuestHistory {
-  readonly world = World.ofToday().people('ann', 'bob').group('hall', 'ann').group('mill', 'bob', 'ann');
+  readonly world = StateWorld.ofToday().people('ann', 'bob').group('hall', 'ann').group('mill', 'bob', 'ann');
   readonly reached = new Set<string>();
   readonly #random: Prng;
   readonly #guests = new Set<string>();

@@ -7,7 +7,7 @@ import { requireAppPassword, snapshotScopeOf } from '../../../cluster/state/quer
 import { listLinkDirectory } from '../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { hashOf, TestFolder } from '../../cluster/state/folder.ts';
-import { closeState, fingerprintOf, ok, passwordOf, secretHashOf, World } from '../../cluster/state/world.ts';
+import { closeState, fingerprintOf, ok, passwordOf, StateWorld, secretHashOf } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 
 const ACTION_COUNT = 50;
@@ -39,7 +39,7 @@ export function runJobHistory(seed: number): Set<string> {
 }
 
 class JobHistory {
-  readonly world = World.ofToday().people('ann', 'ci').group('g', 'ann', 'ci');
+  readonly world = StateWorld.ofToday().people('ann', 'ci').group('g', 'ann', 'ci');
   readonly reached = new Set<string>();
   readonly #random: Prng;
   readonly #folder = new TestFolder(this.world, 'ann');

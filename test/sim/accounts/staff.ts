@@ -13,7 +13,7 @@ import { HOUR_MS } from '../../../codec/time.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
 import { asOperator } from '../../cluster/state/operator.ts';
-import { closeState, hashHex, ok, secretHashOf, tokenOf, World } from '../../cluster/state/world.ts';
+import { closeState, hashHex, ok, StateWorld, secretHashOf, tokenOf } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 
 const ACTION_COUNT = 80;
@@ -43,7 +43,7 @@ export function runStaffHistory(seed: number): Set<string> {
 }
 
 class StaffHistory {
-  readonly world = World.ofToday(RULES_OF_0_7).people('ann');
+  readonly world = StateWorld.ofToday(RULES_OF_0_7).people('ann');
   readonly reached = new Set<string>();
   readonly #random: Prng;
   readonly #codes: Code[] = [];

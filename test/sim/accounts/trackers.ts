@@ -12,7 +12,7 @@ import type { Applied, Command, PasswordHash } from '../../../cluster/state/log/
 import { elapsedAfter } from '../../../cluster/state/model/clock.ts';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
 import { PROTOCOL_VERSION_MAX } from '../../../codec/versions.ts';
-import { fingerprintOf, passwordOf, REMOTE, tokenOf, World } from '../../cluster/state/world.ts';
+import { fingerprintOf, passwordOf, REMOTE, StateWorld, tokenOf } from '../../cluster/state/world.ts';
 
 const HANDLERS = { ...accountHandlers, ...invitationHandlers, ...secondFactorHandlers };
 const KEY = clusterKeyOf([generateKeyPairSync('ed25519').privateKey]);
@@ -31,7 +31,7 @@ export interface Checked {
 }
 
 export class Trackers {
-  readonly world: World;
+  readonly world: StateWorld;
   /** Of all entries so far. */
   readonly applied: Applied[] = [];
   readonly operator = adminHandlers(() => this.#context(async (command) => this.#commit(command)));
@@ -41,7 +41,7 @@ export class Trackers {
   downtimeMs = 0;
   #clientCount = 0;
 
-  constructor(world = World.ofToday()) {
+  constructor(world = StateWorld.ofToday()) {
     this.world = world;
   }
 

@@ -13,7 +13,7 @@ import type { Operation } from './linearizability.ts';
 import type { SimNode } from './node.ts';
 import type { Prng } from './prng.ts';
 import type { Answer } from './surroundings.ts';
-import type { World } from './world.ts';
+import type { SimClock } from './world.ts';
 
 /** Unix ms at virtual time 0. */
 const EPOCH_MS = 1_700_000_000_000;
@@ -38,7 +38,7 @@ export class SimClient {
   readonly history: Operation<SimInput, GroupOutput>[] = [];
   readonly tally: ClientTally = { acknowledged: 0, unknown: 0 };
   readonly #number: number;
-  readonly #world: World;
+  readonly #world: SimClock;
   #isUpgradeDue = false;
   readonly #random: Prng;
   readonly #nodes: readonly SimNode[];
@@ -54,7 +54,7 @@ export class SimClient {
   /** Probability that a request or its reply is lost on the way. */
   loss = 0;
 
-  constructor(number: number, world: World, random: Prng, nodes: readonly SimNode[], users: readonly string[]) {
+  constructor(number: number, world: SimClock, random: Prng, nodes: readonly SimNode[], users: readonly string[]) {
     this.#number = number;
     this.user = users[number]!;
     this.#world = world;

@@ -11,14 +11,14 @@ import { SimNode } from './node.ts';
 import type { Prng } from './prng.ts';
 import { repair } from './repairs.ts';
 import type { Pace } from './settings.ts';
-import type { World } from './world.ts';
+import type { SimClock } from './world.ts';
 
 const CLIENTS = 5;
 /** How often the leader looks whether the membership is what it should be. */
 const KEEPER_MS = 200;
 
 export class SimCluster {
-  readonly world: World;
+  readonly world: SimClock;
   readonly nodes: SimNode[] = [];
   readonly clients: SimClient[];
   readonly network: Network<Message>;
@@ -38,7 +38,7 @@ export class SimCluster {
   /** Faults no longer end by themselves: the healing phase has begun. */
   isHealing = false;
 
-  constructor(world: World, random: Prng, size: number, note: (text: string) => void) {
+  constructor(world: SimClock, random: Prng, size: number, note: (text: string) => void) {
     this.world = world;
     this.#random = random;
     this.#note = note;

@@ -3,7 +3,7 @@
 // rot. What stands outside the database (the durable mark, the boot counter) survives all of that but a wipe.
 import type { Entry, HardState, Index, LogReader, SnapshotMeta, Write } from '../../../cluster/raft/types.ts';
 import type { Prng } from './prng.ts';
-import type { World } from './world.ts';
+import type { SimClock } from './world.ts';
 
 /** A durable snapshot with the state machine's bytes. */
 export interface StoredSnapshot {
@@ -39,7 +39,7 @@ export class SimDisk {
    * can help.
    */
   stateDamage: 'rebuild' | 'borrow' | null = null;
-  readonly #world: World;
+  readonly #world: SimClock;
   readonly #random: Prng;
   #hardState: HardState = { term: 0, vote: null };
   #snapshot: StoredSnapshot;
@@ -58,7 +58,7 @@ export class SimDisk {
   /** Tells timers of before a crash from later ones. */
   #epoch = 0;
 
-  constructor(world: World, random: Prng, founding: StoredSnapshot) {
+  constructor(world: SimClock, random: Prng, founding: StoredSnapshot) {
     this.#world = world;
     this.#random = random;
     this.#snapshot = founding;

@@ -1,7 +1,7 @@
 // A network of datagrams: loss, duplication, delay (so reordering), clogged links, partitions that may be partial or
 // one-way.
 import type { Prng } from './prng.ts';
-import type { World } from './world.ts';
+import type { SimClock } from './world.ts';
 
 export interface Weather {
   /** Probability that a message is lost, 0 to 0.3. */
@@ -16,7 +16,7 @@ export const CALM: Weather = { loss: 0, duplication: 0, delayMsMin: 0.2, delayMs
 
 export class Network<M> {
   weather: Weather = CALM;
-  readonly #world: World;
+  readonly #world: SimClock;
   readonly #random: Prng;
   readonly #deliver: (from: number, to: number, message: M) => void;
   /** One-way cuts. */
@@ -25,7 +25,7 @@ export class Network<M> {
   readonly #clogged = new Map<number, number>();
   sent = 0;
 
-  constructor(world: World, random: Prng, deliver: (from: number, to: number, message: M) => void) {
+  constructor(world: SimClock, random: Prng, deliver: (from: number, to: number, message: M) => void) {
     this.#world = world;
     this.#random = random;
     this.#deliver = deliver;

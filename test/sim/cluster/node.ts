@@ -11,7 +11,7 @@ import { DamagedRow, SimDisk, type StoredSnapshot } from './disk.ts';
 import type { Prng } from './prng.ts';
 import { KEEP_ENTRIES, type Pace, SETTINGS, TICK_MS } from './settings.ts';
 import type { Answer, Surroundings } from './surroundings.ts';
-import type { World } from './world.ts';
+import type { SimClock } from './world.ts';
 
 const TICK: Input = { type: 'tick' };
 /** Until a process that ended by itself is started again. */
@@ -48,7 +48,7 @@ export class SimNode {
   isUnattended = false;
   /** It has found its log damaged, and left it in place. */
   isWaiting = false;
-  readonly #world: World;
+  readonly #world: SimClock;
   readonly #random: Prng;
   readonly #around: Surroundings;
   /** While paused (SIGSTOP): what piled up, in order. */
@@ -70,7 +70,7 @@ export class SimNode {
   #applyQueue: Entry[] = [];
   #applying = false;
 
-  constructor(number: number, world: World, random: Prng, around: Surroundings, founding: StoredSnapshot) {
+  constructor(number: number, world: SimClock, random: Prng, around: Surroundings, founding: StoredSnapshot) {
     this.number = number;
     this.id = `${number}.0`;
     this.#world = world;

@@ -7,7 +7,7 @@ import { groupsModel } from './groups-model.ts';
 import { Violation } from './invariants.ts';
 import { checkLinearizable } from './linearizability.ts';
 import { Prng } from './prng.ts';
-import { World } from './world.ts';
+import { SimClock } from './world.ts';
 
 const CHAOS_MS = 62_000;
 /** A healed majority must be one cluster again within this much virtual time. */
@@ -31,7 +31,7 @@ export interface RunResult {
 /** @param keep which of the planned faults to inject; all when absent. */
 export function runSeed(seed: number, keep?: ReadonlySet<number>): RunResult {
   const random = new Prng(seed);
-  const world = new World();
+  const world = new SimClock();
   const timeline: string[] = [];
   const note = (text: string) => timeline.push(`${(world.now / 1000).toFixed(3).padStart(8)}  ${text}`);
   const size = random.pick([1, 2, 3, 3, 3, 3, 3, 5, 5, 5]);
@@ -110,7 +110,7 @@ function forkOf(seed: number): Prng {
 }
 
 function schedule(
-  world: World,
+  world: SimClock,
   cluster: SimCluster,
   plan: readonly Fault[],
   keep: ReadonlySet<number> | undefined,
@@ -129,7 +129,7 @@ function schedule(
 }
 
 /** @returns how long the healed cluster took to be one again and to answer every client. */
-function converge(world: World, cluster: SimCluster): number {
+function converge(world: SimClock, cluster: SimCluster): number {
   const healedAt = world.now;
   const deadline = healedAt + CONVERGE_MS_MAX;
   let served = 0;

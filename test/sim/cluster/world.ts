@@ -6,7 +6,7 @@ interface Event {
   readonly run: () => void;
 }
 
-export class World {
+export class SimClock {
   /** Virtual ms since the start. */
   now = 0;
   #order = 0;

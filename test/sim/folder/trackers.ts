@@ -23,7 +23,7 @@ import { isMassChange } from '../../../daemon/folder/core/guard.ts';
 import type { Devices, FolderTrackers, ListedVersion } from '../../../daemon/folder/ports/trackers.ts';
 import { listedOf } from '../../../daemon/folder/service/version-listing.ts';
 import { retiredOf } from '../../cluster/state/rows.ts';
-import { closeState, ok, restoreFrom, snapshotOf, tokenOf, World } from '../../cluster/state/world.ts';
+import { closeState, ok, restoreFrom, StateWorld, snapshotOf, tokenOf } from '../../cluster/state/world.ts';
 import { isInBundle } from './bundles.ts';
 import { type Computer, STORE } from './computer.ts';
 import { hashOf } from './ledger.ts';
@@ -38,7 +38,7 @@ const PAGE_ROWS = 4;
 
 const hexOf = (hash: Uint8Array | null) => (hash ? Buffer.from(hash).toString('hex') : '');
 
-function listedBy(world: World, name: string): ListedVersion[] {
+function listedBy(world: StateWorld, name: string): ListedVersion[] {
   const rows = listContents(world.state, world.actor(name), { ...G, after: null, limit: 1_000 }).contents;
   const { pinned } = checkContents(world.state, world.actor(name), {
     ...G,
@@ -56,7 +56,7 @@ function forgetEarlierVersions(state: State, groupId: string): void {
 export class Trackers {
   /** The rows in a page of the feed. A folder checkpoints every few pages, so small ones multiply its writes. */
   pageRows = PAGE_ROWS;
-  readonly world = World.ofToday();
+  readonly world = StateWorld.ofToday();
   /** Commits whose sender has given up, and that may still arrive. */
   readonly late: (() => void)[] = [];
   /** The hashes of all contents that were ever published. */
@@ -232,7 +232,7 @@ export class Trackers {
 
   #changes(name: string, position: Parameters<FolderTrackers['changes']>[0], rowsMax?: number) {
     const page = changes(this.world.state, this.world.actor(name), { ...G, ...position }, rowsMax);
-    // The commands of a World come without their manifests.
+    // The commands of a StateWorld come without their manifests.
     for (const change of page.changes) if (this.#sim.bundles.has(hexOf(change.hash))) change.kind = 'bundle';
     return page;
   }
@@ -283,7 +283,7 @@ export class Trackers {
     this.onChanged();
   }
 
-  #run: World['run'] = (...args) => {
+  #run: StateWorld['run'] = (...args) => {
     this.world.at = this.#sim.tick();
     const applied = this.world.run(...args);
     this.onChanged();

@@ -3,7 +3,7 @@
 import { listContents } from '../../../cluster/state/queries/copy-queries.ts';
 import { diskUsageOf, peakDiskUsageOf } from '../../../daemon/folder/core/disk-usage.ts';
 import { type Content, type KeepOptions, planKeep } from '../../../daemon/folder/core/keeper-plan.ts';
-import type { World } from '../../cluster/state/world.ts';
+import type { StateWorld } from '../../cluster/state/world.ts';
 
 export const GROUP = 'lab';
 
@@ -38,7 +38,7 @@ export class SimKeeper {
     return [...this.coming.values()].reduce((sum, content) => sum + peakDiskUsageOf(content), this.usedBytes);
   }
 
-  look(world: World) {
+  look(world: StateWorld) {
     const contents: Held[] = [];
     for (let after: string | null = null; ; ) {
       const page = listContents(world.state, world.actor(this.name), { group_id: GROUP, after, limit: 20 });

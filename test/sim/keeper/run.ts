@@ -8,7 +8,7 @@ import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../codec/time.ts';
 import { peakDiskUsageOf } from '../../../daemon/folder/core/disk-usage.ts';
 import { listedIn, retiredOf } from '../../cluster/state/rows.ts';
-import { ALL, contentOf, ok, START_MS, World } from '../../cluster/state/world.ts';
+import { ALL, contentOf, ok, START_MS, StateWorld } from '../../cluster/state/world.ts';
 import { Clock, seededRandom } from '../swarm/clock.ts';
 import { GROUP, type Held, keyOf, SimKeeper } from './keeper.ts';
 
@@ -26,7 +26,7 @@ const BYTES_PER_MS = 10 * 1024;
 const AT_ONCE_MAX = 3;
 
 export class KeepSim {
-  readonly world = World.ofToday()
+  readonly world = StateWorld.ofToday()
     .people(...PEOPLE, ...KEEPERS)
     .group(GROUP, ...(PEOPLE as [string]), ...KEEPERS);
   readonly keepers: SimKeeper[] = [];

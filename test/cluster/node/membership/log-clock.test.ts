@@ -3,12 +3,12 @@ import * as assert from 'uvu/assert';
 import { LogClock } from '../../../../cluster/node/membership/log-clock.ts';
 import { MedianClock } from '../../../../cluster/node/membership/median-clock.ts';
 import { DAY_MS } from '../../../../codec/time.ts';
-import { World } from '../../state/world.ts';
+import { StateWorld } from '../../state/world.ts';
 
 const test = suite('cluster/log-clock');
 
 test('days pass while nothing can be logged, and a wrong wall clock has no effect otherwise', () => {
-  const { state } = World.ofToday().people('ann');
+  const { state } = StateWorld.ofToday().people('ann');
   const daysPassed = (isStalled: boolean, lastCommandDaysAgo: number) => {
     state.now = Date.now() - lastCommandDaysAgo * DAY_MS;
     const clock = new LogClock({ state, isStalled, watch: () => () => {} }, new MedianClock(async () => []));

@@ -11,16 +11,16 @@ import { requireSpool } from '../../../../cluster/state/rules/gateway/spools.ts'
 import { isMtError, type MtError } from '../../../../codec/errors.ts';
 import { safety } from '../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../state/folder.ts';
-import { ALL, contentOf, fingerprintOf, ok, refused, secretHashOf, World } from '../../state/world.ts';
+import { ALL, contentOf, fingerprintOf, ok, refused, StateWorld, secretHashOf } from '../../state/world.ts';
 
 const test = suite('guests at a tracker');
 const G = { group_id: 'g' };
 
-const firm = () => World.ofToday().people('abe', 'ann').group('g', 'ann', 'abe').group('other', 'ann');
-const setGuest = (world: World, on = true) => ok(world.runCluster('set_guest', { user_id: 'abe', on }));
+const firm = () => StateWorld.ofToday().people('abe', 'ann').group('g', 'ann', 'abe').group('other', 'ann');
+const setGuest = (world: StateWorld, on = true) => ok(world.runCluster('set_guest', { user_id: 'abe', on }));
 
 /** Sends Abe's read to a tracker that applies `missed` only at a read barrier. */
-function readBehind(world: World, missed: () => void, method: 'list_members' | 'list_links', group_id: string) {
+function readBehind(world: StateWorld, missed: () => void, method: 'list_members' | 'list_links', group_id: string) {
   const context = {
     state: () => world.state,
     engine: { readBarrier: async () => missed() },

@@ -5,12 +5,12 @@ import { KeeperNotifier } from '../../../../cluster/node/server/kept-groups.ts';
 import type { Applied } from '../../../../cluster/state/log/types.ts';
 import { FILES_LISTED_MAX } from '../../../../codec/limits.ts';
 import { until } from '../../harness.ts';
-import { fingerprintOf, ok, World } from '../../state/world.ts';
+import { fingerprintOf, ok, StateWorld } from '../../state/world.ts';
 
 const test = suite('kept groups');
 
 test('a keeper hears once of what changes in a moment, and of members who come', async () => {
-  const world = World.ofToday().people('alice', 'kim', 'ken');
+  const world = StateWorld.ofToday().people('alice', 'kim', 'ken');
   for (const group of ['g', 'h']) world.group(group, 'alice', 'kim', 'ken');
   for (const keeper of ['kim', 'ken']) ok(world.run(keeper, 'keep_group', { group_id: 'g' }));
   let tell: (applied: Applied | null) => void = () => {};

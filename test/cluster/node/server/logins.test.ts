@@ -5,7 +5,7 @@ import { generateInvitation, hashInvitationSecret } from '../../../../codec/auth
 import { DAY_MS } from '../../../../codec/time.ts';
 import { safety } from '../../../harness/safety.ts';
 import { ADDRESS, CALL, type Method, Trackers } from '../../../sim/accounts/trackers.ts';
-import { fingerprintOf, ok, refused, World } from '../../state/world.ts';
+import { fingerprintOf, ok, refused, StateWorld } from '../../state/world.ts';
 
 const test = suite('cluster/node logins');
 const ANN = { user_id: 'ann', password: 'ann' };
@@ -22,7 +22,7 @@ async function together(trackers: Trackers, method: Method, ...requests: object[
   return outcomes.map((outcome) => ('error' in outcome ? (outcome.error.reason.cause ?? outcome.error.code) : 'ok'));
 }
 
-function invite(world: World) {
+function invite(world: StateWorld) {
   const code = generateInvitation();
   const terms = { group_id: null, uses: 1, life_ms: 30 * DAY_MS };
   ok(world.run('ann', 'invite', { ...terms, invitation_id: code.id, secret_hash: hashInvitationSecret(code) }));
@@ -33,12 +33,12 @@ function browserOf(kind: string, name: string) {
   return { kind, name, fingerprint: fingerprintOf(name), visitor: '192.0.2.1' };
 }
 
-function browserNames({ state }: World): string[] {
+function browserNames({ state }: StateWorld): string[] {
   return [...state.sessions.values()].flatMap(({ gateway }) => gateway?.name ?? []);
 }
 
 test('joins that lose the race for a name are logins, and their guesses are throttled', async () => {
-  const trackers = new Trackers(World.ofToday().people('ann'));
+  const trackers = new Trackers(StateWorld.ofToday().people('ann'));
   const right = { ...invite(trackers.world), user_id: 'node', password: 'right' };
   const wrong = { ...right, password: 'wrong' };
   safety.equal(await together(trackers, 'join', ...Array(6).fill(right), ...Array(6).fill(wrong), right), [
@@ -50,7 +50,7 @@ test('joins that lose the race for a name are logins, and their guesses are thro
 
 test('concurrent logins replace an old hash once all trackers know the new cost, and all get in', async () => {
   for (const method of ['login', 'join', 'browser_login'] as const) {
-    const world = World.ofToday(7).people('ann');
+    const world = StateWorld.ofToday(7).people('ann');
     const trackers = new Trackers(world);
     const login = {
       ...ANN,
@@ -67,7 +67,7 @@ test('concurrent logins replace an old hash once all trackers know the new cost,
 });
 
 test('a generated password logs in for a week, and a computer that is logged in can still replace it', async () => {
-  const world = World.ofToday(7).people('ann');
+  const world = StateWorld.ofToday(7).people('ann');
   const trackers = new Trackers(world);
   const script = { user_id: 'script', password: 'from before the upgrade' };
   const bob = { user_id: 'bob', password: 'generated' };
@@ -90,7 +90,7 @@ test('a generated password logs in for a week, and a computer that is logged in 
 
 test('a short session ends after 12 hours, and earlier log rules ignore the request', async () => {
   for (const version of [7, 8]) {
-    const world = World.ofToday(version).people('ann');
+    const world = StateWorld.ofToday(version).people('ann');
     const short = { ...ANN, browser: { ...browserOf('browser', 'short'), is_short: true } };
     await together(new Trackers(world), 'browser_login', { ...ANN, browser: browserOf('browser', 'long') }, short);
     world.passHours(11);
@@ -109,7 +109,7 @@ async function passwordChangeAt(trackers: Trackers) {
 }
 
 test('a repeated change of password gets the first reply and counts as no guess, but only under its key', async () => {
-  const trackers = new Trackers(World.ofToday().people('ann'));
+  const trackers = new Trackers(StateWorld.ofToday().people('ann'));
   const send = await passwordChangeAt(trackers);
   assert.equal(await (await send()).finish(), { result: {} });
   const { index } = trackers.world;
@@ -121,7 +121,7 @@ test('a repeated change of password gets the first reply and counts as no guess,
 
 test('a repeated change of password succeeds, at whichever of its steps the first attempt is committed', async () => {
   for (let stepCount = 0; stepCount < 8; stepCount++) {
-    const send = await passwordChangeAt(new Trackers(World.ofToday().people('ann')));
+    const send = await passwordChangeAt(new Trackers(StateWorld.ofToday().people('ann')));
     const first = await send();
     const retry = send();
     for (let step = 0; step < stepCount; step++) await Promise.resolve();

@@ -7,12 +7,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Passwords } from '../../../../cluster/node/server/passwords.ts';
 import { safety } from '../../../harness/safety.ts';
-import { fingerprintOf, ok, World } from '../../state/world.ts';
+import { fingerprintOf, ok, StateWorld } from '../../state/world.ts';
 
 const test = suite('cluster/node passwords');
 
 test('repetitions of a call add no work, and no other call gets its answer', async () => {
-  const { state } = World.ofToday();
+  const { state } = StateWorld.ofToday();
   const passwords = new Passwords(() => state);
   const ann = { lane: 'lab', subject: 'ann' };
   const bob = { lane: 'lab', subject: 'bob' };
@@ -45,7 +45,7 @@ async function costsOf(work: () => Promise<unknown>): Promise<number[]> {
 }
 
 test('an unknown user costs what every account costs, before, during and after the change of hashes', async () => {
-  const world = World.ofToday(7);
+  const world = StateWorld.ofToday(7);
   const passwords = new Passwords(() => world.state);
   const request = { lane: 'lab', subject: 'ann' };
   const old = await passwords.hash('secret', request);
@@ -71,7 +71,7 @@ test('an unknown user costs what every account costs, before, during and after t
 });
 
 test('the first login with an old hash takes four passes of scrypt, which include its replacement', async () => {
-  const world = World.ofToday(7);
+  const world = StateWorld.ofToday(7);
   const passwords = new Passwords(() => world.state);
   const request = { lane: 'lab', subject: 'ann' };
   const old = await passwords.hash('sécret', request);

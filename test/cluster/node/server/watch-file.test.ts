@@ -7,14 +7,14 @@ import type { FileWatcher } from '../../../../cluster/node/server/watch-hub.ts';
 import { PEERS_REPORTED_MAX } from '../../../../codec/limits.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../../codec/wire/rpc.ts';
-import { fingerprintOf, ok, World } from '../../state/world.ts';
+import { fingerprintOf, ok, StateWorld } from '../../state/world.ts';
 
 type News = EventOf<TrackerApi, 'watch_file'>;
 const F = { group_id: 'g', file_name: 'f' };
 const test = suite('watch file');
 
 /** The stream of the user's daemon, and what it says; it is told by hand what changed. */
-async function watch(world: World, user: string) {
+async function watch(world: StateWorld, user: string) {
   const news: News[] = [];
   const added: FileWatcher[] = [];
   const addFile = (watcher: FileWatcher) => {
@@ -48,7 +48,7 @@ async function watch(world: World, user: string) {
 
 test('a crowd that comes at once is told of like the one that was there first', async () => {
   const users = Array.from({ length: PEERS_REPORTED_MAX + 50 }, (_, i) => `user-${1000 + i}`);
-  const world = new World().people(...users).group('g', users[0]!, ...users.slice(1));
+  const world = new StateWorld().people(...users).group('g', users[0]!, ...users.slice(1));
   ok(world.share(users[0]!, 'g', 'f'));
   const { news, watcher } = await watch(world, users[1]!);
   const tell = (crowd: readonly string[]) => {
@@ -71,7 +71,7 @@ test('a crowd that comes at once is told of like the one that was there first', 
 });
 
 test('a file that leaves is all that need be said', async () => {
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob');
   ok(world.share('alice', 'g', 'f'));
   const { news, watcher, ended } = await watch(world, 'bob');
   watcher.fileRemoved();

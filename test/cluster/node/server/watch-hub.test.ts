@@ -8,13 +8,13 @@ import { WatchHub } from '../../../../cluster/node/server/watch-hub.ts';
 import { TreeWatches } from '../../../../cluster/node/server/watch-tree.ts';
 import type { Applied, StateEvent } from '../../../../cluster/state/log/types.ts';
 import { until } from '../../harness.ts';
-import { World } from '../../state/world.ts';
+import { StateWorld } from '../../state/world.ts';
 
 const test = suite('watch hub');
 
 /** Ann and Bob are in `lab`, and Eve is in no group. */
 function hub() {
-  const world = World.ofToday().people('ann', 'bob', 'eve').group('lab', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'eve').group('lab', 'ann', 'bob');
   const listeners: ((applied: Applied | null) => void)[] = [];
   const engine: Pick<Engine, 'watch'> = {
     watch: (listener) => {

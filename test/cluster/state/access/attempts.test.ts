@@ -18,19 +18,19 @@ import {
   REMOTE,
   refused,
   restoreFrom,
+  StateWorld,
   secretHashOf,
   snapshotOf,
   tokenOf,
-  World,
 } from '../world.ts';
 
 const test = suite('cluster/state attempts');
 
-function fail(world: World, user_id: string, remote = REMOTE, daemon = 'guesser') {
+function fail(world: StateWorld, user_id: string, remote = REMOTE, daemon = 'guesser') {
   return world.run(daemon, 'login_failed', { user_id, remote });
 }
 /** For a daemon that would try now. */
-function waitMsOf(world: World, userId: string, remote = REMOTE, daemon = 'guesser'): number {
+function waitMsOf(world: StateWorld, userId: string, remote = REMOTE, daemon = 'guesser'): number {
   const { state, at } = world;
   return loginWaitMs(
     state,
@@ -40,7 +40,7 @@ function waitMsOf(world: World, userId: string, remote = REMOTE, daemon = 'guess
 }
 
 test('the first five failures cost nothing, then the wait doubles up to its limit', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   for (let i = 0; i < 5; i++) {
     refused(fail(world, 'alice', `10.0.0.${i}`), 'BAD_CREDENTIALS');
     assert.is(waitMsOf(world, 'alice'), 0);
@@ -62,7 +62,7 @@ test('a wrong password counts although its request id is used or unregistered', 
   ] as const;
   for (const [type, payload] of guesses) {
     for (const id of [{}, { clientId: tokenOf('unregistered') }]) {
-      const world = World.ofToday().people('alice');
+      const world = StateWorld.ofToday().people('alice');
       const guess = { ...world.next('guesser', type, payload), ...id };
       for (let count = 0; count < 40; count++) world.commit(guess);
       refused(world.commit(guess), 'TOO_MANY_ATTEMPTS');
@@ -71,7 +71,7 @@ test('a wrong password counts although its request id is used or unregistered', 
 });
 
 test('the right password gets no verdict if wrong ones were counted while it was hashed', async () => {
-  const world = World.ofToday().people('alice');
+  const world = StateWorld.ofToday().people('alice');
   const hashSlowly = async () => {
     for (let count = 0; count < 7; count++) fail(world, 'alice');
     return true;
@@ -88,7 +88,7 @@ test('the right password gets no verdict if wrong ones were counted while it was
 });
 
 test('during a wait neither the right nor a wrong password is tried, and the message says how long', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   for (let i = 0; i < 7; i++) {
     fail(world, 'alice');
     if (i < 6) world.at += waitMsOf(world, 'alice');
@@ -104,8 +104,8 @@ test('during a wait neither the right nor a wrong password is tried, and the mes
 });
 
 test('an unknown user is treated like a known one', () => {
-  const known = new World().people('alice');
-  const unknown = new World().people('alice');
+  const known = new StateWorld().people('alice');
+  const unknown = new StateWorld().people('alice');
   for (let i = 0; i < 9; i++) {
     const a = fail(known, 'alice');
     const b = fail(unknown, 'ghost');
@@ -117,7 +117,7 @@ test('an unknown user is treated like a known one', () => {
 });
 
 test('an address that guesses at many accounts waits, others do not', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   for (let i = 0; i < 21; i++) refused(fail(world, `user${i}`), 'BAD_CREDENTIALS');
   assert.ok(waitMsOf(world, 'alice') > 0);
   assert.is(waitMsOf(world, 'alice', '10.9.9.9'), 0);
@@ -128,7 +128,7 @@ test('an address that guesses at many accounts waits, others do not', () => {
 });
 
 test('rules 1: failures are forgotten after a quiet hour, and their number is bounded', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   for (let i = 0; i < 6; i++) fail(world, 'alice');
   world.at += FAILURES_TTL_MS + 1;
   assert.is(waitMsOf(world, 'alice'), 0);
@@ -141,7 +141,7 @@ test('rules 1: failures are forgotten after a quiet hour, and their number is bo
 });
 
 test('a user is never kept waiting by strangers on a daemon that was logged in before', () => {
-  const world = World.ofToday().people('alice');
+  const world = StateWorld.ofToday().people('alice');
   ok(world.run('alice', 'logout', {}));
   // Whenever a wait is over, a stranger guesses again.
   for (let i = 0; i < 30; i++) {
@@ -159,7 +159,7 @@ test('a user is never kept waiting by strangers on a daemon that was logged in b
 });
 
 test('nor by a colleague who guesses from the same address', () => {
-  const world = World.ofToday().people('alice');
+  const world = StateWorld.ofToday().people('alice');
   for (let i = 0; i < 25; i++) {
     world.at += waitMsOf(world, `user${i}`);
     refused(fail(world, `user${i}`), 'BAD_CREDENTIALS');
@@ -169,7 +169,7 @@ test('nor by a colleague who guesses from the same address', () => {
 });
 
 test('a known daemon that guesses waits for itself, and keeps nobody else out', () => {
-  const world = World.ofToday().people('alice', 'bob');
+  const world = StateWorld.ofToday().people('alice', 'bob');
   ok(world.login('alice', 'laptop'));
   for (let i = 0; i < 6; i++) refused(fail(world, 'alice', REMOTE, 'laptop'), 'BAD_CREDENTIALS');
   refused(world.login('alice', 'laptop'), 'TOO_MANY_ATTEMPTS');
@@ -181,7 +181,7 @@ test('a known daemon that guesses waits for itself, and keeps nobody else out', 
 });
 
 test('guesses under many names neither flush the count of an account nor slow its user down', () => {
-  const world = World.ofToday().people('alice');
+  const world = StateWorld.ofToday().people('alice');
   for (let i = 0; i < 8; i++) {
     world.at += waitMsOf(world, 'alice');
     fail(world, 'alice', `10.0.0.${i}`);
@@ -196,7 +196,7 @@ test('guesses under many names neither flush the count of an account nor slow it
 });
 
 test('while others guess, a user gets into a new computer with an invitation of their own', () => {
-  const world = World.ofToday().people('alice', 'bob');
+  const world = StateWorld.ofToday().people('alice', 'bob');
   const invite = (user: string, invitation_id: string) => {
     const payload = { invitation_id, secret_hash: secretHashOf('s'), group_id: null, uses: 1, life_ms: DAY_MS };
     ok(world.run(user, 'invite', payload));
@@ -223,7 +223,7 @@ test('while others guess, a user gets into a new computer with an invitation of 
 });
 
 test('a session that its user revokes makes its daemon a stranger; an account knows so many daemons', () => {
-  const world = World.ofToday().people('alice');
+  const world = StateWorld.ofToday().people('alice');
   const knows = (daemon: string) => isKnownDevice(world.state, { userId: 'alice', fingerprint: fingerprintOf(daemon) });
   ok(world.login('alice', 'stolen'));
   assert.ok(knows('stolen'));
@@ -243,7 +243,7 @@ for (const [what, offMs] of [
   ['back in 1970', -1_600_000_000_000],
 ] as const) {
   test(`whatever clocks did (${what} for two seconds), no wait is longer than its limit, and each ends`, () => {
-    const world = World.ofToday().people('alice');
+    const world = StateWorld.ofToday().people('alice');
     const fails = () => refused(fail(world, 'alice', `10.0.0.${world.index % 200}`), 'BAD_CREDENTIALS');
     for (let i = 0; i < 5; i++) fails();
     world.at += offMs;
@@ -268,7 +268,7 @@ for (const [what, offMs] of [
 
 test('an invitation neither ends early nor lives longer because a clock was wrong', () => {
   for (const offMs of [400 * DAY_MS, -400 * DAY_MS]) {
-    const world = World.ofToday().people('alice', 'bob', 'carol');
+    const world = StateWorld.ofToday().people('alice', 'bob', 'carol');
     const invitation_id = tokenOf('invitation').slice(0, 12);
     const secret_hash = passwordOf('secret').hash;
     world.at += offMs;
@@ -295,7 +295,7 @@ test('an invitation neither ends early nor lives longer because a clock was wron
 });
 
 test('an account that a wrong clock had locked is free once rules 2 are in force, and its daemons are known', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   world.at += 400 * DAY_MS;
   for (let i = 0; i < 9; i++) fail(world, 'alice', `10.0.0.${i}`);
   world.at -= 400 * DAY_MS;

@@ -6,17 +6,27 @@ import {
   REPLIES_MAX,
   REPLIES_PER_CLIENT_MAX,
 } from '../../../../cluster/state/base/limits.ts';
-import { fingerprintOf, hashHex, ok, passwordOf, refused, restoreFrom, snapshotOf, tokenOf, World } from '../world.ts';
+import {
+  fingerprintOf,
+  hashHex,
+  ok,
+  passwordOf,
+  refused,
+  restoreFrom,
+  StateWorld,
+  snapshotOf,
+  tokenOf,
+} from '../world.ts';
 
 const test = suite('cluster/state clients');
 
 /** One request of alice's client with a sequence of the test's choice. */
-function request(world: World, group_id: string, seq: number, acked: number, daemon = 'alice') {
+function request(world: StateWorld, group_id: string, seq: number, acked: number, daemon = 'alice') {
   return world.commit(world.command(daemon, 'create_group', { group_id }, seq, acked));
 }
 
 test('a repeated request gets its first reply and changes nothing (scenario 33)', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const first = ok(request(world, 'g', 10, 5));
   const again = request(world, 'g', 10, 5);
   assert.equal(again.reply, first.reply);
@@ -31,7 +41,7 @@ test('a repeated request gets its first reply and changes nothing (scenario 33)'
 });
 
 test('so it does after a snapshot', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const first = ok(request(world, 'g', 10, 5));
   world.state = restoreFrom(snapshotOf(world.state));
   const again = request(world, 'g', 10, 5);
@@ -40,7 +50,7 @@ test('so it does after a snapshot', () => {
 });
 
 test('an unknown client is never executed (scenario 34), nor one of another daemon', () => {
-  const world = new World().people('alice', 'mallory');
+  const world = new StateWorld().people('alice', 'mallory');
   const before = hashHex(world.state);
   const lost = { ...world.command('alice', 'create_group', { group_id: 'g' }, 10, 5), clientId: tokenOf('lost') };
   refused(world.commit(lost), 'CLIENT_EXPIRED');
@@ -50,7 +60,7 @@ test('an unknown client is never executed (scenario 34), nor one of another daem
 });
 
 test('what was acknowledged is forgotten and refused', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   for (let seq = 10; seq < 20; seq++) ok(request(world, `g${seq}`, seq, 10));
   const kept = () => world.state.clients.get(tokenOf('client alice'))!.replies.size;
   assert.is(kept(), 10);
@@ -64,7 +74,7 @@ test('what was acknowledged is forgotten and refused', () => {
 });
 
 test('the window of one client is bounded: what does not fit is refused and may be retried', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const start = 100;
   for (let i = 0; i < REPLIES_PER_CLIENT_MAX; i++) ok(request(world, `g${i}`, start + i, start));
   const next = start + REPLIES_PER_CLIENT_MAX;
@@ -74,7 +84,7 @@ test('the window of one client is bounded: what does not fit is refused and may 
 });
 
 test('a client is forgotten after a quiet week of logged time', () => {
-  const world = new World().people('alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob');
   world.at += CLIENT_IDLE_MS;
   ok(request(world, 'g', 10, 5));
   world.at += 1;
@@ -86,7 +96,7 @@ test('a client is forgotten after a quiet week of logged time', () => {
 });
 
 test('registering twice is once; another daemon cannot take a client over', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   ok(request(world, 'g', 10, 5));
   const size = world.state.clients.size;
   const register = (daemon: string) => ({
@@ -105,7 +115,7 @@ test('registering twice is once; another daemon cannot take a client over', () =
 });
 
 /** One more exactly-once client of a daemon. */
-function another(world: World, daemon: string, name: string): string {
+function another(world: StateWorld, daemon: string, name: string): string {
   const client_id = tokenOf(name);
   const actor = { fingerprint: fingerprintOf(daemon), session: null };
   world.commitUnlogged({
@@ -121,7 +131,7 @@ function another(world: World, daemon: string, name: string): string {
 }
 
 test('clients in all are bounded: who is not logged in makes room first, the least recently used of them', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   world.registerClient('old stranger');
   for (let i = 0; i < CLIENTS_MAX * 1.5; i++) another(world, `d${i}`, `c${i}`);
   assert.ok(world.state.clients.size <= CLIENTS_MAX);
@@ -132,7 +142,7 @@ test('clients in all are bounded: who is not logged in makes room first, the lea
 });
 
 test('a user who makes clients without end evicts nobody’s but its own, however many daemons it has', () => {
-  const world = new World().people('alice', 'mallory');
+  const world = new StateWorld().people('alice', 'mallory');
   ok(world.login('mallory', 'mallory-2'));
   for (let i = 0; i < CLIENTS_MAX * 2; i++) another(world, i % 2 === 0 ? 'mallory' : 'mallory-2', `m${i}`);
   assert.ok(world.state.clients.size <= CLIENTS_MAX);
@@ -142,7 +152,7 @@ test('a user who makes clients without end evicts nobody’s but its own, howeve
 });
 
 test('replies in all are bounded, and whoever keeps them loses them', () => {
-  const world = new World().people('alice', 'mallory');
+  const world = new StateWorld().people('alice', 'mallory');
   ok(request(world, 'kept', 10, 5));
   const actor = world.command('mallory', 'create_group', { group_id: 'kept' }, 1, 1).actor;
   const clients = Math.ceil(REPLIES_MAX / REPLIES_PER_CLIENT_MAX) + 1;
@@ -158,7 +168,7 @@ test('replies in all are bounded, and whoever keeps them loses them', () => {
 });
 
 test('replies of strangers make room before any user’s', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   ok(request(world, 'kept', 10, 5));
   const daemons = Math.ceil(REPLIES_MAX / REPLIES_PER_CLIENT_MAX) + 1;
   const password = passwordOf('x');
@@ -174,7 +184,7 @@ test('replies of strangers make room before any user’s', () => {
 });
 
 test('time never goes backwards', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const late = ok(request(world, 'a', 10, 5)).at;
   world.at -= 60_000;
   assert.is(ok(request(world, 'b', 11, 5)).at, late);

@@ -14,7 +14,7 @@ import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { encodeCbor } from '../../../../codec/wire/cbor.ts';
 import { fc } from '../../../harness/fast-check.ts';
 import { EXAMPLES } from '../examples.ts';
-import { emptyState, fingerprintOf, START_MS, tokenOf, World } from '../world.ts';
+import { emptyState, fingerprintOf, START_MS, StateWorld, tokenOf } from '../world.ts';
 
 const test = suite('cluster/state commands');
 
@@ -126,7 +126,7 @@ test('mutated entries are refused with declared errors only', () => {
 });
 
 test('an upgrade beyond this build halts; one to the present rules changes nothing', () => {
-  const world = new World();
+  const world = new StateWorld();
   assert.equal(world.runCluster('upgrade', { version: RULES_VERSION }).events, [
     { type: 'upgraded', version: RULES_VERSION },
   ]);

@@ -3,14 +3,14 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NewAuditRow } from '../../../../cluster/state/model/audit.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
-import { World } from '../world.ts';
+import { StateWorld } from '../world.ts';
 
 const test = suite('cluster/state audit table');
 const SEED = Number(process.env.SEED ?? 1);
 
 test('rows expire as without the cache, in whatever order they are added and updated', () => {
   const prng = new Prng(SEED);
-  const { audit } = World.ofToday().people('ann').state;
+  const { audit } = StateWorld.ofToday().people('ann').state;
   const allRows = () => audit.beyond([-1, 0, 0], false, 1_000);
   const template = allRows()[0]!;
 

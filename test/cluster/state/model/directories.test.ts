@@ -5,13 +5,13 @@ import { directoryTotals } from '../../../../cluster/state/queries/totals.ts';
 import { changes } from '../../../../cluster/state/queries/tree-queries.ts';
 import { TREE_PATH_BYTES_MAX } from '../../../../codec/limits.ts';
 import { TestFolder } from '../folder.ts';
-import { contentOf, ok, World } from '../world.ts';
+import { contentOf, ok, StateWorld } from '../world.ts';
 
 const G = { group_id: 'g' };
 const test = suite('cluster/state directories');
 
 function setUp() {
-  const world = World.ofToday().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
+  const world = StateWorld.ofToday().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
   return { world, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
 

@@ -8,15 +8,15 @@ import type { PageParams } from '../../../../cluster/state/queries/queries.ts';
 import { history } from '../../../../cluster/state/queries/version-queries.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../../codec/versions.ts';
-import { ALL, contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from '../world.ts';
+import { ALL, contentOf, hashHex, ok, refused, restoreFrom, StateWorld, snapshotOf, told } from '../world.ts';
 
 const G = { group_id: 'g' };
 const F = { ...G, file_name: 'f' };
 const test = suite('cluster/state keepers');
 
 /** alice owns g, bob published f in it, kim and ken keep the group and have it. */
-function team(version = RULES_VERSION): World {
-  const world = new World().people('alice', 'bob', 'kim', 'ken').group('g', 'alice', 'bob', 'kim', 'ken');
+function team(version = RULES_VERSION): StateWorld {
+  const world = new StateWorld().people('alice', 'bob', 'kim', 'ken').group('g', 'alice', 'bob', 'kim', 'ken');
   world.runCluster('upgrade', { version });
   ok(world.share('bob', 'g', 'f', 'one'));
   for (const keeper of ['kim', 'ken']) {
@@ -25,14 +25,14 @@ function team(version = RULES_VERSION): World {
   }
   return world;
 }
-const giveUp = (world: World, who: string, others: number, content = 'one') =>
+const giveUp = (world: StateWorld, who: string, others: number, content = 'one') =>
   world.run(who, 'give_up_copy', { ...F, manifest_hash: contentOf(content).manifest_hash, others });
-const contents = (world: World, who: string, page: typeof ALL & { file_names?: string[] } = ALL) =>
+const contents = (world: StateWorld, who: string, page: typeof ALL & { file_names?: string[] } = ALL) =>
   listContents(world.state, world.actor(who), { ...G, ...page }).contents.map(
     (row) =>
       `${row.file_name} v${row.version} ${row.listed ? 'listed' : 'retired'} ${row.copies}/${row.keepers}/${row.keepers_online}${row.here ? ' here' : ''}`,
   );
-function isKept(world: World): void {
+function isKept(world: StateWorld): void {
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
 }
 

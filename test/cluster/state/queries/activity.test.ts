@@ -16,7 +16,7 @@ import { boundedRewind } from '../../../../daemon/gateway/http/rewinds.ts';
 import { safety } from '../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../folder.ts';
 import { trackersOf } from '../group-trackers.ts';
-import { fingerprintOf, ok, World } from '../world.ts';
+import { fingerprintOf, ok, StateWorld } from '../world.ts';
 
 const G = { group_id: 'g' };
 const ALL = { ...G, before: null, after: null, user_id: null, directory: '' };
@@ -34,7 +34,7 @@ async function outcomeOf(work: () => unknown): Promise<string> {
 }
 
 function setUp() {
-  const world = World.ofToday().people('ann', 'bob', 'eve').group('g', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'eve').group('g', 'ann', 'bob');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   const ann = new TestFolder(world, 'ann');
   const page = (query: Partial<ActivityQuery> = {}, user = 'ann') =>

@@ -21,7 +21,7 @@ import { listSnapshotEntries } from '../../../../cluster/state/rules/files/tree-
 import { isMtError } from '../../../../codec/errors.ts';
 import type { PastPosition } from '../../../../codec/tracker/tree-rpc.ts';
 import { eventsIn } from '../rows.ts';
-import { ALL, fingerprintOf, type World } from '../world.ts';
+import { ALL, fingerprintOf, type StateWorld } from '../world.ts';
 
 /** Reads whose results have no path, except one that the request named. */
 type WithoutPaths =
@@ -46,7 +46,7 @@ interface Probes {
 }
 
 /** Returns the JSON of each read's results, cursors and errors. */
-export function readEverything(world: World, user: string, { paths, revisions }: Probes): Map<string, string> {
+export function readEverything(world: StateWorld, user: string, { paths, revisions }: Probes): Map<string, string> {
   const { state } = world;
   const actor = world.actor(user);
   const tree = state.groups.get('g')!.tree!;

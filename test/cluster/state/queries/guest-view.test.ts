@@ -12,7 +12,7 @@ import { safety } from '../../../harness/safety.ts';
 import { SEED } from '../../../harness/seed.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
 import { TestFolder } from '../folder.ts';
-import { ALL, closeState, fingerprintOf, ok, secretHashOf, World } from '../world.ts';
+import { ALL, closeState, fingerprintOf, ok, StateWorld, secretHashOf } from '../world.ts';
 import { readEverything } from './guest-reads.ts';
 
 const test = suite("a guest's view");
@@ -20,7 +20,7 @@ const G = { group_id: 'g' };
 const HISTORY_COUNT = Number(process.env.HISTORIES ?? 25);
 
 class Project {
-  readonly world = World.ofToday().people('ann').group('g', 'ann');
+  readonly world = StateWorld.ofToday().people('ann').group('g', 'ann');
   readonly ann = new TestFolder(this.world, 'ann');
 
   get revision(): number {

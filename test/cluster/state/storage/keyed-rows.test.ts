@@ -3,13 +3,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { StateDamageError } from '../../../../cluster/state/storage/database.ts';
 import { KeyedRows } from '../../../../cluster/state/storage/keyed-rows.ts';
-import { World } from '../world.ts';
+import { StateWorld } from '../world.ts';
 
 const test = suite('cluster/state keyed rows');
 const TALLY = { dir: 1, sharers: 0, kind: 'file', owner: 'ann', count: 1, mebibytes: 0, bytes: 5, metadata: 9 };
 
 function withCachedTally() {
-  const { tallies, storage } = World.ofToday().state;
+  const { tallies, storage } = StateWorld.ofToday().state;
   const { table } = tallies;
   table.insert({ ...TALLY });
   const lookUp = () => table.withKey(1, 0, 'file', 'ann');

@@ -3,13 +3,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { StateDamageError } from '../../../../cluster/state/storage/database.ts';
 import { RecentRows } from '../../../../cluster/state/storage/recent-rows.ts';
-import { ok, World } from '../world.ts';
+import { ok, StateWorld } from '../world.ts';
 
 const test = suite('cluster/state recent rows');
 const isDamage = (error: unknown): boolean => error instanceof StateDamageError;
 
 function withFile() {
-  const world = World.ofToday().people('alice').group('g', 'alice');
+  const world = StateWorld.ofToday().people('alice').group('g', 'alice');
   ok(world.share('alice', 'g', 'a', 'x'));
   const { entries, storage, groups } = world.state;
   const at = (path: string) => entries.at(groups.get('g')!, path);

@@ -8,13 +8,13 @@ import { SEED } from '../../../harness/seed.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
 import { TestFolder } from '../folder.ts';
 import { retiredOf } from '../rows.ts';
-import { World } from '../world.ts';
+import { StateWorld } from '../world.ts';
 
 const test = suite('thinning of long-term versions');
 
 /** Saves a file every six hours for five months, then nightly. @returns the most days without a version. */
 function longestGapUnder(rules?: number): number {
-  const world = World.ofToday(rules).people('ann').group('g', 'ann');
+  const world = StateWorld.ofToday(rules).people('ann').group('g', 'ann');
   const ann = new TestFolder(world, 'ann');
   const startMs = world.at;
   for (let day = 0; day < 365; day += day < 150 ? 1 / 4 : 1) {

@@ -13,26 +13,26 @@ import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import type { CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
 import { hashOf, MTIME_MS, manifestOf, realContentOf, TestFolder } from '../folder.ts';
 import { eventsIn } from '../rows.ts';
-import { ALL, hashHex, ok, refused, restoreFrom, START_MS, snapshotOf, tokenOf, told, World } from '../world.ts';
+import { ALL, hashHex, ok, refused, restoreFrom, START_MS, StateWorld, snapshotOf, tokenOf, told } from '../world.ts';
 
 const test = suite('cluster/state tree');
 const G = { group_id: 'g' };
 
 function team(rules?: number) {
-  const world = World.ofToday(rules).people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
+  const world = StateWorld.ofToday(rules).people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
   ok(world.run('alice', 'allow_edits', { ...G, everyone: true }));
   return { world, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
 
 const fileAt = (path: string) => ({ ...G, file_name: fileNameOfPath(path) });
 const copyOf = (path: string, text = path) => ({ ...fileAt(path), manifest_hash: hashOf(text) });
-const share = (world: World, user: string, path: string, text = path) =>
+const share = (world: StateWorld, user: string, path: string, text = path) =>
   world.run(user, 'share_file', { ...fileAt(path), ...realContentOf(text) });
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `d/${i}`);
-const historyOf = (world: World) => eventsIn(world.state, 'g');
+const historyOf = (world: StateWorld) => eventsIn(world.state, 'g');
 
 test('a commit and the reads work on a state without a server', () => {
-  const world = World.ofToday().people('alice');
+  const world = StateWorld.ofToday().people('alice');
   ok(world.run('alice', 'create_group', { ...G, team: true }));
   const payload = payloadOfCommit({
     ...G,
@@ -97,7 +97,7 @@ test('a directory moves with its entries, ids, versions and holders', () => {
 });
 
 test('under rules 2 nothing of the tree works, and the message says what to do', () => {
-  const world = new World().people('alice').group('g', 'alice');
+  const world = new StateWorld().people('alice').group('g', 'alice');
   world.runCluster('upgrade', { version: 2 });
   const { reply } = refused(
     world.run('alice', 'commit', payloadOfCommit(new TestFolder(world, 'alice').params([]))),
@@ -110,7 +110,7 @@ test('under rules 2 nothing of the tree works, and the message says what to do',
 });
 
 test('the upgrade builds the tree, keeps a file that is also a parent, and changes no listing or limit', () => {
-  const world = new World().people('alice').group('g', 'alice');
+  const world = new StateWorld().people('alice').group('g', 'alice');
   world.runCluster('upgrade', { version: 2 });
   for (const path of ['a', 'a/b/c', '.env', 'x∕∕y']) ok(share(world, 'alice', path));
   ok(world.run('alice', 'replace_file', { ...fileAt('.env'), ...realContentOf('new'), replaces: null }));
@@ -155,17 +155,17 @@ test('a time before 1970 is stored as it is', () => {
 });
 
 test('only a new cluster gets the higher limits', () => {
-  const used = new World().people('alice').group('g', 'alice');
+  const used = new StateWorld().people('alice').group('g', 'alice');
   ok(share(used, 'alice', 'a'));
   used.runCluster('upgrade', { version: 3 });
-  const limitsOf = ({ state }: World) => [
+  const limitsOf = ({ state }: StateWorld) => [
     state.limits.filesPerUser,
     state.policy.metadataPerUser,
     state.policy.entriesTotal,
   ];
   assert.equal(limitsOf(used), [100_000, 2 ** 28, 0]);
-  assert.equal(limitsOf(World.ofToday(3)), [1_000_000, 2 ** 30, 2_000_000]);
-  assert.equal(limitsOf(World.ofToday()), [4_000_000, 16 * 2 ** 30, 5_000_000]);
+  assert.equal(limitsOf(StateWorld.ofToday(3)), [1_000_000, 2 ** 30, 2_000_000]);
+  assert.equal(limitsOf(StateWorld.ofToday()), [4_000_000, 16 * 2 ** 30, 5_000_000]);
 });
 
 test('a step that names its parent does not bring back a directory that has moved', () => {
@@ -219,7 +219,7 @@ test('two files swap names in one commit, and one name takes several versions', 
 test('the largest refusal fits a snapshot, and its wording is not in the state hash', () => {
   const owner = 'o'.repeat(64);
   const publisher = 'p'.repeat(64);
-  const world = World.ofToday().people(owner, publisher, 'bob').group('g', owner, publisher, 'bob');
+  const world = StateWorld.ofToday().people(owner, publisher, 'bob').group('g', owner, publisher, 'bob');
   const theirs = new TestFolder(world, publisher);
   const bob = new TestFolder(world, 'bob');
   theirs.commit(numbered(100).map((path) => theirs.put(path)));
@@ -349,7 +349,7 @@ for (const [how, lose, expected] of [
   ['its holder is removed', (world) => world.run('alice', 'remove_member', { ...G, user_id: 'bob' }), ['f v3']],
   ['its holder drops the copy', (world) => world.run('bob', 'drop_copy', copyOf('f', 'two')), ['f v2']],
   ['its holder stops sharing', (world) => world.run('bob', 'stop_share', fileAt('f')), []],
-] as [string, (world: World, bob: TestFolder) => unknown, string[]][]) {
+] as [string, (world: StateWorld, bob: TestFolder) => unknown, string[]][]) {
   test(`the last copy of the current version goes: ${how}`, () => {
     const { world, alice, bob } = team();
     alice.commit([alice.put('f', 'one', true)]);

@@ -8,27 +8,27 @@ import { versionsOf } from '../../../../cluster/state/tree/versions.ts';
 import type { MtError } from '../../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { contentsOf, retiredOf } from '../rows.ts';
-import { contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from '../world.ts';
+import { contentOf, hashHex, ok, refused, restoreFrom, StateWorld, snapshotOf, told } from '../world.ts';
 
 const F = { group_id: 'g', file_name: 'f' };
 const test = suite('cluster/state versions');
 
 /** alice owns g, bob published f in it, carol has a copy. */
-function team(version = RULES_VERSION): World {
-  const world = new World().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
+function team(version = RULES_VERSION): StateWorld {
+  const world = new StateWorld().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
   world.runCluster('upgrade', { version });
   ok(world.share('bob', 'g', 'f', 'one'));
   ok(world.recordShare('carol', 'g', 'f', 'one'));
   return world;
 }
-const rowOf = (world: World) => {
+const rowOf = (world: StateWorld) => {
   const [row] = world.files('alice', 'g').files;
   return row && `v${row.version} ${row.copies} ${row.publisher}`;
 };
-const peersOf = (world: World, version?: number) =>
+const peersOf = (world: StateWorld, version?: number) =>
   locateFile(world.state, world.actor('alice'), { ...F, version }).peers.map(({ user_id }) => user_id);
 /** A snapshot of the state is the state. */
-function isKept(world: World): void {
+function isKept(world: StateWorld): void {
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
 }
 
@@ -134,7 +134,7 @@ test('removed files are found page by page behind thousands whose names are take
 });
 
 test('what cannot be fetched any more is named in the commands that help', () => {
-  const world = new World().people('alice').group('g', 'alice');
+  const world = new StateWorld().people('alice').group('g', 'alice');
   world.runCluster('upgrade', { version: RULES_VERSION });
   const file = { group_id: 'g', file_name: 'a plan' };
   ok(world.share('alice', 'g', 'a plan', 'one'));
@@ -248,7 +248,7 @@ test('what nobody has is forgotten, and a group takes everything with it', () =>
 });
 
 test('before the newer rules are in force a removed file is gone for good', () => {
-  const world = new World().people('alice').group('g', 'alice');
+  const world = new StateWorld().people('alice').group('g', 'alice');
   ok(world.share('alice', 'g', 'f'));
   ok(world.run('alice', 'remove_file', F));
   assert.is(world.state.totals.versions, 0);
@@ -308,7 +308,7 @@ test('nobody is given more files than a user may have at the trackers', () => {
 });
 
 /** What the trackers keep of all files, listed or not, as their limit counts it. */
-const takenBy = (world: World, user: string) => world.state.users.get(user)!.metadataBytes;
+const takenBy = (world: StateWorld, user: string) => world.state.users.get(user)!.metadataBytes;
 const LIMIT = 64 * 1024;
 const limited = (rules?: number) => {
   const world = team(rules);

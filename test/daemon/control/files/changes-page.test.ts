@@ -13,7 +13,7 @@ import { nullOn } from '../../../../codec/errors.ts';
 import { type ReadFeed, readChanges } from '../../../../daemon/control/files/changes-page.ts';
 import { TestFolder } from '../../../cluster/state/folder.ts';
 import { rewindIn } from '../../../cluster/state/group-trackers.ts';
-import { closeState, ok, restoreFrom, snapshotOf, tokenOf, World } from '../../../cluster/state/world.ts';
+import { closeState, ok, restoreFrom, StateWorld, snapshotOf, tokenOf } from '../../../cluster/state/world.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
 import { SEED } from '../../../harness/seed.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
@@ -28,7 +28,7 @@ type Tree = Record<string, ChangeRow>;
 
 /** A group that ann changes, and that the guest gus reads too. */
 class Project {
-  readonly world = World.ofToday().people('ann', 'gus').group('g', 'ann');
+  readonly world = StateWorld.ofToday().people('ann', 'gus').group('g', 'ann');
   ann = new TestFolder(this.world, 'ann');
   epoch = tokenOf('first epoch');
 
@@ -240,7 +240,7 @@ test("a malformed cursor, or another group's, is refused before the trackers are
 });
 
 test('trackers that cannot detect a restore are refused as too old', async () => {
-  const world = World.ofToday(3).people('ann').group('g', 'ann');
+  const world = StateWorld.ofToday(3).people('ann').group('g', 'ann');
   const readFeed: ReadFeed = async (request) => ({
     epoch: tokenOf('epoch'),
     ...changes(world.state, world.actor('ann'), request),

@@ -8,7 +8,7 @@ import type { CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
 import { type CompareRequest, compareFiles } from '../../../../daemon/folder/service/compare.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
 import { TestFolder } from '../../../cluster/state/folder.ts';
-import { ok, World } from '../../../cluster/state/world.ts';
+import { ok, StateWorld } from '../../../cluster/state/world.ts';
 import { safety } from '../../../harness/safety.ts';
 
 const test = suite('daemon/folder compare');
@@ -18,7 +18,7 @@ type Files = Readonly<Record<string, string>>;
 const hashed = (text: string) => hashBytes(Buffer.from(text));
 
 function groupWith(content: Files) {
-  const world = World.ofToday().people('ann', 'bob', 'eve').group('g', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'eve').group('g', 'ann', 'bob');
   const ann = new TestFolder(world, 'ann');
   const publish = (files: Files) =>
     ann.commit(

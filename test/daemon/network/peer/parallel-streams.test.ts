@@ -16,11 +16,11 @@ import {
 import { FrameParser } from '../../../../codec/wire/frames.ts';
 import { OWN_VERSIONS } from '../../../../codec/wire/hello.ts';
 import { until } from '../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
-const test = suite<{ world: World; alice: TestDaemon; sockets: TLSSocket[] }>('parallel streams');
+const test = suite<{ world: DataPlaneWorld; alice: TestDaemon; sockets: TLSSocket[] }>('parallel streams');
 test.before.each(async (context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
   context.alice = await context.world.daemon('alice');
   context.alice.share('file', randomBytes(5_000_000));
   context.sockets = [];

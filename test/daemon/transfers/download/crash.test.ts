@@ -24,10 +24,10 @@ import { openDaemonDatabase } from '../../../../daemon/storage/database/database
 import { encodeResumeMap } from '../../../../daemon/storage/disk/resume.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 interface Context {
-  world: World;
+  world: DataPlaneWorld;
   alice: TestDaemon;
   bob: TestDaemon;
   content: Buffer;
@@ -35,7 +35,7 @@ interface Context {
 const FILE = { groupId: GROUP, fileName: 'file' };
 const test = suite<Context>('download crashes');
 test.before.each(async (context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
   context.alice = await context.world.daemon('alice');
   context.bob = await context.world.daemon('bob');
   context.content = randomBytes(400_000);

@@ -27,7 +27,7 @@ import { openUpload } from '../../../../daemon/transfers/shares/upload-source.ts
 import { testOrSkip } from '../../../harness/skip.ts';
 import { makeTree, pictureOf } from '../../../harness/trees.ts';
 import { until } from '../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 const CONTENT = randomBytes(3_000_000);
 const NO_SYNCFS = loadLibc() ? null : 'only Linux has syncfs';
@@ -38,9 +38,9 @@ const handles: FileHandle = await open(import.meta.filename).then((file) =>
 const { datasync } = handles;
 const { PATH } = process.env;
 
-const test = suite<{ world: World; alice: TestDaemon; bob: TestDaemon }>('failed flushes');
+const test = suite<{ world: DataPlaneWorld; alice: TestDaemon; bob: TestDaemon }>('failed flushes');
 test.before.each(async (context) => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   Object.assign(context, { world, alice: await world.daemon('alice'), bob: await world.daemon('bob') });
 });
 test.after.each(({ world }) => {

@@ -20,13 +20,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { until } from '../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 const MiB = 1024 * 1024;
 const FILE = { groupId: GROUP, fileName: 'file' };
 
 interface Context {
-  world: World;
+  world: DataPlaneWorld;
   alice: TestDaemon;
   bob: TestDaemon;
   content: Buffer;
@@ -34,7 +34,7 @@ interface Context {
 }
 const test = suite<Context>('lost parts');
 test.before.each(async (context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
   context.alice = await context.world.daemon('alice', { limits: { up: 3 * MiB, down: 0 } });
   context.bob = await context.world.daemon('bob');
   context.content = randomBytes(6 * MiB);

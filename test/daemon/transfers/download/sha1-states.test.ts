@@ -15,14 +15,14 @@ import { CACHED_CONTENTS_MAX, Sha1StateCache } from '../../../../daemon/storage/
 import { chooseHashing, WITHOUT_MULTI_BUFFER } from '../../../harness/hashing.ts';
 import { safety } from '../../../harness/safety.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 const PIECE_SIZE = 1024 * 1024;
 const content = randomBytes(MULTI_BUFFER_FILE_SIZE_MIN + 61);
 const test = suite('saved SHA-1 states');
-let world: World;
+let world: DataPlaneWorld;
 test.before.each(() => {
-  world = new World();
+  world = new DataPlaneWorld();
   chooseHashing('multi-buffer');
 });
 test.after.each(() => world.close());

@@ -6,13 +6,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../codec/errors.ts';
 import { until } from '../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 const MiB = 1024 * 1024;
 const FILE = { groupId: GROUP, fileName: 'file' };
 
 interface Context {
-  world: World;
+  world: DataPlaneWorld;
   alice: TestDaemon;
   bob: TestDaemon;
   content: Buffer;
@@ -20,7 +20,7 @@ interface Context {
 }
 const test = suite<Context>('withdrawn files');
 test.before.each(async (context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
   context.alice = await context.world.daemon('alice', { limits: { up: 3 * MiB, down: 0 } });
   context.bob = await context.world.daemon('bob');
   context.content = randomBytes(6 * MiB);

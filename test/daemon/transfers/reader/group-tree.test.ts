@@ -6,7 +6,7 @@ import { directoryPages } from '../../../../codec/content/file-tree.ts';
 import { isBelow, pathOfFileName } from '../../../../codec/group-path.ts';
 import { GroupTree } from '../../../../daemon/transfers/reader/group-tree.ts';
 import { TestFolder } from '../../../cluster/state/folder.ts';
-import { World } from '../../../cluster/state/world.ts';
+import { StateWorld } from '../../../cluster/state/world.ts';
 import { fc } from '../../../harness/fast-check.ts';
 
 const test = suite('daemon/transfers/reader group tree');
@@ -14,7 +14,7 @@ const { signal } = new AbortController();
 
 /** @param entries files, and links as `path -> target`. The trackers refuse some links, which are then absent. */
 function treeOf(entries: readonly string[], root = '') {
-  const world = World.ofToday().people('ann').group('g', 'ann');
+  const world = StateWorld.ofToday().people('ann').group('g', 'ann');
   const folder = new TestFolder(world, 'ann');
   for (const [path, target] of entries.map((entry) => entry.split(' -> '))) {
     try {

@@ -23,7 +23,7 @@ import { fc } from '../../../harness/fast-check.ts';
 import { mountRefusal, withMount } from '../../../harness/mount.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 const test = suite('daemon/transfers/reader');
 const KIB = 2 ** 10;
@@ -39,8 +39,8 @@ interface ReadOptions {
   readonly onBytes?: (count: number) => unknown;
 }
 
-class Scene {
-  readonly world = new World();
+class ReaderFixture {
+  readonly world = new DataPlaneWorld();
   readonly cacheDir = join(this.world.dir, 'cache');
   readonly #accesses = new Map();
   ann!: TestDaemon;
@@ -124,9 +124,9 @@ class Scene {
   }
 }
 
-function inScene(body: (scene: Scene) => Promise<void>): () => Promise<void> {
+function inScene(body: (scene: ReaderFixture) => Promise<void>): () => Promise<void> {
   return async () => {
-    const scene = new Scene();
+    const scene = new ReaderFixture();
     [scene.ann, scene.bob] = [await scene.world.daemon('ann'), await scene.world.daemon('bob')];
     scene.startReader();
     await body(scene).finally(() => {

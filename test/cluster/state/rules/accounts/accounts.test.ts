@@ -3,19 +3,30 @@ import * as assert from 'uvu/assert';
 import { credentials, onlineSessions, sessionInfo } from '../../../../../cluster/state/lookups.ts';
 import { locateFile } from '../../../../../cluster/state/queries/locating.ts';
 import { listMembers, listSessions } from '../../../../../cluster/state/queries/queries.ts';
-import { ALL, contentOf, fingerprintOf, ok, passwordOf, REMOTE, refused, tokenOf, told, World } from '../../world.ts';
+import {
+  ALL,
+  contentOf,
+  fingerprintOf,
+  ok,
+  passwordOf,
+  REMOTE,
+  refused,
+  StateWorld,
+  tokenOf,
+  told,
+} from '../../world.ts';
 
 const test = suite('cluster/state accounts');
 
 test('a user exists once', () => {
-  const world = new World();
+  const world = new StateWorld();
   assert.equal(told(ok(world.createUser('alice'))), ['user_created alice']);
   refused(world.run('other', 'create_user', { user_id: 'alice', password: passwordOf('x') }), 'USER_EXISTS');
   ok(world.run('other', 'create_user', { user_id: 'Alice', password: passwordOf('x') }));
 });
 
 test('credentials are given back as they were stored; null for an unknown user', () => {
-  const world = new World();
+  const world = new StateWorld();
   ok(world.createUser('alice'));
   assert.is(credentials(world.state, 'bob'), null);
   const { version, ...password } = credentials(world.state, 'alice')!;
@@ -24,7 +35,7 @@ test('credentials are given back as they were stored; null for an unknown user',
 });
 
 test('a login answers its session and an epoch, and puts the daemon online', () => {
-  const world = new World();
+  const world = new StateWorld();
   ok(world.createUser('alice'));
   const applied = ok(world.login('alice'));
   assert.equal(applied.reply, { ok: true, result: { session: world.session('alice'), epoch: world.index } });
@@ -34,7 +45,7 @@ test('a login answers its session and an epoch, and puts the daemon online', () 
 });
 
 test('an unknown user and an outdated password are the same error', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const unknown = refused(world.login('nobody', 'd'), 'BAD_CREDENTIALS');
   const version = world.state.users.get('alice')!.password.version;
   ok(world.run('alice', 'change_password', { password_version: version, password: passwordOf('new') }));
@@ -46,7 +57,7 @@ test('an unknown user and an outdated password are the same error', () => {
 });
 
 test('a password changes only for whoever proved the current one; other sessions go on', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   ok(world.login('alice', 'second'));
   refused(world.run('alice', 'change_password', { password_version: 1, password: passwordOf('x') }), 'BAD_CREDENTIALS');
   const password_version = credentials(world.state, 'alice')!.version;
@@ -58,7 +69,7 @@ test('a password changes only for whoever proved the current one; other sessions
 });
 
 test('a session works only from its own daemon', () => {
-  const world = new World().people('alice', 'mallory');
+  const world = new StateWorld().people('alice', 'mallory');
   const stolen = { ...world.command('mallory', 'create_group', { group_id: 'g' }, 99, 1) };
   const actor = { fingerprint: fingerprintOf('mallory'), session: world.session('alice') };
   refused(world.commit({ ...stolen, actor }), 'NOT_LOGGED_IN');
@@ -70,7 +81,7 @@ test('every command of a session needs one', () => {
   const of_member = { group_id: 'g', user_id: 'alice' };
   const of_file = { group_id: 'g', file_name: 'f' };
   const of_content = { ...of_file, manifest_hash: contentOf('f').manifest_hash };
-  const attempts: ((world: World) => ReturnType<World['run']>)[] = [
+  const attempts: ((world: StateWorld) => ReturnType<StateWorld['run']>)[] = [
     (world) => world.run('d', 'resume', { address: { host: 'h', port: 1 } }),
     (world) => world.run('d', 'logout', {}),
     (world) => world.run('d', 'change_password', { password_version: 1, password: passwordOf('x') }),
@@ -88,11 +99,11 @@ test('every command of a session needs one', () => {
     (world) => world.run('d', 'stop_share', of_file),
     (world) => world.run('d', 'remove_file', of_file),
   ];
-  for (const attempt of attempts) refused(attempt(new World()), 'NOT_LOGGED_IN');
+  for (const attempt of attempts) refused(attempt(new StateWorld()), 'NOT_LOGGED_IN');
 });
 
 test('resume: online again with a newer epoch; news only when something changed', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const { epoch } = sessionInfo(world.state, world.actor('alice'))!;
   const same = ok(world.run('alice', 'resume', { address: { host: '127.0.0.1', port: 18_000 } }));
   assert.equal(same.reply, { ok: true, result: { user_id: 'alice', epoch: world.index } });
@@ -104,7 +115,7 @@ test('resume: online again with a newer epoch; news only when something changed'
 });
 
 test('an expiry of an older epoch changes nothing', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   const session = world.session('alice');
   const { epoch } = sessionInfo(world.state, world.actor('alice'))!;
   ok(world.run('alice', 'resume', { address: { host: '127.0.0.1', port: 18_000 } }));
@@ -122,7 +133,7 @@ test('an expiry of an older epoch changes nothing', () => {
 });
 
 test('logout ends the session; the shares wait for the next login from that daemon', () => {
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob');
   ok(world.share('alice', 'g', 'f'));
   const peers = () => locateFile(world.state, world.actor('bob'), { group_id: 'g', file_name: 'f' }).peers;
   assert.is(peers().length, 1);
@@ -146,7 +157,7 @@ test('logout ends the session; the shares wait for the next login from that daem
 });
 
 test('a login on a daemon that has a session replaces it', () => {
-  const world = new World().people('alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob');
   const old = world.actor('alice');
   assert.equal(told(ok(world.login('alice', 'alice'))), [
     'session_ended alice renewed',
@@ -164,7 +175,7 @@ test('a login on a daemon that has a session replaces it', () => {
 });
 
 test('sessions of a user can be listed and revoked, those of others not', () => {
-  const world = new World().people('alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob');
   ok(world.login('alice', 'laptop', 18_005));
   const { sessions, next } = listSessions(world.state, world.actor('alice'), ALL);
   assert.is(next, null);
@@ -178,7 +189,7 @@ test('sessions of a user can be listed and revoked, those of others not', () => 
 });
 
 test('at the limit of sessions the longest-offline one makes room, and none that is online', () => {
-  const world = new World().people('alice');
+  const world = new StateWorld().people('alice');
   for (let i = 1; i < 256; i++) ok(world.login('alice', `d${i}`));
   refused(world.login('alice', 'one more'), 'FORBIDDEN');
   const sessions = ['d7', 'd3'].map((daemon) => {
@@ -192,7 +203,7 @@ test('at the limit of sessions the longest-offline one makes room, and none that
 });
 
 test('a member is online while any of its daemons is', () => {
-  const world = new World().people('alice').group('g', 'alice');
+  const world = new StateWorld().people('alice').group('g', 'alice');
   ok(world.login('alice', 'laptop'));
   const online = () => listMembers(world.state, world.actor('alice'), { group_id: 'g', ...ALL }).members[0]!.online;
   ok(world.run('laptop', 'logout', {}));

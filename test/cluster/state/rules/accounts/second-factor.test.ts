@@ -6,27 +6,27 @@ import { isLoginCodeUsable } from '../../../../../cluster/state/access/second-fa
 import { LOGIN_CODES_PER_USER_MAX } from '../../../../../cluster/state/base/limits.ts';
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
 import { safety } from '../../../../harness/safety.ts';
-import { fingerprintOf, ok, REMOTE, refused, secretHashOf, tokenOf, World } from '../../world.ts';
+import { fingerprintOf, ok, REMOTE, refused, StateWorld, secretHashOf, tokenOf } from '../../world.ts';
 
 const test = suite('cluster/state second factor');
 const address = { host: '127.0.0.1', port: 18_000 };
 
 const codeOf = (name: string) => ({ id: tokenOf(name).slice(0, 12), secret_hash: secretHashOf(name) });
-const versionOf = (world: World, user: string): number => world.state.users.get(user)!.password.version;
+const versionOf = (world: StateWorld, user: string): number => world.state.users.get(user)!.password.version;
 
-function turnOn(world: World, user: string) {
+function turnOn(world: StateWorld, user: string) {
   const recovery_hashes = Array.from({ length: 10 }, (_, at) => secretHashOf(`recovery ${at}`));
   const app = { secret: secretHashOf('app'), step: 1, recovery_hashes };
   return ok(world.run(user, 'second_factor_on', { password_version: versionOf(world, user), ...app }));
 }
 
-function logIn(world: World, user_id: string, daemon: string, proof: Partial<Payloads['login']>) {
+function logIn(world: StateWorld, user_id: string, daemon: string, proof: Partial<Payloads['login']>) {
   const login = { user_id, password_version: versionOf(world, user_id), address, remote: REMOTE };
   return world.run(daemon, 'login', { ...login, session: tokenOf(`${world.index}`), ...proof });
 }
 
 test('a computer that a group has retired needs a proof for the login that lifts the bar', () => {
-  const world = World.ofToday().people('ann', 'bob').group('lab', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob').group('lab', 'ann', 'bob');
   turnOn(world, 'bob');
   ok(world.login('bob'));
   ok(world.run('bob', 'create_login_code', codeOf('before')));
@@ -38,7 +38,7 @@ test('a computer that a group has retired needs a proof for the login that lifts
 
 test("an operator's command that is applied twice brings no used code back, and logs nobody out again", () => {
   for (const type of ['issue_login_code', 'reset_second_factor'] as const) {
-    const world = World.ofToday().people('ann');
+    const world = StateWorld.ofToday().people('ann');
     const login_code = codeOf('once');
     ok(world.runCluster(type, { user_id: 'ann', login_code }));
     ok(logIn(world, 'ann', 'desk', { login_code }));
@@ -48,7 +48,7 @@ test("an operator's command that is applied twice brings no used code back, and 
 });
 
 test("an operator's code lasts for a day, also while the trackers are off", () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   const login_code = codeOf('day');
   ok(world.runCluster('issue_login_code', { user_id: 'ann', login_code }));
   const code = world.state.factors.code(login_code.id)!;
@@ -60,7 +60,7 @@ test("an operator's code lasts for a day, also while the trackers are off", () =
 });
 
 test('login codes are bounded, and one that is over makes room first', () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   const make = (at: number) => ok(world.run('ann', 'create_login_code', codeOf(`${at}`)));
   for (let at = 0; at < LOGIN_CODES_PER_USER_MAX; at++) make(at);
   ok(logIn(world, 'ann', 'desk', { login_code: codeOf('5') }));
@@ -73,7 +73,7 @@ test('login codes are bounded, and one that is over makes room first', () => {
 });
 
 test("a stranger's guesses do not make the bearer of a login code wait", () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   for (let count = 0; count < 8; count++) world.run('thief', 'login_failed', { user_id: 'ann', remote: REMOTE });
   refused(world.login('ann', 'desk'), 'TOO_MANY_ATTEMPTS');
   ok(world.run('ann', 'create_login_code', codeOf('own')));
@@ -81,7 +81,7 @@ test("a stranger's guesses do not make the bearer of a login code wait", () => {
 });
 
 test('a new app and a used recovery code are followed by a backup', () => {
-  const world = World.ofToday().people('ann');
+  const world = StateWorld.ofToday().people('ann');
   const { events, index: version } = turnOn(world, 'ann');
   assert.ok(events.some(changesAccess));
   assert.ok(
@@ -90,7 +90,7 @@ test('a new app and a used recovery code are followed by a backup', () => {
 });
 
 test("neither an operator nor the store itself makes a person's login code for the store", () => {
-  const world = World.ofToday();
+  const world = StateWorld.ofToday();
   const { id: invitation_id, secret_hash } = codeOf('store');
   ok(world.runCluster('store_code', { invitation_id, secret_hash, life_ms: 1_000 }));
   const session = tokenOf('store');

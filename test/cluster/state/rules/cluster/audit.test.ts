@@ -8,7 +8,7 @@ import { scrubAll } from '../../../../../cluster/state/scrub.ts';
 import { DAY_MS } from '../../../../../codec/time.ts';
 import type { AuditRow, ReportedDownload } from '../../../../../codec/tracker/audit-rpc.ts';
 import { safety } from '../../../../harness/safety.ts';
-import { fingerprintOf, hashHex, ok, passwordOf, REMOTE, refused, secretHashOf, World } from '../../world.ts';
+import { fingerprintOf, hashHex, ok, passwordOf, REMOTE, refused, StateWorld, secretHashOf } from '../../world.ts';
 
 const test = suite('cluster/state audit');
 const LINK = { kind: 'link', link_id: 'abcdef012345' } as const;
@@ -25,8 +25,8 @@ const lineOf = ({ by, type, user_id, group_id }: AuditRow) => `${by} ${type} ${u
  * It begins under the rules of release 0.6.0, whose states have no such table. `ops` is an operator and a member of
  * `g`.
  */
-function firm(): World {
-  const world = new World();
+function firm(): StateWorld {
+  const world = new StateWorld();
   world.runCluster('upgrade', { version: 6 });
   world.people('ops', 'bob', 'cat').group('g', 'bob', 'cat', 'ops');
   world.restart();
@@ -40,7 +40,7 @@ function firm(): World {
   return world;
 }
 
-function rows(world: World, filter: Partial<Parameters<typeof listAudit>[2]> = {}): AuditRow[] {
+function rows(world: StateWorld, filter: Partial<Parameters<typeof listAudit>[2]> = {}): AuditRow[] {
   const all: AuditRow[] = [];
   let after: string | null = null;
   do {

@@ -15,7 +15,17 @@ import type { TrackerApi } from '../../../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../../../codec/wire/rpc.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { TestFolder } from '../../folder.ts';
-import { fingerprintOf, hashHex, ok, passwordOf, REMOTE, refused, secretHashOf, tokenOf, World } from '../../world.ts';
+import {
+  fingerprintOf,
+  hashHex,
+  ok,
+  passwordOf,
+  REMOTE,
+  refused,
+  StateWorld,
+  secretHashOf,
+  tokenOf,
+} from '../../world.ts';
 
 const test = suite('cluster/state console');
 const G = { group_id: 'g' };
@@ -35,13 +45,13 @@ const invitationOf = (name: string) => ({
 /**
  * `ops` is an operator with a fresh code, and in no group. `bob` owns `g`, has its only copies, and has made two links.
  */
-class Firm extends World {
+class Firm extends StateWorld {
   readonly bobs: TestFolder;
   #step = 1;
 
   constructor() {
     super();
-    this.runCluster('upgrade', { version: World.ofToday().state.version });
+    this.runCluster('upgrade', { version: StateWorld.ofToday().state.version });
     this.people('ops', 'bob', 'cat', 'dan').group('g', 'bob', 'cat');
     ok(this.run('bob', 'allow_edits', { ...G, everyone: true }));
     ok(this.runCluster('set_gateway_url', { url: 'https://files.example.org' }));

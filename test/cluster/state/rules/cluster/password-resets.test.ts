@@ -8,15 +8,15 @@ import { HOUR_MS } from '../../../../../codec/time.ts';
 import type { LinkMode } from '../../../../../codec/tracker/link-api.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { TestFolder } from '../../folder.ts';
-import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from '../../world.ts';
+import { fingerprintOf, hashHex, ok, passwordOf, refused, StateWorld, secretHashOf } from '../../world.ts';
 
 const test = suite('cluster/state password resets');
 const MODES: readonly LinkMode[] = ['fixed', 'newest', 'upload'];
 const idOf = (secret: string) => toHex(secretHashOf(secret)).slice(0, 12);
 
 /** Ann and bob have each made a link of every mode, and an invitation. Ann has also invited into her group. */
-function team(version?: number): World {
-  const world = World.ofToday(version).people('ann', 'bob').group('g', 'ann', 'bob');
+function team(version?: number): StateWorld {
+  const world = StateWorld.ofToday(version).people('ann', 'bob').group('g', 'ann', 'bob');
   ok(world.run('ann', 'allow_edits', { group_id: 'g', everyone: true }));
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
   const folder = new TestFolder(world, 'ann');
@@ -37,10 +37,10 @@ function team(version?: number): World {
   return world;
 }
 
-const reset = (world: World, more: { is_drawn?: true } = {}) =>
+const reset = (world: StateWorld, more: { is_drawn?: true } = {}) =>
   world.runCluster('reset_password', { user_id: 'ann', password: passwordOf('new'), ...more });
 
-const openLinksOf = ({ state }: World, user: string) =>
+const openLinksOf = ({ state }: StateWorld, user: string) =>
   MODES.filter((mode) => orNull(() => requireLink(state, toHex(secretHashOf(`${user} ${mode}`)), state.elapsed)));
 
 test("it ends the account's invitations, and suspends its links that are not fixed", () => {
@@ -67,7 +67,7 @@ test('under rules 6 it does what release 0.6.0 did', () => {
 });
 
 test('a drawn password is marked until the next one is set', () => {
-  const world = World.ofToday();
+  const world = StateWorld.ofToday();
   const isGenerated = (): boolean => {
     const hash = hashHex(world.state);
     world.restart();

@@ -5,16 +5,16 @@ import { findFile, locateFile } from '../../../../../cluster/state/queries/locat
 import { listSeeders } from '../../../../../cluster/state/queries/queries.ts';
 import { PEERS_REPORTED_MAX } from '../../../../../codec/limits.ts';
 import { contentsOf, shareCountOf } from '../../rows.ts';
-import { ALL, contentOf, fingerprintOf, ok, refused, told, World } from '../../world.ts';
+import { ALL, contentOf, fingerprintOf, ok, refused, StateWorld, told } from '../../world.ts';
 
 const F = { group_id: 'g', file_name: 'f' };
 const test = suite('cluster/state files');
 
 /** alice owns g, with bob and carol; eve is a stranger. */
-function team(): World {
-  return new World().people('alice', 'bob', 'carol', 'eve').group('g', 'alice', 'bob', 'carol');
+function team(): StateWorld {
+  return new StateWorld().people('alice', 'bob', 'carol', 'eve').group('g', 'alice', 'bob', 'carol');
 }
-const namesIn = (world: World) =>
+const namesIn = (world: StateWorld) =>
   world.files('alice', 'g').files.map(({ file_name, seeders }) => `${file_name} ${seeders}`);
 
 test('a new file is listed with its publisher as seeder', () => {
@@ -213,7 +213,7 @@ test('a sharer whose file is gone is no seeder, one whose file is damaged is a s
 
 test('of a crowd, each downloader hears of as many as a frame holds: the whole copies first, and not all of the same ones', () => {
   const users = Array.from({ length: PEERS_REPORTED_MAX + 50 }, (_, i) => `user-${1000 + i}`);
-  const world = new World().people(...users).group('g', users[0]!, ...users.slice(1));
+  const world = new StateWorld().people(...users).group('g', users[0]!, ...users.slice(1));
   const seeder = users[500]!;
   ok(world.share(seeder, 'g', 'f'));
   for (const user of users) if (user !== seeder) ok(world.beginDownload(user, 'g', 'f', 'f'));

@@ -10,28 +10,28 @@ import { HOUR_MS } from '../../../../../codec/time.ts';
 import { EXAMPLES } from '../../examples.ts';
 import { hashOf, realContentOf, TestFolder } from '../../folder.ts';
 import { checkTree } from '../../tree-invariants.ts';
-import { ALL, hashHex, ok, refused, restoreFrom, secretHashOf, snapshotOf, World } from '../../world.ts';
+import { ALL, hashHex, ok, refused, restoreFrom, StateWorld, secretHashOf, snapshotOf } from '../../world.ts';
 
 const USERS = ['ann', 'bob', 'cat'];
 const G = { group_id: 'g' };
 const test = suite('cluster/state roles and locks');
 
-function team(): World {
-  const world = World.ofToday().people(...USERS);
+function team(): StateWorld {
+  const world = StateWorld.ofToday().people(...USERS);
   ok(world.group('g', 'ann', 'bob', 'cat').run('ann', 'allow_edits', { ...G, everyone: true }));
   const folder = new TestFolder(world, 'ann');
   folder.commit([folder.put('a'), folder.put('d/b')]);
   return world;
 }
 
-const lock = (world: World, user: string, path: string, life_ms = HOUR_MS, automatic = false) =>
+const lock = (world: StateWorld, user: string, path: string, life_ms = HOUR_MS, automatic = false) =>
   world.run(user, 'lock', { ...G, path, life_ms, automatic });
-const unlock = (world: World, user: string, path: string, force = false, automatic = false) =>
+const unlock = (world: StateWorld, user: string, path: string, force = false, automatic = false) =>
   world.run(user, 'unlock', { ...G, path, force, automatic });
-const locksOf = (world: World, user = 'ann') => listLocks(world.state, world.actor(user), { ...G, ...ALL }).locks;
+const locksOf = (world: StateWorld, user = 'ann') => listLocks(world.state, world.actor(user), { ...G, ...ALL }).locks;
 
 /** By entry id: everything about it that only an editor may change. */
-function entriesOf({ state }: World): Map<number, string> {
+function entriesOf({ state }: StateWorld): Map<number, string> {
   const entries = state.entries.select(null, 'stage = 0');
   return new Map(
     entries.map(({ id, path, kind, version, content, mtime }) => [
@@ -77,7 +77,7 @@ const action = fc.record({
 });
 type Action = typeof action extends fc.Arbitrary<infer A> ? A : never;
 
-function perform(world: World, { type, who, path: at, to, text, flag }: Action): Applied | null {
+function perform(world: StateWorld, { type, who, path: at, to, text, flag }: Action): Applied | null {
   const user = USERS[who]!;
   const file = { ...G, file_name: fileNameOfPath(at) };
   if (type === 'lock') return lock(world, user, at, 2 * HOUR_MS);

@@ -19,7 +19,7 @@ import { APP_PASSWORDS_PER_USER_MAX } from '../../../../../codec/limits.ts';
 import type { AppEdit } from '../../../../../codec/tracker/app-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from '../../folder.ts';
 import { checkTree } from '../../tree-invariants.ts';
-import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, told, World } from '../../world.ts';
+import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, StateWorld, secretHashOf, told } from '../../world.ts';
 
 const test = suite('cluster/state app passwords');
 const G = { group_id: 'g' };
@@ -31,7 +31,7 @@ const holder = { fingerprint: fingerprintOf('gateway'), address: { host: '127.0.
 
 /** Bob has an app password that writes to `top/pub`. */
 function team(more: Partial<Payloads['create_app_password']> = {}) {
-  const world = World.ofToday().people('ann', 'bob').group('g', 'ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob').group('g', 'ann', 'bob');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org', key: holder.fingerprint }));
   const ann = new TestFolder(world, 'ann');
@@ -40,7 +40,7 @@ function team(more: Partial<Payloads['create_app_password']> = {}) {
   return { world, ann };
 }
 
-function make(world: World, secret: string, more: Partial<Payloads['create_app_password']> = {}) {
+function make(world: StateWorld, secret: string, more: Partial<Payloads['create_app_password']> = {}) {
   return world.run('bob', 'create_app_password', {
     ...G,
     path: 'top/pub',
@@ -53,18 +53,18 @@ function make(world: World, secret: string, more: Partial<Payloads['create_app_p
   });
 }
 
-const open = ({ state }: World) => requireAppPassword(state, toHex(secret_hash), state.elapsed);
-const edit = (world: World, what: AppEdit) => world.run('gateway', 'app_edit', { secret_hash, edit: what });
-const move = (world: World, path: string, to: string) =>
+const open = ({ state }: StateWorld) => requireAppPassword(state, toHex(secret_hash), state.elapsed);
+const edit = (world: StateWorld, what: AppEdit) => world.run('gateway', 'app_edit', { secret_hash, edit: what });
+const move = (world: StateWorld, path: string, to: string) =>
   edit(world, { op: 'move', path, ...ANY, to, to_expect: 'anything' });
 
-function put(world: World, directory: number, name: string, more: Partial<Payloads['app_upload']> = {}) {
+function put(world: StateWorld, directory: number, name: string, more: Partial<Payloads['app_upload']> = {}) {
   const sent = { secret_hash, directory, name, ...ANY, mtime_ms: 5, holder, ...realContentOf('sent') };
   return world.run('gateway', 'app_upload', { ...sent, ...more });
 }
 
 /** Its directory's path, or `ended`. The state is loaded anew first. */
-function standing(world: World): string {
+function standing(world: StateWorld): string {
   const hash = hashHex(world.state);
   world.restart();
   assert.is(hashHex(world.state), hash);
@@ -75,12 +75,12 @@ function standing(world: World): string {
   return 'ended';
 }
 
-function reportReplaced(world: World, folder: TestFolder, path: string): void {
+function reportReplaced(world: StateWorld, folder: TestFolder, path: string): void {
   ok(world.run('ann', 'commit', payloadOfCommit({ ...folder.params([]), replaced: [folder.at(path)!.id] })));
 }
 
 /** Deletes a file, lets `meanwhile` happen, and restores the file from the Trash at `to`. */
-function restoreAt(world: World, ann: TestFolder, path: string, to: string, meanwhile = () => {}): void {
+function restoreAt(world: StateWorld, ann: TestFolder, path: string, to: string, meanwhile = () => {}): void {
   const entry = ann.at(path)!.id;
   const revision = world.index;
   ann.commit([ann.remove(path)]);
@@ -91,7 +91,7 @@ function restoreAt(world: World, ann: TestFolder, path: string, to: string, mean
   assert.equal(reply.result, { refused: [] });
 }
 
-const retire = (world: World, by: string, name: string) =>
+const retire = (world: StateWorld, by: string, name: string) =>
   ok(
     world.run(by, 'retire_computer', {
       group_id: by === 'ann' ? 'g' : null,
@@ -101,7 +101,7 @@ const retire = (world: World, by: string, name: string) =>
   );
 const emptied = (ann: TestFolder) => ['/sub/b', '/sub', '/a', ''].map((path) => ann.remove(`top/pub${path}`));
 
-const CHANGES: [string, (world: World, ann: TestFolder) => unknown, string][] = [
+const CHANGES: [string, (world: StateWorld, ann: TestFolder) => unknown, string][] = [
   ['its directory is renamed', (_, ann) => ann.commit([ann.move('top/pub', 'new')]), 'new'],
   ['a parent is renamed', (_, ann) => ann.commit([ann.move('top', 'new')]), 'new/pub'],
   ['two are exchanged', (_, ann) => ann.commit([ann.move('top/pub', 'old'), ann.move('hr', 'top/pub')]), 'old'],
@@ -209,7 +209,7 @@ test('only a recorded gateway uploads for it, since a made-up manifest would nam
   const claim = { secret_hash, directory: ann.at('top/pub')!.id, name: 'x', ...ANY, mtime_ms: 5, holder };
   refused(world.run('app', 'app_upload', { ...claim, ...realContentOf('hr/pay') }), 'FORBIDDEN');
 
-  const older = World.ofToday().people('bob').group('g', 'bob');
+  const older = StateWorld.ofToday().people('bob').group('g', 'bob');
   ok(older.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
   refused(make(older, 'writes', { path: '' }), 'FORBIDDEN');
   ok(make(older, 'reads', { path: '', write: false }));
@@ -234,7 +234,7 @@ test("its edits are its user's, with versions, the Trash and conditions", () => 
 });
 
 test('an implicit directory stays when it takes the last entry out', () => {
-  const changes: [string, (world: World) => unknown][] = [
+  const changes: [string, (world: StateWorld) => unknown][] = [
     ['x/y', (world) => ok(edit(world, { op: 'remove', path: 'x/y/z', ...ANY }))],
     ['x', (world) => ok(edit(world, { op: 'remove', path: 'x/y', ...ANY }))],
     ['x/y', (world) => ok(move(world, 'x/y/z', 'z'))],
@@ -262,8 +262,9 @@ test('it has no more rights than its user, or than it was made with', () => {
     { op: 'move', path: 'sub/b', ...ANY, to: 'a', to_expect: 'anything' },
     { op: 'lock', path: 'a', life_ms: 1_000 },
   ];
-  const lock = (world: World, path: string) => world.run('ann', 'lock', { ...G, path, life_ms: 1e6, automatic: false });
-  const cases: [boolean, (world: World) => unknown, 'FORBIDDEN' | 'LOCKED'][] = [
+  const lock = (world: StateWorld, path: string) =>
+    world.run('ann', 'lock', { ...G, path, life_ms: 1e6, automatic: false });
+  const cases: [boolean, (world: StateWorld) => unknown, 'FORBIDDEN' | 'LOCKED'][] = [
     [false, () => {}, 'FORBIDDEN'],
     [true, (world) => world.run('ann', 'change_role', { ...G, user_id: 'bob', role: 'reader' }), 'FORBIDDEN'],
     [true, (world) => world.run('ann', 'allow_edits', { ...G, everyone: false }), 'FORBIDDEN'],
@@ -308,7 +309,7 @@ test('it is listed for its user and the owner, with its last use', () => {
 });
 
 /** Uploads to the password's own directory. @returns the name that the file got, if the password only adds. */
-function send(world: World, name: string, text: string, secret = 'app'): unknown {
+function send(world: StateWorld, name: string, text: string, secret = 'app'): unknown {
   const content = { ...realContentOf(text), ...(text === '' && { size: 0, piece_count: 0 }) };
   const { reply } = ok(
     put(world, open(world).app.terms.entry, name, { ...content, secret_hash: secretHashOf(secret) }),

@@ -18,13 +18,13 @@ import { finishLinkChecks } from '../../../../../daemon/control/links/link-inspe
 import type { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../folder.ts';
-import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from '../../world.ts';
+import { fingerprintOf, hashHex, ok, passwordOf, refused, StateWorld, secretHashOf } from '../../world.ts';
 
 const test = suite('cluster/state links');
 const G = { group_id: 'g' };
 const idOf = (secret: string) => toHex(secretHashOf(secret)).slice(0, 12);
 
-function team(world = World.ofToday()) {
+function team(world = StateWorld.ofToday()) {
   world.people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
@@ -33,7 +33,7 @@ function team(world = World.ofToday()) {
   return { world, ann };
 }
 
-function makeLink(world: World, daemon: string, secret: string, more: Partial<Payloads['create_link']> = {}) {
+function makeLink(world: StateWorld, daemon: string, secret: string, more: Partial<Payloads['create_link']> = {}) {
   return world.run(daemon, 'create_link', {
     ...G,
     path: 'top/pub',
@@ -48,11 +48,11 @@ function makeLink(world: World, daemon: string, secret: string, more: Partial<Pa
   });
 }
 
-const open = (world: World, secret: string) =>
+const open = (world: StateWorld, secret: string) =>
   requireLink(world.state, toHex(secretHashOf(secret)), world.state.elapsed);
 
 /** The link's path, and why it does not work; `ended` if it is not listed. The state is loaded anew first. */
-function standing(world: World, secret: string): string {
+function standing(world: StateWorld, secret: string): string {
   const hash = hashHex(world.state);
   world.restart();
   assert.is(hashHex(world.state), hash);
@@ -65,19 +65,19 @@ function standing(world: World, secret: string): string {
   return row ? [row.path, row.suspension ?? (row.state === 'gone' ? 'gone' : [])].flat().join(' ') : 'ended';
 }
 
-function resume(world: World, daemon: string, secret: string) {
+function resume(world: StateWorld, daemon: string, secret: string) {
   const named = { ...G, link_id: idOf(secret) };
   const { entry } = listLinkedFiles(world.state, world.actor(daemon), { ...named, from: null });
   return world.run(daemon, 'resume_link', { ...named, entry: entry?.id ?? 0 });
 }
 
-function reportReplaced(world: World, folder: TestFolder, path: string): void {
+function reportReplaced(world: StateWorld, folder: TestFolder, path: string): void {
   const replaced = [folder.at(path)!.id];
   ok(world.run(folder.daemon, 'commit', payloadOfCommit({ ...folder.params([]), replaced })));
   folder.token++;
 }
 
-type Change = (ann: TestFolder, world: World) => unknown;
+type Change = (ann: TestFolder, world: StateWorld) => unknown;
 const emptied = (ann: TestFolder) => ['top/pub/a', 'top/pub/b', 'top/pub'].map((path) => ann.remove(path));
 
 // The last three columns: a --newest link to the directory, a live one, and a live one to the file `a` in it.
@@ -186,12 +186,12 @@ test('whoever may revoke a suspended link resumes it, with what they saw at its 
 
 test("retiring a computer suspends the open links that it made, and its user's from before rules 5", () => {
   const retirements = {
-    own: (world: World) => world.run('bob', 'revoke_session', { target: world.session('laptop') }),
-    "the owner's": (world: World) =>
+    own: (world: StateWorld) => world.run('bob', 'revoke_session', { target: world.session('laptop') }),
+    "the owner's": (world: StateWorld) =>
       world.run('ann', 'retire_computer', { ...G, user_id: 'bob', fingerprint: fingerprintOf('laptop') }),
   };
   for (const [name, retire] of Object.entries(retirements)) {
-    const old = new World();
+    const old = new StateWorld();
     ok(old.runCluster('upgrade', { version: 4 }));
     const { world, ann } = team(old);
     ok(world.login('bob', 'laptop'));
@@ -311,7 +311,7 @@ test('a link is partial if thinning hides its file behind a deletion, or if rule
   }
   assert.ok(linkViewOf(world.state, open(world, 's')).is_partial);
 
-  const old = new World();
+  const old = new StateWorld();
   ok(old.runCluster('upgrade', { version: 4 }));
   const earlier = team(old).ann;
   ok(makeLink(old, 'bob', 's', LONG));
@@ -403,7 +403,7 @@ test('a daemon finishes the check of a link that has more files than one listing
   assert.equal(await check(() => true), [true, undefined, 'gone', 2_101]);
 });
 
-const extend = (world: World, daemon: string, secret: string, hours: number) =>
+const extend = (world: StateWorld, daemon: string, secret: string, hours: number) =>
   world.run(daemon, 'extend_link', { ...G, link_id: idOf(secret), life_ms: hours * 3_600_000 });
 
 test('an extended link ends at its new date, and the others at theirs', () => {

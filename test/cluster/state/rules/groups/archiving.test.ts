@@ -14,7 +14,7 @@ import { safety } from '../../../../harness/safety.ts';
 import { EXAMPLES } from '../../examples.ts';
 import { hashOf, realContentOf, TestFolder } from '../../folder.ts';
 import { asOperator } from '../../operator.ts';
-import { closeState, fingerprintOf, hashHex, ok, refused, secretHashOf, World } from '../../world.ts';
+import { closeState, fingerprintOf, hashHex, ok, refused, StateWorld, secretHashOf } from '../../world.ts';
 
 const test = suite('cluster/state archiving');
 const G = { group_id: 'g' };
@@ -23,7 +23,7 @@ const NEW = realContentOf('new');
 
 /** Ann owns the stored group g. Bob is an admin, has a link and an app password, and the only copy of `plan` v2. */
 function project() {
-  const world = World.ofToday().people('ann', 'bob', 'cat');
+  const world = StateWorld.ofToday().people('ann', 'bob', 'cat');
   ok(world.runCluster('set_limits', { groups_per_user: 1, files_per_user: 100, by_invitation: true }));
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org', key: fingerprintOf('gateway') }));
   ok(world.storeCode('code'));

@@ -11,7 +11,7 @@ import { isMtError } from '../../../../../codec/errors.ts';
 import { TestFolder } from '../../folder.ts';
 import { RandomLog } from '../../random-log.ts';
 import { checkTree } from '../../tree-invariants.ts';
-import { ALL, fingerprintOf, hashHex, ok, refused, World } from '../../world.ts';
+import { ALL, fingerprintOf, hashHex, ok, refused, StateWorld } from '../../world.ts';
 
 const G = { group_id: 'g' };
 const LAPTOP = { user_id: 'bob', fingerprint: fingerprintOf('laptop') };
@@ -19,7 +19,7 @@ const test = suite('cluster/state computers');
 
 /** bob's laptop alone has `own` and the newest version of `plan`. */
 function team(rules?: number) {
-  const world = World.ofToday(rules)
+  const world = StateWorld.ofToday(rules)
     .people('ann', 'bob', 'cat')
     .group('g', 'ann', 'bob', 'cat')
     .group('h', 'cat', 'bob');
@@ -33,17 +33,18 @@ function team(rules?: number) {
   return { world, ann, laptop };
 }
 
-const devicesOf = (world: World) => listDevices(world.state, world.actor('ann'), G).devices.map(({ name }) => name);
-const joinedOf = (world: World, daemon: string) =>
+const devicesOf = (world: StateWorld) =>
+  listDevices(world.state, world.actor('ann'), G).devices.map(({ name }) => name);
+const joinedOf = (world: StateWorld, daemon: string) =>
   changes(world.state, world.actor(daemon), { ...G, since: 0, after: null }).joined;
-const computersFor = (world: World, daemon: string, group_id: string | null) =>
+const computersFor = (world: StateWorld, daemon: string, group_id: string | null) =>
   listComputers(world.state, world.actor(daemon), { group_id, ...ALL }).computers;
 
 const WAYS = {
-  'its user': (world: World) => world.run('bob', 'retire_computer', { group_id: null, ...LAPTOP }),
-  revoke_session: (world: World) => world.run('bob', 'revoke_session', { target: world.session('laptop') }),
-  'a restore of the server': (world: World) => world.runCluster('retire_key', { fingerprint: LAPTOP.fingerprint }),
-  'the owner': (world: World) => world.run('ann', 'retire_computer', { ...G, ...LAPTOP }),
+  'its user': (world: StateWorld) => world.run('bob', 'retire_computer', { group_id: null, ...LAPTOP }),
+  revoke_session: (world: StateWorld) => world.run('bob', 'revoke_session', { target: world.session('laptop') }),
+  'a restore of the server': (world: StateWorld) => world.runCluster('retire_key', { fingerprint: LAPTOP.fingerprint }),
+  'the owner': (world: StateWorld) => world.run('ann', 'retire_computer', { ...G, ...LAPTOP }),
 };
 for (const [name, retire] of Object.entries(WAYS)) {
   test(`retired by ${name}: no file changes, its copies no longer count, and a new login is told so`, () => {
@@ -164,12 +165,12 @@ test('a group remembers a bounded number of retirements, and never drops a bar',
 });
 
 test('after any history, retiring changes no entry and no version, and the stored state has the same hash', () => {
-  const rowsOf = ({ state }: World) =>
+  const rowsOf = ({ state }: StateWorld) =>
     state.entries
       .select(null, '1 ORDER BY dir, name, retired')
       .map((one) => `${one.path} ${one.kind} ${one.version} ${one.revision}`);
   for (let seed = 1; seed <= 6; seed++) {
-    const log = new RandomLog(seed, World.ofToday());
+    const log = new RandomLog(seed, StateWorld.ofToday());
     const { world } = log;
     for (const daemon of ['dan', 'ann 2', 'cat', 'bob']) {
       for (let step = 0; step < 60; step++) log.step();

@@ -5,18 +5,18 @@ import { groupsOf } from '../../../../../cluster/state/lookups.ts';
 import { listFiles, listGroups, listMembers, listRequests } from '../../../../../cluster/state/queries/queries.ts';
 import type { ErrorCode } from '../../../../../codec/errors.ts';
 import { shareCountOf } from '../../rows.ts';
-import { ALL, ok, refused, told, World } from '../../world.ts';
+import { ALL, ok, refused, StateWorld, told } from '../../world.ts';
 
 const G = { group_id: 'g' };
 const test = suite('cluster/state groups');
 
 /** A group of alice with bob and carol; dave has asked; eve is a stranger. */
-function team(): World {
-  const world = new World().people('alice', 'bob', 'carol', 'dave', 'eve').group('g', 'alice', 'bob', 'carol');
+function team(): StateWorld {
+  const world = new StateWorld().people('alice', 'bob', 'carol', 'dave', 'eve').group('g', 'alice', 'bob', 'carol');
   ok(world.run('dave', 'join_group', G));
   return world;
 }
-const membersOf = (world: World, by: string) =>
+const membersOf = (world: StateWorld, by: string) =>
   listMembers(world.state, world.actor(by), { ...G, ...ALL }).members.map(({ user_id, owner }) =>
     owner ? `${user_id}*` : user_id,
   );
@@ -99,7 +99,7 @@ test('leaving withdraws a pending request and bumps nothing', () => {
 });
 
 test('when the owner leaves, the longest-standing member owns', () => {
-  const world = new World().people('zoe', 'yan', 'abe').group('g', 'zoe', 'yan', 'abe');
+  const world = new StateWorld().people('zoe', 'yan', 'abe').group('g', 'zoe', 'yan', 'abe');
   assert.equal(told(ok(world.run('zoe', 'leave_group', G))), ['member_left g zoe', 'owner_changed g yan']);
   // Coming back puts one at the end of the line.
   ok(world.run('zoe', 'join_group', G));
@@ -109,7 +109,7 @@ test('when the owner leaves, the longest-standing member owns', () => {
 });
 
 test('when the last member leaves, the group ends, with its requests; its name is free', () => {
-  const world = new World().people('alice', 'dave').group('g', 'alice');
+  const world = new StateWorld().people('alice', 'dave').group('g', 'alice');
   ok(world.run('dave', 'join_group', G));
   const epoch = world.state.groups.get('g')!.epoch;
   assert.equal(told(ok(world.run('alice', 'leave_group', G))), ['member_left g alice', 'group_ended g']);
@@ -140,7 +140,7 @@ test('removal and leaving bump the epoch, ownership does not', () => {
 });
 
 test("a leaver's shares there stop, on all daemons; elsewhere they go on", () => {
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob').group('h', 'bob');
+  const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob').group('h', 'bob');
   ok(world.login('bob', 'laptop'));
   ok(world.share('bob', 'g', 'shared'));
   ok(world.share('alice', 'g', 'shared'));
@@ -219,7 +219,7 @@ test('reads check who asks', () => {
 });
 
 test('limits of groups a user may own', () => {
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob');
+  const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob');
   assert.equal(told(world.runCluster('set_limits', { groups_per_user: 1, files_per_user: 5 })), ['limits_changed']);
   refused(world.run('alice', 'create_group', { group_id: 'h' }), 'FORBIDDEN');
   ok(world.run('bob', 'create_group', { group_id: 'h' }));

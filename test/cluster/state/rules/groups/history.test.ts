@@ -17,14 +17,14 @@ import { hashOf, manifestOf, TestFolder } from '../../folder.ts';
 import { rewindIn } from '../../group-trackers.ts';
 import { eventsIn, retiredOf } from '../../rows.ts';
 import { checkTree } from '../../tree-invariants.ts';
-import { ok, World } from '../../world.ts';
+import { ok, StateWorld } from '../../world.ts';
 
 const G = { group_id: 'g' };
 const DAY_HOURS = 24;
 const test = suite('cluster/state history');
 
 function setUp(limits = {}) {
-  const world = World.ofToday().people('alice').group('g', 'alice').group('other', 'alice');
+  const world = StateWorld.ofToday().people('alice').group('g', 'alice').group('other', 'alice');
   ok(world.runCluster('set_limits', { groups_per_user: 10, files_per_user: 100_000, ...limits }));
   const alice = new TestFolder(world, 'alice');
   const other = new TestFolder(world, 'alice', 'other');

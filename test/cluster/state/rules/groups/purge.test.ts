@@ -15,7 +15,7 @@ import { hashOf, TestFolder } from '../../folder.ts';
 import { RandomLog } from '../../random-log.ts';
 import { eventsIn } from '../../rows.ts';
 import { checkTree, rowsOf } from '../../tree-invariants.ts';
-import { hashHex, ok, refused, World } from '../../world.ts';
+import { hashHex, ok, refused, StateWorld } from '../../world.ts';
 
 const G = { group_id: 'g' };
 const test = suite('cluster/state purge');
@@ -24,7 +24,7 @@ const resultOf = (applied: Applied) => (ok(applied).reply as { result: Record<st
 const isUnknown = (error: unknown) => isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_VERSION');
 
 function team(rules?: number) {
-  const world = World.ofToday(rules).people('ann', 'bob').group('g', 'ann', 'bob');
+  const world = StateWorld.ofToday(rules).people('ann', 'bob').group('g', 'ann', 'bob');
   const ann = new TestFolder(world, 'ann');
   const verdictOf = (path: string | null, text: string) =>
     checkPurged(world.state, world.actor('bob'), { ...G, items: [{ path, hash: hashOf(text) }] }).verdicts[0]!;
@@ -233,7 +233,7 @@ test('the rows that remember purges count against the limit of the history', () 
 test('after any history, a purge takes every version of the path and changes no other row', () => {
   let purgedCount = 0;
   for (let seed = 1; seed <= 8; seed++) {
-    const log = new RandomLog(seed, World.ofToday());
+    const log = new RandomLog(seed, StateWorld.ofToday());
     const { world, random } = log;
     for (let step = 0; step < 150; step++) {
       log.step();

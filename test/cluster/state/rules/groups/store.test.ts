@@ -11,18 +11,28 @@ import { history } from '../../../../../cluster/state/queries/version-queries.ts
 import { safety } from '../../../../harness/safety.ts';
 import { EXAMPLES } from '../../examples.ts';
 import { TestFolder } from '../../folder.ts';
-import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, tokenOf, World } from '../../world.ts';
+import {
+  ALL,
+  fingerprintOf,
+  hashHex,
+  ok,
+  passwordOf,
+  refused,
+  StateWorld,
+  secretHashOf,
+  tokenOf,
+} from '../../world.ts';
 
 const test = suite('cluster/state store');
 const G = { group_id: 'g' };
 
-function setRegistration(world: World, by_invitation: boolean, files_per_user = 1_000): void {
+function setRegistration(world: StateWorld, by_invitation: boolean, files_per_user = 1_000): void {
   ok(world.runCluster('set_limits', { groups_per_user: 10, files_per_user, by_invitation }));
 }
 
 /** Ann owns the team group g, of which Bob is a member. The daemon `store` is logged in. */
 function firm({ isClosed = true, beside }: { isClosed?: boolean; beside?: string } = {}) {
-  const world = World.ofToday().people('ann', 'bob');
+  const world = StateWorld.ofToday().people('ann', 'bob');
   setRegistration(world, isClosed);
   ok(world.storeCode('first', beside));
   ok(world.storeLogin('store', 'first'));
@@ -44,7 +54,7 @@ function withLastCopy() {
   return made;
 }
 
-function storedIn(world: World): Record<string, string | undefined> {
+function storedIn(world: StateWorld): Record<string, string | undefined> {
   return Object.fromEntries(
     listGroupsForAdmin(world.state, ALL).groups.map(({ group_id, stored }) => [group_id, stored]),
   );
@@ -101,7 +111,7 @@ test('while registration is open, a group waits for the cluster key, once', () =
 });
 
 test('a first store takes a free name and the existing groups, except those that the daemon beside it receives', () => {
-  const world = World.ofToday().people('Server', 'bob');
+  const world = StateWorld.ofToday().people('Server', 'bob');
   setRegistration(world, true);
   for (const group_id of ['g', 'synced']) ok(world.run('Server', 'create_group', { group_id, team: true }));
   ok(world.run('bob', 'create_group', { group_id: 'private', team: true, store: false }));

@@ -21,11 +21,11 @@ import { FrameParser, readFrameHeader } from '../../../../../codec/wire/frames.t
 import { peerTlsOptions } from '../../../../../daemon/network/peer/auth/tls.ts';
 import { dial } from '../../../../../daemon/network/peer/dial.ts';
 import { until } from '../../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../../data-plane-world.ts';
 
-const test = suite<{ world: World; alice: TestDaemon; content: Buffer }>('peer admission');
+const test = suite<{ world: DataPlaneWorld; alice: TestDaemon; content: Buffer }>('peer admission');
 test.before.each(async (context) => {
-  context.world = new World();
+  context.world = new DataPlaneWorld();
   context.alice = await context.world.daemon('alice');
   context.content = randomBytes(300_000);
   context.alice.share('file', context.content);
@@ -42,7 +42,7 @@ interface Attempt {
 }
 
 /** Dials alice; resolves with the code of the refusal, or 'in'. */
-function attempt({ world, alice }: { world: World; alice: TestDaemon }, how: Attempt): Promise<string> {
+function attempt({ world, alice }: { world: DataPlaneWorld; alice: TestDaemon }, how: Attempt): Promise<string> {
   const { identity, ticket, name = 'file', group = GROUP, hash = world.files.get('file')!.hash } = how;
   const fingerprint = how.fingerprint ?? alice.identity.fingerprint;
   return new Promise((resolve) => {

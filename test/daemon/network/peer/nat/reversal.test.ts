@@ -3,12 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { World } from '../../../data-plane-world.ts';
+import { DataPlaneWorld } from '../../../data-plane-world.ts';
 
 const test = suite('connection reversal');
 
 test('a sharer that nobody can dial is called, and serves on what it dials, whatever its own clock says', async () => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   world.aheadMs = 3_600_000;
   try {
     const alice = await world.daemon('alice');
@@ -25,7 +25,7 @@ test('a sharer that nobody can dial is called, and serves on what it dials, what
 });
 
 test('of many small files each is called for once', async () => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   try {
     const alice = await world.daemon('alice');
     const bob = await world.daemon('bob');

@@ -18,14 +18,14 @@ import { FrameParser } from '../../../../../codec/wire/frames.ts';
 import { OWN_VERSIONS } from '../../../../../codec/wire/hello.ts';
 import { Bitfield } from '../../../../../daemon/pieces/bitfield.ts';
 import { until } from '../../../../harness/until.ts';
-import { type TestDaemon, World } from '../../../data-plane-world.ts';
+import { DataPlaneWorld, type TestDaemon } from '../../../data-plane-world.ts';
 
 const PIECE = 4 * BLOCK_SIZE;
 const CONTENT = randomBytes(3 * PIECE);
 
-const test = suite<{ world: World; bob: TestDaemon; cleanups: (() => void)[] }>('piece frames');
+const test = suite<{ world: DataPlaneWorld; bob: TestDaemon; cleanups: (() => void)[] }>('piece frames');
 test.before.each(async (context) => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   Object.assign(context, { world, bob: await world.daemon('bob'), cleanups: [] });
 });
 test.after.each(async ({ world, cleanups }) => {
@@ -34,7 +34,7 @@ test.after.each(async ({ world, cleanups }) => {
 });
 
 /** A member who is listed as a seeder, and whose port this test answers. */
-async function scriptedSeeder(world: World, user: string, cleanups: (() => void)[]) {
+async function scriptedSeeder(world: DataPlaneWorld, user: string, cleanups: (() => void)[]) {
   const daemon = await world.daemon(user);
   const heard: string[] = [];
   const link = Promise.withResolvers<TLSSocket>();

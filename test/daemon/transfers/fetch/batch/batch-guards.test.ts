@@ -30,10 +30,10 @@ import type { WantedContent } from '../../../../../daemon/network/flow/folder-po
 import { RecordParser } from '../../../../../daemon/transfers/fetch/batch/record-parser.ts';
 import { fc } from '../../../../harness/fast-check.ts';
 import { until } from '../../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../../data-plane-world.ts';
 
 interface Scene {
-  world: World;
+  world: DataPlaneWorld;
   alice: TestDaemon;
   bob: TestDaemon;
   cleanups: (() => unknown)[];
@@ -43,7 +43,7 @@ const identity = await makeDaemonIdentity(Date.now());
 const MALLORY = { user: 'mallory', fingerprint: identity.fingerprint };
 const test = suite<Scene>('batch guards');
 test.before.each(async (context) => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   Object.assign(context, { world, alice: await world.daemon('alice'), bob: await world.daemon('bob'), cleanups: [] });
 });
 test.after.each(async ({ world, cleanups }) => {

@@ -12,11 +12,11 @@ import { manifestOf } from '../../../../harness/files.ts';
 import { freePorts } from '../../../../harness/free-ports.ts';
 import { Relay } from '../../../../harness/relay.ts';
 import { until } from '../../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../../data-plane-world.ts';
 
-const test = suite<{ world: World; relay: Relay; alice: TestDaemon; bob: TestDaemon }>('batches');
+const test = suite<{ world: DataPlaneWorld; relay: Relay; alice: TestDaemon; bob: TestDaemon }>('batches');
 test.before.each(async (context) => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   const [port] = await freePorts(1);

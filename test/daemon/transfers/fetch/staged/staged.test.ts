@@ -12,12 +12,12 @@ import { compareShare, readTreeIndex } from '../../../../../daemon/storage/disk/
 import { TreeSource } from '../../../../../daemon/storage/disk/tree/tree-source.ts';
 import { makeTree, pictureOf } from '../../../../harness/trees.ts';
 import { until } from '../../../../harness/until.ts';
-import { GROUP, type TestDaemon, World } from '../../../data-plane-world.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../../data-plane-world.ts';
 
 const SIZE = 3_000_000;
-const test = suite<{ world: World; alice: TestDaemon; bob: TestDaemon }>('staged downloads');
+const test = suite<{ world: DataPlaneWorld; alice: TestDaemon; bob: TestDaemon }>('staged downloads');
 test.before.each(async (context) => {
-  const world = new World();
+  const world = new DataPlaneWorld();
   Object.assign(context, { world, alice: await world.daemon('alice'), bob: await world.daemon('bob') });
 });
 test.after.each(({ world }) => world.close());
