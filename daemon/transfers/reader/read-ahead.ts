@@ -3,6 +3,7 @@
 
 import { getOrInsert } from '../../../codec/maps.ts';
 import { unlessAborted } from '../../base/system/unless-aborted.ts';
+import { LANE_COUNT } from '../../storage/disk/openssl-blocks.ts';
 import type { SliceSpan } from './slices.ts';
 
 const MIB = 1024 * 1024;
@@ -10,8 +11,8 @@ const MIB = 1024 * 1024;
 const AHEAD_BYTES_MAX = 32 * MIB;
 /** One read's window starts here, and doubles whenever its consumer has to wait. */
 const WINDOW_BYTES_FIRST = MIB;
-/** The largest window: 160 MB/s at a round trip of 100 ms. */
-const WINDOW_BYTES_MAX = 16 * MIB;
+/** The largest window: 160 MB/s at a round trip of 100 ms, and one batch that is being consumed. */
+const WINDOW_BYTES_MAX = 24 * MIB;
 /**
  * A consumer that takes this long for one slice gains nothing from read-ahead, and loses it when a faster read needs
  * the memory.
@@ -97,7 +98,8 @@ export class ReadAhead {
         const current = ahead.shift() ?? startLoading(stream, index, 'awaited');
         current.demand.level = 'awaited';
         if (!current.isReady && index > first) window.sizeBytes = Math.min(WINDOW_BYTES_MAX, 2 * window.sizeBytes);
-        while (index + ahead.length < last && this.#reserve(window)) {
+        const mayRefill = isRefillDue(window);
+        while (mayRefill && index + ahead.length < last && this.#reserve(window)) {
           ahead.push(startLoading(stream, index + ahead.length + 1, 'ahead'));
         }
         const bytes = await unlessAborted(current.bytes, signal).finally(() => (current.demand.level = 'none'));
@@ -145,6 +147,15 @@ export class ReadAhead {
     this.#free.clear();
     this.#freeBytes = 0;
   }
+}
+
+/**
+ * Reports whether a window should load further slices. A large one waits until a whole batch fits, because slices that
+ * arrive one by one are hashed one by one, at up to three times the CPU time.
+ */
+function isRefillDue({ ahead, sizeBytes, sliceSize }: Window): boolean {
+  const capacity = sizeBytes / sliceSize;
+  return capacity < 2 * LANE_COUNT || capacity - ahead.length >= LANE_COUNT;
 }
 
 function startLoading(stream: SliceStream, index: number, level: Demand['level']): Loading {

@@ -37,12 +37,36 @@ function start(memory: ReadAhead, { last = 999, stopAt = 20 } = {}) {
   return Object.assign(read, { done: done.catch((error) => error) });
 }
 
-test('a fast consumer gets a window of 16 MiB, and nothing beyond its range is loaded', async () => {
+test('a fast consumer gets a window of 17 to 24 MiB, and nothing beyond its range is loaded', async () => {
   const long = start(new ReadAhead(), { stopAt: 60 });
   const short = start(new ReadAhead(), { last: 4 });
   await until('it has stopped', () => long.isStopped);
   await short.done;
-  assert.equal([long.ahead(), short.demands.length], [16, 5]);
+  assert.ok(long.ahead() > 16 && long.ahead() <= 24, `${long.ahead()} slices are ahead`);
+  assert.is(short.demands.length, 5);
+});
+
+test('a large window loads eight slices at a time, so that they are hashed in one batch', async () => {
+  const memory = new ReadAhead();
+  const refillSizes = new Set<number>();
+  let loadCount = 0;
+  await memory.run({
+    first: 0,
+    last: 299,
+    sliceSize: MIB,
+    signal: new AbortController().signal,
+    load: async () => {
+      loadCount++;
+      await nextTurn();
+      return memory.take(MIB, MIB);
+    },
+    consume: async (index) => {
+      const isSteady = index >= 100 && index < 200;
+      if (isSteady && loadCount > 0) refillSizes.add(loadCount);
+      loadCount = 0;
+    },
+  });
+  assert.equal([...refillSizes], [8]);
 });
 
 test('a hundred reads share 32 MiB of read-ahead, and a new read takes it from those that have stopped', async () => {
@@ -56,7 +80,7 @@ test('a hundred reads share 32 MiB of read-ahead, and a new read takes it from t
     await until('it has stopped', () => fresh.isStopped);
     const ahead = fresh.ahead();
     fresh.abort.abort();
-    return ahead === 16;
+    return ahead > 16;
   });
   assert.ok(total() <= 16);
 });
