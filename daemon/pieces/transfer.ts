@@ -5,6 +5,7 @@
  * Pure: no clock, no socket, no disk, no randomness of its own. The same events with the same random numbers give the
  * same actions, so a simulated swarm replays by its seed.
  */
+import { RUN_PIECES_MAX } from '../../codec/limits.ts';
 import { Bitfield } from './bitfield.ts';
 import { TransferContext } from './core.ts';
 import { Downloader } from './downloader.ts';
@@ -94,9 +95,10 @@ export class Transfer implements TransferPolicy {
     return this.table.mine.toBytes();
   }
 
-  /** Whether this node is CPU-bound, and more pieces are on their way to it. */
+  /** Whether this node is CPU-bound, and more pieces are on their way to it or will be offered soon. */
   get isReceivingCpuBound(): boolean {
-    return this.core.cpu.isBound && this.downloader.isReceiving;
+    const expectsOffers = this.table.sourceCount > 0 && this.table.needed.count > RUN_PIECES_MAX;
+    return this.core.cpu.isBound && (this.downloader.isReceiving || expectsOffers);
   }
 
   /** Reports whether there is such a piece, and it is verified. */

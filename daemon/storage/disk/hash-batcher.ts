@@ -3,9 +3,6 @@
 import type { MultiBuffer, Segment } from './multi-buffer.ts';
 import { type HashAlgorithm, LANE_COUNT } from './openssl-blocks.ts';
 
-/** How long a partial batch waits for its next segment: the time of a full run of pieces at 140 MB/s. */
-const LINGER_MS = 60;
-
 interface Pending {
   readonly segment: Segment;
   readonly resolve: (result: Promise<Buffer>) => void;
@@ -28,13 +25,13 @@ export class HashBatcher {
 
   /**
    * Returns the segment's digest, or the state after it. Its bytes must not change meanwhile.
-   * @param mayLinger more segments are on their way, and a partial batch should wait for them.
+   * @param lingerMs how long a partial batch waits for the next segment; 0 if none is expected.
    */
-  hash(segment: Segment, mayLinger: boolean): Promise<Buffer> {
+  hash(segment: Segment, lingerMs: number): Promise<Buffer> {
     return new Promise((resolve) => {
       this.#queue.push({ segment, resolve });
       clearTimeout(this.#timer);
-      if (mayLinger) this.#timer = setTimeout(() => this.#flush(), LINGER_MS);
+      if (lingerMs > 0) this.#timer = setTimeout(() => this.#flush(), lingerMs);
       else queueMicrotask(() => this.#flush());
       this.#runNext();
     });

@@ -10,6 +10,8 @@
 // main thread verifies.
 //
 // With multi-buffer hashing, Node's thread pool hashes a large file's pieces in batches, and these threads only write.
+// If that leaves no core for a thread, the main thread writes.
+import { availableParallelism } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RUN_PIECES_MAX } from '../../../codec/limits.ts';
 import { JobThread } from '../../base/system/job-thread.ts';
@@ -35,6 +37,12 @@ const TAKEN_OVER_BYTES_MAX = 4 * MIB;
  * pieces.
  */
 const MATCHES_MAX = 8;
+/** With multi-buffer hashing, the main thread and the pool's hashes keep this many cores busy. */
+const BUSY_CORES = 2;
+/** How long a download's partial batch waits for the next piece. A CPU-bound node's runs can be this far apart. */
+const DOWNLOAD_LINGER_MS = 150;
+/** The same for a read, whose consumer may be waiting. */
+const READ_LINGER_MS = 60;
 
 type OnResult = (answer: PieceJobResult) => void;
 
@@ -165,6 +173,7 @@ export class PieceDisk {
   readonly #verifier: ThreadLane;
   readonly #follower: Lane;
   readonly #onCrash: (error: Error) => void;
+  readonly #hasSpareCore: boolean;
   #batchers: Record<HashAlgorithm, HashBatcher> | null = null;
   #nextFollower = 1;
   /** The verifying thread's jobs that came from `match`. */
@@ -175,8 +184,9 @@ export class PieceDisk {
   readonly #unverifiedBytes = new Map<Lane, number>();
 
   /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
-  constructor(pool: SlotPool, onCrash: (error: Error) => void) {
+  constructor(pool: SlotPool, onCrash: (error: Error) => void, coreCount: number = availableParallelism()) {
     this.#pool = pool;
+    this.#hasSpareCore = coreCount > BUSY_CORES;
     this.#onCrash = onCrash;
     this.#own = new MainThreadLane(pool.memory);
     this.#verifier = new ThreadLane(pool.memory, onCrash);
@@ -189,7 +199,7 @@ export class PieceDisk {
 
   /** Starts the threads for a file of this size while its sources are still being located. */
   warmUp(fileBytes: number, { hashesWhole } = { hashesWhole: true }): void {
-    this.#verifierOf(fileBytes).start();
+    this.#writerOf(fileBytes).start();
     // Saved SHA-1 states usually make the second thread unnecessary.
     if (!this.#batchersFor(fileBytes) && hashesWhole) this.#followerOf(fileBytes).start();
   }
@@ -201,7 +211,7 @@ export class PieceDisk {
     const job = { op: 'verify', at: slot.offset, fd, map, ...place, sha256 } as const;
     const queued = (lane: Lane): number => this.#unverifiedBytes.get(lane) ?? 0;
     const isTakenOver = queued(this.#verifier) >= BEHIND_BYTES && queued(this.#own) < TAKEN_OVER_BYTES_MAX;
-    const lane = isTakenOver ? this.#own : this.#verifierOf(fileBytes);
+    const lane = isTakenOver ? this.#own : this.#writerOf(fileBytes);
     this.#unverifiedBytes.set(lane, queued(lane) + place.size);
     const onVerified = this.#counted(place.size, (answer) => {
       this.#unverifiedBytes.set(lane, queued(lane) - place.size);
@@ -210,9 +220,10 @@ export class PieceDisk {
     const batchers = this.#batchersFor(fileBytes);
     if (!batchers) return lane.post(job, onVerified, io);
     const bytes = slot.bytes.subarray(0, place.size);
+    const lingerMs = mayLinger ? DOWNLOAD_LINGER_MS : 0;
     Promise.all([
-      batchers.sha256.hash(wholeMessage(bytes), mayLinger),
-      sha1Step && batchers.sha1.hash({ ...sha1Step, bytes }, mayLinger),
+      batchers.sha256.hash(wholeMessage(bytes), lingerMs),
+      sha1Step && batchers.sha1.hash({ ...sha1Step, bytes }, lingerMs),
     ]).then(([digest, state]) => {
       if (!digest.equals(sha256)) return onVerified({ ok: false });
       const matchesSha1Step = state?.equals(sha1Step!.expected) ?? false;
@@ -226,7 +237,7 @@ export class PieceDisk {
    * or works for a download, whose disk may hang.
    */
   match(bytes: Uint8Array, sha256: Uint8Array, mayLinger = false): Promise<boolean> | null {
-    const hashing = this.#batchersFor()?.sha256.hash(wholeMessage(bytes), mayLinger);
+    const hashing = this.#batchersFor()?.sha256.hash(wholeMessage(bytes), mayLinger ? READ_LINGER_MS : 0);
     if (hashing) return hashing.then((digest) => digest.equals(sha256));
     if (this.#matchCount >= MATCHES_MAX || this.#verifier.jobCount > this.#matchCount) return null;
     const size = bytes.length;
@@ -303,6 +314,11 @@ export class PieceDisk {
     if (!hasher) return null;
     this.#batchers ??= { sha1: new HashBatcher(hasher, 'sha1'), sha256: new HashBatcher(hasher, 'sha256') };
     return this.#batchers;
+  }
+
+  /** Returns the lane for complete pieces in slots. */
+  #writerOf(fileBytes: number): Lane {
+    return !this.#hasSpareCore && this.#batchersFor(fileBytes) ? this.#own : this.#verifierOf(fileBytes);
   }
 
   #verifierOf(fileBytes: number): Lane {

@@ -9,6 +9,11 @@ import assert from 'node:assert';
 export const SLOT_SIZE_MAX = 1024 * 1024;
 const SLOT_SIZE_MIN = 64 * 1024;
 /**
+ * The distance between slabs includes a page and five cache lines. Multi-buffer hashing reads eight slots in step, and
+ * at exactly 1 MiB apart they compete for one set of the CPU's cache, which costs up to a tenth of its speed.
+ */
+const SLAB_STRIDE = SLOT_SIZE_MAX + 4096 + 5 * 64;
+/**
  * The pool's size: 64 of the largest slots, so that many slow sources with one partial piece each leave capacity for
  * fast sources. A fast source's use is bounded by the disk backlog (piece-receiver.ts), and untouched pages cost
  * nothing.
@@ -40,8 +45,10 @@ export class SlotPool {
 
   constructor(bytes = SLOTS_BYTES_MAX) {
     assert(bytes % SLOT_SIZE_MAX === 0);
-    this.memory = new SharedArrayBuffer(bytes);
-    for (let offset = 0; offset < bytes; offset += SLOT_SIZE_MAX) this.#slabs.push({ offset, partSize: 0, free: [] });
+    const slabCount = bytes / SLOT_SIZE_MAX;
+    this.memory = new SharedArrayBuffer(slabCount * SLAB_STRIDE);
+    for (let index = 0; index < slabCount; index++)
+      this.#slabs.push({ offset: index * SLAB_STRIDE, partSize: 0, free: [] });
   }
 
   get usedBytes(): number {
@@ -70,7 +77,7 @@ export class SlotPool {
   }
 
   release(slot: Slot): void {
-    const slab = this.#slabs[Math.floor(slot.offset / SLOT_SIZE_MAX)]!;
+    const slab = this.#slabs[Math.floor(slot.offset / SLAB_STRIDE)]!;
     assert.equal(slab.partSize, slot.size, 'a slot goes back where it came from');
     assert(!slab.free.includes(slot.offset), 'a slot goes back once');
     slab.free.push(slot.offset);

@@ -135,6 +135,18 @@ test('a CPU-bound receiver wakes and notifies less often, and waits longer for t
   assert.equal(scene.waits(200), ['→1 got 0', 'verify 0']);
 });
 
+test('a CPU-bound receiver expects more pieces between two offers, except near the end or without a source', () => {
+  const expectsMore = (have: string, peer: string, utilisation: number): boolean => {
+    const scene = picture({ have, peers: [peer] });
+    scene.on(utilised(utilisation));
+    return scene.transfer.isReceivingCpuBound;
+  };
+  assert.ok(expectsMore('#.........', '##########', 0.9));
+  assert.not(expectsMore('#.........', '##########', 0.1), 'not CPU-bound');
+  assert.not(expectsMore('##........', '##########', 0.9), 'near the end');
+  assert.not(expectsMore('#.........', '#.........', 0.9), 'no source');
+});
+
 test('a CPU-bound receiver takes a second source only for a piece that is overdue', () => {
   const scene = picture({ have: '#.', peers: ['##', '##'] });
   scene.on(utilised(0.9));

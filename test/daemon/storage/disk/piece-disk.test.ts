@@ -13,7 +13,7 @@ import { AdaptiveIo, SYNC_IO } from '../../../../daemon/storage/disk/piece-io.ts
 import { type PieceJobResult, PieceJobs } from '../../../../daemon/storage/disk/piece-jobs.ts';
 import { SlotPool } from '../../../../daemon/storage/disk/slots.ts';
 import { makeFile, manifestOf } from '../../../harness/files.ts';
-import { chooseHashing } from '../../../harness/hashing.ts';
+import { chooseHashing, WITHOUT_MULTI_BUFFER } from '../../../harness/hashing.ts';
 
 const MIB = 1024 * 1024;
 const SIZE = 100_000;
@@ -34,9 +34,7 @@ for (const [who, fileBytes, isUpdate = false, hashing = 'multi-buffer'] of [
     chooseHashing(hashing);
     const dir = mkdtempSync(join(tmpdir(), 'mt-piece-disk-'));
     const pool = new SlotPool(2 * MIB);
-    const disk = new PieceDisk(pool, (error) => {
-      throw error;
-    });
+    const disk = new PieceDisk(pool, (error) => assert.unreachable(error.message), 4);
     const fd = openSync(join(dir, 'data'), 'w+');
     const map = openSync(join(dir, 'map'), 'w+');
     try {
@@ -86,12 +84,11 @@ for (const [who, fileBytes, isUpdate = false, hashing = 'multi-buffer'] of [
   });
 }
 
-test('while the verifying thread is behind, the main thread verifies a few pieces itself', async () => {
+/** Verifies 20 pieces of a large file at once. @returns those that the main thread wrote. */
+async function writtenByMainThread(coreCount: number): Promise<number[]> {
   const dir = mkdtempSync(join(tmpdir(), 'mt-piece-disk-'));
   const pool = new SlotPool(20 * MIB);
-  const disk = new PieceDisk(pool, (error) => {
-    throw error;
-  });
+  const disk = new PieceDisk(pool, (error) => assert.unreachable(error.message), coreCount);
   const fd = openSync(join(dir, 'data'), 'w+');
   const map = openSync(join(dir, 'map'), 'w+');
   const writtenHere: number[] = [];
@@ -108,13 +105,23 @@ test('while the verifying thread is behind, the main thread verifies a few piece
   };
   try {
     assert.ok((await Promise.all(pieces.map(verify))).every(({ ok }) => ok));
-    assert.equal(writtenHere.sort(), [12, 13, 14, 15]);
     assert.ok(readFileSync(join(dir, 'data')).equals(Buffer.concat(pieces)));
+    return writtenHere.sort((a, b) => a - b);
   } finally {
     await disk.close();
     for (const opened of [fd, map]) closeSync(opened);
     rmSync(dir, { recursive: true });
   }
+}
+
+test('while the verifying thread is behind, the main thread verifies a few pieces itself', async () => {
+  assert.equal(await writtenByMainThread(4), [12, 13, 14, 15]);
+});
+
+test('on two cores, the main thread writes every piece only if the thread pool hashes them', async () => {
+  assert.is((await writtenByMainThread(2)).length, WITHOUT_MULTI_BUFFER ? 4 : 20);
+  chooseHashing('node:crypto');
+  assert.is((await writtenByMainThread(2)).length, 4);
 });
 
 test('a file whose disk does not answer has no attributes, and that ends nothing', async () => {

@@ -54,4 +54,10 @@ test('small pieces share a slab', () => {
   assert.is(pool.take(64 * KiB), null);
 });
 
+test('each of the largest slots begins in another set of the CPU cache', () => {
+  const pool = new SlotPool();
+  const cacheSets = Array.from({ length: 64 }, () => Math.floor(pool.take(SLOT_SIZE_MAX)!.offset / 64) % 64);
+  assert.is(new Set(cacheSets).size, 64);
+});
+
 test.run();
