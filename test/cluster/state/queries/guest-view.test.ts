@@ -2,6 +2,8 @@
 // by searching the results' text.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { resolveAppPassword, scopeOf } from '../../../../cluster/state/queries/app-queries.ts';
+import { listLinkDirectory } from '../../../../cluster/state/queries/link-queries.ts';
 import { listSeeders } from '../../../../cluster/state/queries/queries.ts';
 import { listDifferences } from '../../../../cluster/state/queries/timeline-queries.ts';
 import { history } from '../../../../cluster/state/queries/version-queries.ts';
@@ -169,6 +171,23 @@ test('when a purged directory fills whole pages, no cursor names a part of it', 
   const results = readEverything(world, 'gus', { paths: ['', 'office'], revisions: [revision] });
   const leaks = [...results].flatMap(([read, text]) => (text.includes('secret') ? read : []));
   safety.equal(leaks, [], `${leaks}`);
+});
+
+test("a guest's app password does not list a purged directory at an earlier revision", () => {
+  const project = new Project();
+  const { world, ann } = project;
+  project.admitGuest('gus');
+  ann.commit([ann.put('plan'), ann.put('secret/a')]);
+  const { revision } = project;
+  project.purge('secret');
+
+  const { state } = world;
+  const scope = scopeOf(resolveAppPassword(state, state.appPasswords.of('gus')[0]!)!);
+  const { entries } = listLinkDirectory(state, scope, { path: '', revision, from: null });
+  safety.equal(
+    entries.map(({ path }) => path),
+    ['plan'],
+  );
 });
 
 test('after a purge, a guest still reads the rest of the past, and a member the purged names', () => {
