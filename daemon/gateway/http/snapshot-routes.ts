@@ -59,6 +59,7 @@ async function admit(context: RouteContext, exchange: Exchange): Promise<void> {
   const by = { kind: 'link', id: fingerprint, credential: { kind: 'app', user_id, fingerprint } } as const;
   await links.use({ ...pass, snapshot: { name, revision } }, (access) => {
     const from = { access, groupId, revision, snapshot: name };
+    // Files and archives recheck the right themselves. This also ends a listing that its client reads slowly.
     const check = (signal: AbortSignal) =>
       access.paths.findEntry({ groupId, path: '', revision }, { signal, timeoutMs: TIMEOUTS.recheckMs });
     return whileAllowed(exchange, check, () => respond(context, exchange, address, { by, from }));
