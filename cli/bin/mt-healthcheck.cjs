@@ -16,10 +16,7 @@ const REQUIRED_PROGRAMS = ['tracker', 'gateway'];
 const NO_SUPERVISOR = ['ECONNREFUSED', 'ENOENT'];
 
 async function main() {
-  // On Linux, a connection to a wildcard address goes to loopback.
-  const monitor = { host: process.env.MT_METRICS_HOST || '127.0.0.1', port: Number(process.argv[2] ?? PORT_DEFAULT) };
-  const statusLine = await firstLineFrom(monitor, 'GET /healthz HTTP/1.0\r\nHost: localhost\r\n\r\n');
-  if (statusLine.split(' ')[1] !== '200') throw new Error(`/healthz has answered ${statusLine}`);
+  await requireAlive(Number(process.argv[2] ?? PORT_DEFAULT));
 
   for (const path of supervisorSockets()) {
     const status = await firstLineFrom({ path }, '').then(JSON.parse, (error) => {
@@ -29,7 +26,18 @@ async function main() {
 
     const down = status.programs.find(({ name, state }) => REQUIRED_PROGRAMS.includes(name) && state !== 'running');
     if (down) throw new Error(`the ${down.name} does not run. See: mt server status`);
+
+    // To the supervisor, a frozen gateway still runs. Only a monitoring port of its own reveals that.
+    const { MT_GATEWAY_METRICS_PORT: gatewayPort, MT_TRACKERD_METRICS_PORT: trackerPort } = process.env;
+    if (Number(gatewayPort) > 0 && gatewayPort !== trackerPort) await requireAlive(Number(gatewayPort));
   }
+}
+
+async function requireAlive(port) {
+  // On Linux, a connection to a wildcard address goes to loopback.
+  const monitor = { host: process.env.MT_METRICS_HOST || '127.0.0.1', port };
+  const statusLine = await firstLineFrom(monitor, 'GET /healthz HTTP/1.0\r\nHost: localhost\r\n\r\n');
+  if (statusLine.split(' ')[1] !== '200') throw new Error(`/healthz has answered ${statusLine}`);
 }
 
 /** Lists the sockets of cli/server/socket.ts. A container that runs a single program has none. */

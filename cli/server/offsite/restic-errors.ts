@@ -43,6 +43,19 @@ const KINDS: readonly Kind[] = [
     'The repository @ has another password',
     'Use the recovery file that was written for it. For a new repository, choose another address.',
   ],
+  // ssh follows this with "Permission denied", which the next kind would match.
+  [
+    /Load key .*: bad permissions/,
+    'BAD_CREDENTIALS',
+    'ssh ignores its key for @, because other users can read it',
+    'Run chmod 600 on the key. On Kubernetes, also set fsGroupChangePolicy: OnRootMismatch.',
+  ],
+  [
+    /No user exists for uid/,
+    'BAD_CREDENTIALS',
+    'ssh cannot log in to @, because this user is not in /etc/passwd',
+    'Run the container as user 1000, or mount an /etc/passwd that lists its user.',
+  ],
   [
     /access.?denied|access key id|signature|unauthorized|forbidden|\(40[13]\)|: 40[13]\b|authenticationfailed|permission denied[ ,]+(\(|please)|host key verification/i,
     'BAD_CREDENTIALS',

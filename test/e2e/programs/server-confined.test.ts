@@ -179,6 +179,12 @@ inContainer('a read-only server serves its proxy, survives fsGroup, and reports 
   assert.is(sampleOf(await scrape(9465), 'mt_gateway_spool_files'), 0);
   assert.is(sampleOf(await scrape(9466), 'mt_peer_tracker_connected'), 1);
 
+  // A frozen gateway still has its process.
+  const gatewayPid = status.programs.find(({ name }) => name === 'gateway')!.pid!;
+  await container.ok('sh', '-c', `kill -STOP ${gatewayPid}`);
+  assert.equal(await container.run(...HEALTH_CHECK), { output: 'Unhealthy: port 9465 does not answer\n', code: 1 });
+  await container.ok('sh', '-c', `kill -CONT ${gatewayPid}`);
+
   // A program whose data belongs to another user cannot start again.
   const takeDown = async (name: string, pid: number): Promise<void> => {
     chownSync(join(state, name), 0, 0);
@@ -186,7 +192,7 @@ inContainer('a read-only server serves its proxy, survives fsGroup, and reports 
   };
   await takeDown('store', status.store!.pid!);
   await container.ok(...HEALTH_CHECK);
-  await takeDown('gateway', status.programs.find(({ name }) => name === 'gateway')!.pid!);
+  await takeDown('gateway', gatewayPid);
   assert.equal(await container.run(...HEALTH_CHECK), {
     output: 'Unhealthy: the gateway does not run. See: mt server status\n',
     code: 1,

@@ -312,6 +312,15 @@ test("a failed SFTP session gets the advice on ssh, also without ssh's own messa
   }
 });
 
+test('an SSH key that is too open, and a user without an account, each get their own remedy', () => {
+  const adviceFor = (...fromSsh: string[]) => {
+    const lines = [...fromSsh.map((line) => `subprocess ssh: ${line}`), 'Fatal: unable to start the sftp session'];
+    return resticError(lines, { RESTIC_REPOSITORY: 'sftp:nas:lab' }).suggestion!;
+  };
+  assert.match(adviceFor('Load key "/data/ssh_key": bad permissions', 'Permission denied (publickey).'), 'chmod 600');
+  assert.match(adviceFor('No user exists for uid 4321'), '/etc/passwd');
+});
+
 test('after a proxy has refused its password, the next copy waits for a day', () => {
   const said = 'Fatal: unable to open config file: Head "https://nas/config": Proxy Authentication Required';
   const error = resticError([said], { RESTIC_REPOSITORY: 'rest:https://nas/' }).toWire();
