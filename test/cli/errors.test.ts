@@ -396,7 +396,10 @@ test('Ctrl-C: 130; a download goes on and says so', async () => {
     const json = new RunningMt(['download_file', 'lab', 'f', '.', '--json'], { socket: server.socketPath });
     await until('all calls arrived', () => server.calls.length === 3);
     for (const { child } of [plain, download, json]) child.kill('SIGINT');
-    assert.equal([(await plain.done).exit, plain.stdout, plain.stderr], [130, '', 'Interrupted.\n']);
+    assert.equal(
+      { exit: (await plain.done).exit, stdout: plain.stdout, stderr: plain.stderr },
+      { exit: 130, stdout: '', stderr: 'Interrupted.\n' },
+    );
     assert.is((await download.done).exit, 130);
     assert.match(download.stderr, /continues in the background/);
     assert.match(download.stderr, /mt cancel_download lab 'a b'/);

@@ -650,7 +650,10 @@ test('the status names files that exist on this computer only, a few of many', a
 test('--quiet silences confirmations, not answers', async () => {
   const quiet = { socket: server.socketPath };
   const created = await mt(['create_group', 'lab', '--quiet'], quiet);
-  assert.equal([created.exit, created.stdout, created.stderr], [0, '', '']);
+  assert.equal(
+    { exit: created.exit, stdout: created.stdout, stderr: created.stderr },
+    { exit: 0, stdout: '', stderr: '' },
+  );
   const listed = await mt(['list_groups', '--quiet'], quiet);
   assert.match(listed.stdout, /lab/);
 });

@@ -23,7 +23,10 @@ test('an addition is announced once, also across a restart, and a later one agai
     const additions = restarted();
     assert.equal(additions.takeDue(groups, NOW_MS), ['Ann Müller (ann) added you to HR (hr).']);
     assert.equal(additions.takeDue([], NOW_MS), [], 'no tracker answers');
-    assert.equal([additions.takeDue(groups, NOW_MS), restarted().takeDue(groups, NOW_MS)], [[], []]);
+    assert.equal(
+      { running: additions.takeDue(groups, NOW_MS), restarted: restarted().takeDue(groups, NOW_MS) },
+      { running: [], restarted: [] },
+    );
     const again = group('hr', { user_id: null, display_name: null, at: NOW_MS + 1 });
     assert.equal(restarted().takeDue([again], NOW_MS), ['The operator of the server added you to HR (hr).']);
   } finally {

@@ -122,7 +122,10 @@ testOrSkip(
   whyNoTerminal,
   async () => {
     const { exit, stdout } = await typeAtPrompts(['create_user', 'bob'], ['1234567', '🔑🔑🔑🔑', 'x']);
-    assert.equal([exit, server.calls.length, stdout.match(/at least 8 characters/g)?.length], [2, 0, 3]);
+    assert.equal(
+      { exit, calls: server.calls.length, lengthHints: stdout.match(/at least 8 characters/g)?.length },
+      { exit: 2, calls: 0, lengthHints: 3 },
+    );
     assert.is((await mt(['create_user', 'bob', '1'], { socket: server.socketPath })).exit, 0);
   },
 );

@@ -46,7 +46,10 @@ runSideBySide('computers', [
         `pw-${laptop.name}\n`.repeat(2),
       );
       const lost = (await computersOf(desk)).find(({ this_computer }) => !this_computer)!;
-      safety.equal([lost.name, lost.online, lost.logged_in], [hostname(), false, true]);
+      safety.equal(
+        { name: lost.name, online: lost.online, logged_in: lost.logged_in },
+        { name: hostname(), online: false, logged_in: true },
+      );
       assert.match(changed.stdout, `1 other computer stays logged in:\n  ${lost.computer_id}`);
       await until('both have told their name', async () => (await computersOf(desk)).every(({ name }) => name !== ''));
       assert.match(

@@ -225,7 +225,14 @@ test(
       '--groups-per-user',
       '1',
     );
-    safety.equal([limits.registration, limits.metadata_per_user, limits.groups_per_user], ['invited', 65_536, 1]);
+    safety.equal(
+      {
+        registration: limits.registration,
+        metadata_per_user: limits.metadata_per_user,
+        groups_per_user: limits.groups_per_user,
+      },
+      { registration: 'invited', metadata_per_user: 65_536, groups_per_user: 1 },
+    );
     await alice.fails('FORBIDDEN', 'create_user', 'eve', 'x');
     await alice.fails('FORBIDDEN', 'create_group', 'more');
 

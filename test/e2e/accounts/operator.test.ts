@@ -97,7 +97,14 @@ testOrSkip(
     );
     const leader = await world.leader(ops);
     const [suspended] = await Promise.all([operator('suspend', 'bob'), world.trackers.get(leader)!.kill()]);
-    assert.equal([suspended.computers, suspended.suspended_links, suspended.owned_groups], [4, 1, 3]);
+    assert.equal(
+      {
+        computers: suspended.computers,
+        suspended_links: suspended.suspended_links,
+        owned_groups: suspended.owned_groups,
+      },
+      { computers: 4, suspended_links: 1, owned_groups: 3 },
+    );
     await untilLoggedOut(bob);
     await forSafety(until('the downloads have ended', async () => (await gateway.metric('downloads')) === 0));
     safety.equal(await Promise.all(stalled.map(isCutShort)), Array(4).fill(true));
@@ -106,8 +113,12 @@ testOrSkip(
     await bob.fails('BAD_CREDENTIALS', 'login', 'bob', 'wrong');
     const dav = { method: 'PROPFIND', headers: basic('bob', 'pw-bob') };
     safety.equal(
-      [await visitor.status(link.bytes), await drive.status('GET', 'large.bin'), await visitor.status('/dav/', dav)],
-      [404, 401, 403],
+      {
+        link: await visitor.status(link.bytes),
+        appPassword: await drive.status('GET', 'large.bin'),
+        accountPassword: await visitor.status('/dav/', dav),
+      },
+      { link: 404, appPassword: 401, accountPassword: 403 },
     );
     const { links } = await operator<{ links: OperatorLink[] }>('links');
     safety.equal(

@@ -75,14 +75,20 @@ testOrSkip(
       ['new user bob: ', 'Password1\r'],
       ['.\r\nPassword for', '\x03'],
     );
-    assert.equal([common.exit, common.stdout.includes('too common')], [130, true]);
+    assert.equal(
+      { exit: common.exit, saysTooCommon: common.stdout.includes('too common') },
+      { exit: 130, saysTooCommon: true },
+    );
     const named = await converse(
       ['change_password'],
       ['Present password: ', 'pw-annabelle\r'],
       ['New password: ', 'Annabelle\r'],
       ['.\r\nNew password: ', '\x03'],
     );
-    assert.equal([named.exit, named.stdout.includes('your user name')], [130, true]);
+    assert.equal(
+      { exit: named.exit, saysUserName: named.stdout.includes('your user name') },
+      { exit: 130, saysUserName: true },
+    );
     await ann.ok('create_user', 'bob', 'Password1');
   },
 );

@@ -394,7 +394,10 @@ run(
       drive.status('/dav/', { method: 'PROPFIND', headers: { ...basic('hal', passwordOf('hal')), depth: 1 } });
     assert.is(await list(), 207);
     const { second_factor, without_app } = await operator('limits', '--second-factor', 'required');
-    assert.equal([second_factor, without_app.includes('hal'), without_app.includes('ann')], ['required', true, false]);
+    assert.equal(
+      { second_factor, listsHal: without_app.includes('hal'), listsAnn: without_app.includes('ann') },
+      { second_factor: 'required', listsHal: true, listsAnn: false },
+    );
     assert.is((await operator('limits', '--groups-per-user', '50')).second_factor, 'required');
     safety.is(await list(), 401);
     await desk.fails('SECOND_FACTOR_NEEDED', 'login', 'hal', passwordOf('hal'));

@@ -39,7 +39,10 @@ for (const release of releasesSince('0.3.0'))
       safety.equal(folders.map(filesOf), before);
       for (const member of members) safety.is((await member.ok('status')).bytes_downloaded, 0, member.name);
       const { archived, skip, guard } = await bobs.status();
-      safety.equal([archived.map(({ path }) => path), skip, guard], [['undone.txt'], ['video'], true]);
+      safety.equal(
+        { archived: archived.map(({ path }) => path), skip, guard },
+        { archived: ['undone.txt'], skip: ['video'], guard: true },
+      );
       safety.is((await team.member.ok<{ files: unknown[] }>('list_files', 'other')).files.length, 1);
 
       bobs.write({ 'build/edited': 'second build' });

@@ -59,7 +59,10 @@ test(
     assert.match((await ann.fails('PROTOCOL_VERSION', 'app_password', 'lab', '--add')).message, 'release 0.6.0');
     safety.not.match(JSON.stringify(await ann.ok('computers')), 'app_password');
     const app = await DavApp.make(gateway, new Folder(ann, 'lab'), '--write');
-    safety.equal([await app.put('a', 'a'), await app.move('a', 'a~'), await app.text('a')], [201, 201, 'a']);
+    safety.equal(
+      { put: await app.put('a', 'a'), moveAside: await app.move('a', 'a~'), text: await app.text('a') },
+      { put: 201, moveAside: 201, text: 'a' },
+    );
   }, 1),
 );
 

@@ -67,8 +67,8 @@ for (const release of releasesSince('0.4.0'))
           safety.is(await textAt(`${links.newest.bytes}/report.txt`), 'second report', name);
           safety.is(await textAt(links.guarded.bytes, basic('any', 'sesame')), 'plan', name);
           safety.equal(
-            [await visitor.status(links.guarded.bytes), await visitor.status(links.revoked.bytes)],
-            [401, 404],
+            { guarded: await visitor.status(links.guarded.bytes), revoked: await visitor.status(links.revoked.bytes) },
+            { guarded: 401, revoked: 404 },
           );
           safety.is((await visitor.put(`${links.upload.bytes}/${name}.txt`, name)).status, 201, name);
           safety.is(await textAt('/api/download?group_id=inbox&path=member.txt', { cookie }), 'by a member', name);

@@ -146,7 +146,10 @@ runSideBySide('folder commands', [
       const beganMs = Date.now();
       const [a, b] = await scene.pair({ 'a.txt': 'a first version, of more than twenty bytes' });
       const { undo_since, undo_limited } = await b.status();
-      assert.equal([undo_since! >= beganMs, undo_since! <= Date.now(), undo_limited], [true, true, false]);
+      assert.equal(
+        { isAfterStart: undo_since! >= beganMs, isPast: undo_since! <= Date.now(), undo_limited },
+        { isAfterStart: true, isPast: true, undo_limited: false },
+      );
       a.write({ 'a.txt': 'second' });
       await settle(a, b);
       const mt = new RunningMt(['sync', scene.group, '--archive-limit', '20'], {

@@ -103,7 +103,7 @@ runSideBySide('folder departures', [
       assert.equal((await b.ok('unkeep')).only_copies, onlyCopy(b, 'hers'));
       await b.sync();
       const { stdout, stderr } = await b.member.mt('unsync', b.group, '--yes', '--timeout', '60');
-      assert.equal([stdout.includes('hers (version 1)'), stderr], [true, '']);
+      assert.equal({ namesVersion: stdout.includes('hers (version 1)'), stderr }, { namesVersion: true, stderr: '' });
       assert.equal((await b.ok('leave_group')).only_copies, onlyCopy(b, 'hers'));
     },
   },

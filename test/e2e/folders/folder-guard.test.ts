@@ -18,11 +18,12 @@ function encrypt(folder: Folder, content: Content): void {
 }
 
 /** `mt wait` fails once the folder has come to rest. @returns the deleted, overwritten, added and published files. */
-async function heldIn(folder: Folder): Promise<number[]> {
+async function heldIn(folder: Folder): Promise<Record<string, number>> {
   await folder.member.fails('NEEDS_ATTENTION', 'wait', folder.group);
   const { status, held } = await folder.status();
   safety.is(status, 'held');
-  return [held!.deleted, held!.overwritten, held!.added, held!.published];
+  const { deleted, overwritten, added, published } = held!;
+  return { deleted, overwritten, added, published };
 }
 
 runSideBySide('the guard', [
@@ -36,13 +37,13 @@ runSideBySide('the guard', [
       // A new file that is quiet before the deletion is would be published before the hold begins.
       await a.untilStatus('held');
       a.write({ note: 'new' });
-      safety.equal(await heldIn(a), [110, 0, 1, 0]);
+      safety.equal(await heldIn(a), { deleted: 110, overwritten: 0, added: 1, published: 0 });
       await cat.program.kill();
       await cat.start();
       b.write({ plan: 'two', 'docs/late': 'late' });
       await a.untilHas('plan', 'two');
       await a.untilHas('docs/late', 'late');
-      safety.equal(await heldIn(a), [110, 0, 1, 0]);
+      safety.equal(await heldIn(a), { deleted: 110, overwritten: 0, added: 1, published: 0 });
       await cat.fails('NEEDS_ATTENTION', 'unkeep', a.group);
       safety.is((await b.listed()).length, 112);
       await a.ok('sync', '--confirm');
@@ -99,7 +100,7 @@ runSideBySide('the guard', [
         await a.ok('wait');
       }
       a.write(files(109, 110, 'changed'));
-      safety.equal(await heldIn(a), [0, 1, 0, 109]);
+      safety.equal(await heldIn(a), { deleted: 0, overwritten: 1, added: 0, published: 109 });
       a.write(files(109, 110));
       await expectEverywhere([a, b], files(109, 330));
     },
@@ -125,7 +126,7 @@ runSideBySide('the guard', [
       safety.is((await a.status()).guard, false);
       await a.sync('--guard', 'on');
       a.write(files(0, 100, 'changed'));
-      safety.equal(await heldIn(a), [0, 100, 0, 0]);
+      safety.equal(await heldIn(a), { deleted: 0, overwritten: 100, added: 0, published: 0 });
       await a.ok('sync', '--guard', 'off');
       await expectEverywhere([a, b], files(0, 100, 'changed'));
     },

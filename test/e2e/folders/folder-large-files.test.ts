@@ -30,7 +30,10 @@ runSideBySide('large files in folders', [
       await settle(a, b);
       safety.is(sha1Of(b.path('v2.bin')), sha1Of(a.path('v2.bin')));
       safety.not(existsSync(b.path('v1.bin')));
-      safety.equal([(await b.versionsOf('v2.bin')).length, await b.listed('--removed')], [2, []]);
+      safety.equal(
+        { versions: (await b.versionsOf('v2.bin')).length, removed: await b.listed('--removed') },
+        { versions: 2, removed: [] },
+      );
       assert.is((await received()) - before, 4);
     },
   },

@@ -97,7 +97,10 @@ runSideBySide('private files and files in use', [
       const moved = new Folder(b.member, b.group, `${b.root}-moved`);
       fs.renameSync(b.root, moved.root);
       await settle(await moved.sync());
-      safety.equal([fs.existsSync(`${moved.root}/own`), await a.listed()], [true, []]);
+      safety.equal(
+        { exists: fs.existsSync(`${moved.root}/own`), listed: await a.listed() },
+        { exists: true, listed: [] },
+      );
     },
   },
   {
@@ -256,7 +259,10 @@ runSideBySide('private files and files in use', [
       const [may, june, archive] = ['pay/may', 'pay/june', `${ARCHIVE}/${b.group}`].map((path) =>
         fs.statSync(b.path(path)),
       );
-      safety.equal([may.gid, may.mode & 0o777, june.gid, archive.mode & 0o777], [4242, 0o640, 4242, 0o700]);
+      safety.equal(
+        { mayGid: may.gid, mayMode: may.mode & 0o777, juneGid: june.gid, archiveMode: archive.mode & 0o777 },
+        { mayGid: 4242, mayMode: 0o640, juneGid: 4242, archiveMode: 0o700 },
+      );
     },
   },
   {

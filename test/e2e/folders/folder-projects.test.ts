@@ -191,7 +191,7 @@ runSideBySide('folder projects', [
       await a.member.fails('NO_SUCH_MEMBER', 'wait', a.group, '--for', 'nobody');
       safety.equal([a.content(), b.content(), (await b.status()).status], [{ fromA: 'a' }, { fromB: 'b' }, 'paused']);
       const device = (await a.status()).devices.find(({ user_id }) => user_id === b.member.name);
-      assert.equal([device?.online, device?.up_to_date], [true, false]);
+      assert.equal({ online: device?.online, up_to_date: device?.up_to_date }, { online: true, up_to_date: false });
 
       const waiting = a.member.mt('wait', a.group, '--everyone', '--json');
       await b.ok('sync', '--resume');
@@ -231,7 +231,10 @@ runSideBySide('folder projects', [
       await settle(await a.sync());
       const fetch = () => b.ok('download_file', 'top/docs/', `${b.root}/`);
       const first = await fetch();
-      assert.equal([first.destination, first.files, first.state], [b.path('docs'), 3, 'complete']);
+      assert.equal(
+        { destination: first.destination, files: first.files, state: first.state },
+        { destination: b.path('docs'), files: 3, state: 'complete' },
+      );
       assert.match(String(first.warning), 'top/docs/leaves');
       safety.equal(contentOf(b.path('docs')), { ...files, 'deep/link': '-> ../a' });
       assert.is(modeOf(b.path('docs/run.sh')) & 0o100, 0o100);

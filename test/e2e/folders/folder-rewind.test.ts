@@ -46,7 +46,7 @@ runSideBySide('rewind and snapshots', [
       await expectEverywhere([a, b], after);
 
       const { restored, removed, unavailable, undo } = await rewind(a, '--to', start);
-      safety.equal([restored, removed, unavailable], [5, 1, []]);
+      safety.equal({ restored, removed, unavailable }, { restored: 5, removed: 1, unavailable: [] });
       await expectEverywhere([a, b], before);
       await rewind(b, 'more', '--to', undo);
       await expectEverywhere([a, b], { ...before, 'more/new': 'new' });
@@ -93,7 +93,10 @@ runSideBySide('rewind and snapshots', [
       assert.equal((await rewind(a, '--to', start, '--by', 'bob')).skipped, ['both']);
       await expectEverywhere([a, b], { hers: 'ann', his: 'old his', both: 'ann both', 'new/anns': 'ann new' });
       const again = await rewind(a, '--to', start, '--by', 'bob');
-      assert.equal([again.restored, again.removed, again.skipped], [0, 0, ['both']]);
+      assert.equal(
+        { restored: again.restored, removed: again.removed, skipped: again.skipped },
+        { restored: 0, removed: 0, skipped: ['both'] },
+      );
     },
   },
   {
@@ -213,7 +216,7 @@ runSideBySide('rewind and snapshots', [
       safety.is(Object.keys(b.content()).filter((path) => path.endsWith('.locked')).length, 40);
 
       const { restored, unavailable } = await rewind(a, '--to', start, '--by', eve.name);
-      safety.equal([restored, unavailable], [40, []]);
+      safety.equal({ restored, unavailable }, { restored: 40, unavailable: [] });
       await expectEverywhere([a, b], content);
       await infected.ok('sync', '--undo');
       await expectEverywhere([infected, a, b], content);

@@ -47,7 +47,7 @@ testOrSkip(
       const status = () => ann.ok<{ pieces_damaged: number; pieces_repaired: number; shares: unknown[] }>('scrub');
       await until('it is repaired', async () => (await status()).pieces_repaired === 1);
       const { pieces_damaged, shares } = await status();
-      assert.equal([pieces_damaged, shares.length], [1, 2]);
+      assert.equal({ pieces_damaged, shares: shares.length }, { pieces_damaged: 1, shares: 2 });
       safety.is(readFileSync(ann.path('Team/plan'), 'utf8'), 'good');
       assert.ok(Object.values(textsIn(ann.path('Team'))).includes('evil'));
       await ann.fails('NEEDS_ATTENTION', 'wait', 'lab');

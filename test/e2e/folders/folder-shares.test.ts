@@ -39,7 +39,10 @@ runSideBySide('single-file commands in folders', [
       await a.member.fails('ALREADY_SHARED', 'upload_file', a.path('old'), a.group);
       a.write({ 'notes/plan': 'one', 'photos/cat': 'meow' });
       const shared = await a.member.ok('upload_file', a.path('notes/plan'), a.group, '--copies', '1');
-      assert.equal([shared.file_name, shared.version, shared.copies], ['notes∕plan', 1, 1]);
+      assert.equal(
+        { file_name: shared.file_name, version: shared.version, copies: shared.copies },
+        { file_name: 'notes∕plan', version: 1, copies: 1 },
+      );
       assert.is((await a.member.ok('upload_file', a.path('photos'), a.group, '--copies', '1')).copies, 1);
       a.write({ 'notes/plan': 'two' });
       assert.is((await a.member.ok('upload_file', a.path('notes/plan'), a.group, '--replace')).version, 2);
@@ -108,7 +111,7 @@ runSideBySide('single-file commands in folders', [
       await a.member.ok('upload_file', 'single', a.group);
       await settle(await a.sync());
       const { shares, only_here } = await a.member.ok('status');
-      assert.equal([shares, only_here], [3, 3]);
+      assert.equal({ shares, only_here }, { shares: 3, only_here: 3 });
       await a.member.ok('logout');
       assert.ok((await sharesOf(a)).includes(`sub∕two not_shared ${a.path('sub/two')}`));
     },
@@ -141,7 +144,7 @@ runSideBySide('single-file commands in folders', [
       await until('the folder has it', isOwn, { everyMs: 200 });
       await expectEverywhere([await b.sync(), a], { plan: 'one' });
       const { copies, seeders } = await rowOf(a, 'plan');
-      assert.equal([copies, seeders], [2, 2]);
+      assert.equal({ copies, seeders }, { copies: 2, seeders: 2 });
     },
   },
   {

@@ -31,7 +31,11 @@ async function expectPending(a: Folder, b: Folder, name: RegExp): Promise<void> 
   };
   if (!name.test(seen.notes.join())) await forSafety(until(`the status has the note ${name}`, isDecided));
   const { status, troubles, notes } = seen;
-  safety.equal([status, troubles, name.test(notes.join())], ['syncing', [], true], notes.join());
+  safety.equal(
+    { status, troubles, hasNote: name.test(notes.join()) },
+    { status: 'syncing', troubles: [], hasNote: true },
+    notes.join(),
+  );
 }
 
 async function expectVersions(a: Folder, b: Folder, path: string, count: number): Promise<void> {

@@ -97,7 +97,10 @@ runSideBySide('purge', [
       await a.untilSees(b, 'paused');
 
       const { files, versions, waiting, older } = await a.ok<PurgeResult>('purge', 'keys', '--yes');
-      safety.equal([files, versions, waiting.map(({ user_id }) => user_id), older], [1, 2, [b.member.name], []]);
+      safety.equal(
+        { files, versions, waiting: waiting.map(({ user_id }) => user_id), older },
+        { files: 1, versions: 2, waiting: [b.member.name], older: [] },
+      );
       await untilClean(reader);
       await b.ok('sync', '--resume');
       await a.ok('wait', '--everyone');

@@ -57,7 +57,10 @@ test(
       assert.equal(stored('top', 'lab').content(), { one: 'one' });
       safety.is(statSync(join(top, 'lab')).mode & 0o077, 0);
       const shown = await ask(store, 'show_store', {});
-      assert.equal([shown.size, shown.groups[0]!.folder!.mode, shown.leftovers], [3, 'receive', []]);
+      assert.equal(
+        { size: shown.size, mode: shown.groups[0]!.folder!.mode, leftovers: shown.leftovers },
+        { size: 3, mode: 'receive', leftovers: [] },
+      );
 
       const inode = stored('top', 'lab').inodeOf('one');
       await ann.ok('store', 'lab', 'off');

@@ -30,7 +30,10 @@ runSideBySide('wait and snapshot', [
       await anns.ok('ignore', 'data', '--local');
       anns.write({ 'model.pt': 'today', old: 'xy', 'data/raw': 'private' });
       const saved = await snapshot('saved');
-      assert.equal([saved.size, saved.unpublished, saved.ignored], [7, undefined, ['data']]);
+      assert.equal(
+        { size: saved.size, unpublished: saved.unpublished, ignored: saved.ignored },
+        { size: 7, unpublished: undefined, ignored: ['data'] },
+      );
 
       await anns.ok('sync', '--pause');
       anns.write({ 'model.pt': 'tomorrow' });

@@ -274,7 +274,10 @@ for (const side of SIDES) {
     safety.match(await save(), 'You are a reader');
     await Promise.all([page.waitForResponse(/list_members/), discard()]);
     await view(path);
-    safety.equal([await button('Edit').count(), a.read(path), b.read(path)], [0, 'first', 'first']);
+    safety.equal(
+      { editButtons: await button('Edit').count(), onA: a.read(path), onB: b.read(path) },
+      { editButtons: 0, onA: 'first', onB: 'first' },
+    );
     await a.ok('change_role', 'bob', 'member');
     await settle(b);
     await page.goto('about:blank');

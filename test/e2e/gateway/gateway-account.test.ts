@@ -124,7 +124,7 @@ runSideBySide('the account at the gateway', [
       safety.is(await errorOf(bob, 'forget_computer', lost), 'NO_SUCH_COMPUTER');
       safety.is(await errorOf(bob, 'forget_computer', { ...lost, group_id: group }), 'NOT_OWNER');
       const { only_copies, unnamed } = await ok(phone, 'list_only_copies', lost);
-      assert.equal([only_copies.length, unnamed], [100, 3]);
+      assert.equal({ named: only_copies.length, unnamed }, { named: 100, unnamed: 3 });
       safety.equal(await ok(phone, 'forget_computer', lost), {
         logged_out: true,
         only_copies,
@@ -141,7 +141,10 @@ runSideBySide('the account at the gateway', [
       safety.is(await change('a guess'), 'BAD_CREDENTIALS');
       const copied = Object.assign(gateway.visitor(), { cookie: phone.cookie });
       safety.is(await change(`pw-${name}`), undefined);
-      safety.equal([await dav(`pw-${name}`), await dav('the new password')], [401, 207]);
+      safety.equal(
+        { oldPassword: await dav(`pw-${name}`), newPassword: await dav('the new password') },
+        { oldPassword: 401, newPassword: 207 },
+      );
       for (const ended of [stolen, copied]) safety.is(await errorOf(ended, 'list_groups', {}), 'NOT_LOGGED_IN');
       safety.is((await ok(phone, 'list_members', { group_id: group })).members.length, 2);
       safety.is(await submit(stolen, '/api/login', { user_id: name, password: `pw-${name}` }), 'BAD_CREDENTIALS');
@@ -237,8 +240,8 @@ runSideBySide('the account at the gateway', [
       await ok(admin, 'leave_group', { group_id });
       const { members } = await ok(owner, 'list_members', { group_id });
       assert.equal(
-        [members.length, await open(), await ok(owner, 'list_requests', { group_id })],
-        [1, [], { requests: [] }],
+        { members: members.length, invitations: await open(), pending: await ok(owner, 'list_requests', { group_id }) },
+        { members: 1, invitations: [], pending: { requests: [] } },
       );
     },
   },

@@ -134,7 +134,10 @@ runSideBySide('clients of the gateway', [
       safety.is(await list(`pw-${name}`), 207);
       await c.member.typing(`pw-${name}\nthe-new-password\n`, 'change_password', '--password-stdin', '--timeout', '60');
       for (let round = 0; round < 15; round++) safety.is(await list(`pw-${name}`), 401);
-      safety.equal([await list('the-new-password'), await list(`pw-${name}`)], [207, 401]);
+      safety.equal(
+        { newPassword: await list('the-new-password'), oldPassword: await list(`pw-${name}`) },
+        { newPassword: 207, oldPassword: 401 },
+      );
       let guess = 0;
       await until('guesses are throttled', async () => (await list(`guess ${guess++}`)) === 429);
       assert.is(await list('the-new-password'), 207);
@@ -157,11 +160,13 @@ runSideBySide('clients of the gateway', [
         ]),
       );
       assert.equal(
-        [
-          mixed.status,
-          /one\.txt.*has arrived.*Thumbs\.db.*cannot have this name.*two\.txt.*has arrived/s.test(mixed.text),
-        ],
-        [400, true],
+        {
+          status: mixed.status,
+          reportsEachFile: /one\.txt.*has arrived.*Thumbs\.db.*cannot have this name.*two\.txt.*has arrived/s.test(
+            mixed.text,
+          ),
+        },
+        { status: 400, reportsEachFile: true },
       );
 
       const form = formOf(Array.from({ length: 25_000 }, (_, at) => [`${at}.txt`, 'x'.repeat(2_000)] as const));
@@ -169,7 +174,10 @@ runSideBySide('clients of the gateway', [
       let isAllSent = false;
       request.end(form.body, () => (isAllSent = gateway.program.stderr.split(link.id).length <= 20));
       const { status, text } = await replyTo(request);
-      assert.equal([status, text.split('has arrived').length - 1, isAllSent], [413, 17, false]);
+      assert.equal(
+        { status, arrived: text.split('has arrived').length - 1, isAllSent },
+        { status: 413, arrived: 17, isAllSent: false },
+      );
       await settle(a);
       assert.is(statSync(a.path('in/IMG_1 (2).jpg')).mtimeMs, 1_500_000_000_000);
     },

@@ -115,7 +115,10 @@ testOrSkip(
     await pebble.start();
     const serial = await site.trusted();
     await until('the problem is over', () => site.status.problem === null);
-    assert.equal([site.status.retry_at, site.status.failed_orders], [null, []]);
+    assert.equal(
+      { retry_at: site.status.retry_at, failed_orders: site.status.failed_orders },
+      { retry_at: null, failed_orders: [] },
+    );
     for (const name of Object.values(CERTIFICATE_FILES))
       safety.is(statSync(join(site.dataDir, name)).mode & 0o777, 0o600);
     const late = connect({ host: pebble.host, port: pebble.validationPort, ALPNProtocols: ['acme-tls/1'] });
@@ -249,7 +252,10 @@ testOrSkip(test, 'it takes port 443, or else 8443 and says what to forward', net
           ]);
         const first = await readyLineOf(start('first'));
         const second = await readyLineOf(start('second'));
-        assert.equal([first.port, first.notice, second.port, second.url], [443, undefined, 8443, `https://${DOMAIN}`]);
+        assert.equal(
+          { firstPort: first.port, firstNotice: first.notice, secondPort: second.port, secondUrl: second.url },
+          { firstPort: 443, firstNotice: undefined, secondPort: 8443, secondUrl: `https://${DOMAIN}` },
+        );
         assert.match(second.notice!, `Forward port 443 of ${DOMAIN} to port 8443`);
       },
       { trackerCount: 1, netns },

@@ -104,7 +104,10 @@ runSideBySide('links', [
         const seen = replies.map(({ status, text, headers }) =>
           JSON.stringify([status, text, { ...headers, date: 0 }]),
         );
-        safety.equal([new Set(seen).size, replies[0]!.status], [1, 404]);
+        safety.equal(
+          { distinctReplies: new Set(seen).size, status: replies[0]!.status },
+          { distinctReplies: 1, status: 404 },
+        );
       }
     },
   },
@@ -262,7 +265,14 @@ runSideBySide('links', [
       await begin(`${link.bytes}/cut.txt`, { method: 'PUT', headers: {} });
       await gateway.program.kill();
       await gateway.start();
-      safety.equal([gateway.filesIn('spool'), await a.listed(), await gateway.metric('spool_bytes')], [[], [], 0]);
+      safety.equal(
+        {
+          spooled: gateway.filesIn('spool'),
+          listed: await a.listed(),
+          spoolBytes: await gateway.metric('spool_bytes'),
+        },
+        { spooled: [], listed: [], spoolBytes: 0 },
+      );
     },
   },
   {
@@ -278,7 +288,7 @@ runSideBySide('links', [
         visitor.send(ofAll.bytes, { headers: { accept: 'text/html' } }),
       ]);
       for (const { status, text, headers } of replies) {
-        safety.equal([status, headers['content-disposition']], [503, undefined]);
+        safety.equal({ status, disposition: headers['content-disposition'] }, { status: 503, disposition: undefined });
         assert.match(text, 'No computer that has this file is online.');
         safety.not.match(text, 'carol');
       }

@@ -251,8 +251,12 @@ runSideBySide("the manual's commands", [
         (await browser.post('/api/download', { group_id: c.group, path: '' })).text,
       ).result;
       assert.equal(
-        [missing.paths, await browser.status(url), await browser.status(missing.rest_url)],
-        [['zz-bundle', 'zz.txt'], 503, 200],
+        {
+          missing: missing.paths,
+          wholeStatus: await browser.status(url),
+          restStatus: await browser.status(missing.rest_url),
+        },
+        { missing: ['zz-bundle', 'zz.txt'], wholeStatus: 503, restStatus: 200 },
       );
 
       await dave.start();
@@ -312,8 +316,12 @@ runSideBySide("the manual's commands", [
       ];
       for (const path of refused) assert.is(await send(path), 22, path);
       assert.equal(
-        [await send(`${open.bytes}/`), await send(`${open.page}/`), await send(`${open.bytes}/`)],
-        [0, 0, 22],
+        {
+          toBytesUrl: await send(`${open.bytes}/`),
+          toPageUrl: await send(`${open.page}/`),
+          overLimit: await send(`${open.bytes}/`),
+        },
+        { toBytesUrl: 0, toPageUrl: 0, overLimit: 22 },
       );
       await settle(c);
       safety.equal(c.content(), { 'Inbox/scan (2).pdf': 'scan', 'Inbox/scan.pdf': 'scan' });

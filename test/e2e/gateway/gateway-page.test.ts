@@ -384,7 +384,10 @@ onPhone('without a holder or a quorum, the page says so, and no download begins'
   ]);
   assert.equal([status, text.trim()], [503, 'The servers behind this link do not answer. Try again later.']);
   await inspect(page, 'no-quorum');
-  assert.equal([await gateway.visitor().status('/healthz'), await gateway.metric('quorum')], [200, 0]);
+  assert.equal(
+    { health: await gateway.visitor().status('/healthz'), quorum: await gateway.metric('quorum') },
+    { health: 200, quorum: 0 },
+  );
 });
 
 test.run();

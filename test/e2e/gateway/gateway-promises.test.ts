@@ -218,7 +218,10 @@ runSideBySide('the promises of the gateway', [
         const end = await tamper(gateway.program.pid, 'fsync:error=EIO:when=1', path);
         request.end();
         const { status, text } = await reply.finally(end);
-        safety.equal([status, await a.listed(), gateway.filesIn('spool')], [500, [], []]);
+        safety.equal(
+          { status, listed: await a.listed(), spooled: gateway.filesIn('spool') },
+          { status: 500, listed: [], spooled: [] },
+        );
         safety.not.match(text, scene.world.dir);
       }
     },

@@ -53,8 +53,8 @@ runSideBySide('removal at the gateway', [
       safety.is((await refusal).status, 404);
       await ends(3, carol.ok('computers', '--forget', computers.find((one) => !one.this_computer)!.computer_id));
       safety.equal(
-        [await phone.status(path), await tablet.status(path, { headers: { range: 'bytes=0-0' } })],
-        [401, 206],
+        { phone: await phone.status(path), tablet: await tablet.status(path, { headers: { range: 'bytes=0-0' } }) },
+        { phone: 401, tablet: 206 },
       );
       await ends(0, a.ok('remove_member', carol.name));
       safety.equal(await Promise.all(stalled.map(isCutShort)), Array(6).fill(true));

@@ -71,7 +71,10 @@ test(
     const rescued = new Folder(ann, 'lab', join(world.dir, 'rescued'));
     rescued.write({ lab: 'a file is in the way' });
     assert.is.not((await stranded('--copy-to', rescued.root, '--discard', 'all')).code, 0);
-    safety.equal([(await stranded('--discard', 'f'.repeat(24))).code, gateway.filesIn('spool').length], [6, 2]);
+    safety.equal(
+      { code: (await stranded('--discard', 'f'.repeat(24))).code, spooled: gateway.filesIn('spool').length },
+      { code: 6, spooled: 2 },
+    );
     rescued.remove('lab');
     rescued.write({ 'lab/visitor.txt': 'another file' });
     await stranded('--copy-to', rescued.root);

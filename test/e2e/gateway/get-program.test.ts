@@ -128,7 +128,10 @@ testOrSkip(
     await see(`lab stays in ${own}`);
     const proposed = await finishSetUp(page);
     await arrives(own);
-    assert.equal([existsSync(dirname(proposed)), existsSync(proposed)], [true, false]);
+    assert.equal(
+      { parentExists: existsSync(dirname(proposed)), folderExists: existsSync(proposed) },
+      { parentExists: true, folderExists: false },
+    );
     assert.is(await startsAtLogin(desk), true);
     await desk.ok('logout');
     assert.equal(await desk.ok('join', code, 'bob', PASSWORD), { user_id: 'bob', group_id: null, group_ids: [] });

@@ -71,7 +71,10 @@ runSideBySide('the life of a link', [
       const large = a.file('d/large.bin', 3 * MIB);
       await a.ok('wait');
       const made = await a.ok<CreatedLink>('link', 'd');
-      safety.equal([made.files, made.size, made.unkept], [3, 3 * MIB + 9, []]);
+      safety.equal(
+        { files: made.files, size: made.size, unkept: made.unkept },
+        { files: 3, size: 3 * MIB + 9, unkept: [] },
+      );
       a.write({ 'd/a.txt': 'second' });
       a.file('d/large.bin', 3 * MIB, 'edited');
       await a.ok('wait');
@@ -262,7 +265,10 @@ runSideBySide('the life of a link', [
       await a.ok('ignore', '*.pem');
       await a.ok('wait');
       const made = await a.ok<CreatedLink>('link', 'site/');
-      safety.equal([made.files, made.hidden, made.reach], [3, ['site/.env', 'site/keys.pem'], 'private']);
+      safety.equal(
+        { files: made.files, hidden: made.hidden, reach: made.reach },
+        { files: 3, hidden: ['site/.env', 'site/keys.pem'], reach: 'private' },
+      );
 
       const words = ['link', 'report.pdf', '--days', '3', '--password-stdin', '--timeout', '60'];
       const typed = await scene.world.mt(a.member.socket, words, a.root, {}, 'sesame\r\n\r\n');
@@ -276,7 +282,10 @@ runSideBySide('the life of a link', [
       safety.is(links.find(({ link_id }) => link_id === upload.id)!.received!.files_max, 10_000);
       await a.member.fails('INVALID_ARGUMENT', 'link', a.group, 'site', '--upload', '--max-size', '50');
       const gateway = await a.member.mt('gateway', '--spool', '50', '--listen', '127.0.0.1:0');
-      safety.equal([gateway.code, /would be only 50 bytes/.test(gateway.stderr)], [2, true]);
+      safety.equal(
+        { code: gateway.code, namesSize: /would be only 50 bytes/.test(gateway.stderr) },
+        { code: 2, namesSize: true },
+      );
     },
   },
 ]);

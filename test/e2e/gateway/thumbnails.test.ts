@@ -118,7 +118,10 @@ check('the decoder makes upright squares without metadata, and refuses what is b
     using image = vips.Image.newFromBuffer(thumbnail);
     assert.equal([image.width, image.height], [THUMBNAIL_SIDE, THUMBNAIL_SIDE]);
     const isRed = (x: number, y: number) => image.getpoint(x, y)[0]! > 200;
-    assert.equal([isRed(9, 9), isRed(350, 9), isRed(9, 350), isRed(350, 350)], [true, true, false, false]);
+    assert.equal(
+      { topLeft: isRed(9, 9), topRight: isRed(350, 9), bottomLeft: isRed(9, 350), bottomRight: isRed(350, 350) },
+      { topLeft: true, topRight: true, bottomLeft: false, bottomRight: false },
+    );
     safety.not.match(thumbnail.toString('latin1'), /EXIF|XMP |ICCP|taken at/);
     const refused = {
       'too many pixels': blackPng(11_000, 11_000),
@@ -162,7 +165,10 @@ check(
         if (!heic.includes('irot')) heic.write('irot\x03', heic.indexOf('pixi'));
         const large = (await decoder.decode(heic, true))!;
         using image = vips.Image.newFromBuffer(large);
-        assert.equal([image.width, image.height, image.getpoint(590, 9)[0]! > 200], [600, 800, true]);
+        assert.equal(
+          { width: image.width, height: image.height, isTopRightRed: image.getpoint(590, 9)[0]! > 200 },
+          { width: 600, height: 800, isTopRightRed: true },
+        );
         safety.not.match(large.toString('latin1'), /EXIF|taken at/);
         assert.ok(await decoder.decode(burst));
         env.PATH = tools;

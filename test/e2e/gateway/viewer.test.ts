@@ -191,7 +191,10 @@ function onPhone(
         throw error;
       })
       .finally(() => context.close());
-    safety.equal([complaints, asked.filter((url) => !EXPECTED.test(url)), trapCount], [[], [], 0]);
+    safety.equal(
+      { complaints, unexpectedRequests: asked.filter((url) => !EXPECTED.test(url)), trapCount },
+      { complaints: [], unexpectedRequests: [], trapCount: 0 },
+    );
   });
 }
 

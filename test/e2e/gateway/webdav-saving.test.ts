@@ -77,8 +77,8 @@ runSideBySide('saving through WebDAV', [
       const { app, a, synced } = await setUp(scene, '--add', { a: 'a', 'd/b': 'b' });
       await scene.ann.fails('USAGE', 'app_password', a.group, '--add', '--write');
       assert.equal(
-        [await app.put('x.tmp', 'x'), await app.put('A', 'upper'), await app.text('A')],
-        [201, 201, 'upper'],
+        { stage: await app.put('x.tmp', 'x'), put: await app.put('A', 'upper'), text: await app.text('A') },
+        { stage: 201, put: 201, text: 'upper' },
       );
       const statuses = [
         ...[await app.status('DELETE', 'a'), await app.status('DELETE', 'A'), await app.status('DELETE', 'd')],
@@ -86,17 +86,20 @@ runSideBySide('saving through WebDAV', [
         ...[await app.copy('a', 'd'), await app.copy('d', 'a'), (await app.lock('a')).status],
       ];
       safety.equal([statuses, await touch(app, 'a', 'a')], [statuses.map(() => 403), false]);
-      assert.equal([await app.move('x.tmp', 'a'), await app.text('a'), await app.copy('a', 'd/b')], [204, 'x', 204]);
+      assert.equal(
+        { move: await app.move('x.tmp', 'a'), text: await app.text('a'), copy: await app.copy('a', 'd/b') },
+        { move: 204, text: 'x', copy: 204 },
+      );
       for (const name of ['new', 'a', 'new', 'a']) {
         await app.put(name, '');
         const { token } = await app.lock(name);
         assert.equal(
-          [
-            await app.put(name, 'filled', { if: `(${token})` }),
-            await app.status('UNLOCK', name, { 'lock-token': token }),
-            await touch(app, name, 'filled'),
-          ],
-          [204, 204, true],
+          {
+            put: await app.put(name, 'filled', { if: `(${token})` }),
+            unlock: await app.status('UNLOCK', name, { 'lock-token': token }),
+            touched: await touch(app, name, 'filled'),
+          },
+          { put: 204, unlock: 204, touched: true },
         );
       }
       safety.equal(await synced(), {
@@ -142,8 +145,8 @@ runSideBySide('saving through WebDAV', [
       const { app, a, synced } = await setUp(scene, '--write', { a: 'old', b: 'b' });
       await a.ok('ignore', '*.bak');
       safety.equal(
-        [await app.move('a', 'a.bak'), await app.put('a', 'new'), await app.text('a.bak')],
-        [201, 204, 'old'],
+        { moveAside: await app.move('a', 'a.bak'), put: await app.put('a', 'new'), backup: await app.text('a.bak') },
+        { moveAside: 201, put: 204, backup: 'old' },
       );
       await app.put('c.tmp', 'c');
       safety.equal([await app.put('a.bak', 'c'), await app.move('c.tmp', 'c.bak')], [403, 403]);
@@ -162,7 +165,7 @@ runSideBySide('saving through WebDAV', [
       truncateSync(home.path('a'), 65 * MIB);
       assert.is.not(await rclone('copy', home.root, 'lab:'), 0);
       safety.equal([await app.text('a'), await app.text('b')], ['old', 'b']);
-      assert.equal([await rclone('delete', 'lab:'), await app.list()], [0, []]);
+      assert.equal({ exit: await rclone('delete', 'lab:'), listed: await app.list() }, { exit: 0, listed: [] });
     },
   },
   {
@@ -177,8 +180,12 @@ runSideBySide('saving through WebDAV', [
       const box = 'd/X.sb-1a2b3c4d-AbCdEf';
       for (const aside of [`${box}/old`, 'd/X.sb-1a2b3c4d-GhIjKl']) {
         assert.equal(
-          [await app.status('MKCOL', box), await app.status('MKCOL', box), await app.list(box)],
-          [201, 405, []],
+          {
+            create: await app.status('MKCOL', box),
+            createAgain: await app.status('MKCOL', box),
+            listed: await app.list(box),
+          },
+          { create: 201, createAgain: 405, listed: [] },
         );
         assert.equal(
           [await app.put(`${box}/X`, aside), await app.list(box), await app.list('d')],
@@ -186,8 +193,12 @@ runSideBySide('saving through WebDAV', [
         );
         assert.equal([await app.move('d/X', aside, NEVER), await app.move(`${box}/X`, 'd/X', NEVER)], [201, 204]);
         assert.equal(
-          [await app.status('DELETE', aside), await app.status('DELETE', box), await app.list('d')],
-          [204, 204, ['X']],
+          {
+            deleteOld: await app.status('DELETE', aside),
+            deleteDirectory: await app.status('DELETE', box),
+            listed: await app.list('d'),
+          },
+          { deleteOld: 204, deleteDirectory: 204, listed: ['X'] },
         );
         safety.is((await app.visitor.send(link.bytes)).text, aside);
       }
@@ -196,13 +207,13 @@ runSideBySide('saving through WebDAV', [
       for (const path of ['', '/P', '/P/empty', '/P/sub']) assert.is(await app.status('MKCOL', box + path), 201);
       for (const path of ['text', '._text', 'sub/picture']) assert.is(await app.put(`${box}/P/${path}`, 'new'), 201);
       assert.equal(
-        [
-          await app.move('P.rtfd', `${box}/old`, NEVER),
-          await app.move(`${box}/P`, 'P.rtfd', NEVER),
-          await app.text(`${box}/old/text`),
-          await app.status('DELETE', box),
-        ],
-        [201, 201, 'old', 204],
+        {
+          moveOldAside: await app.move('P.rtfd', `${box}/old`, NEVER),
+          moveNewIn: await app.move(`${box}/P`, 'P.rtfd', NEVER),
+          oldText: await app.text(`${box}/old/text`),
+          cleanUp: await app.status('DELETE', box),
+        },
+        { moveOldAside: 201, moveNewIn: 201, oldText: 'old', cleanUp: 204 },
       );
       safety.equal(await synced(), {
         'd/X': 'd/X.sb-1a2b3c4d-GhIjKl',
@@ -225,7 +236,10 @@ runSideBySide('saving through WebDAV', [
         await app.put('a', '', { 'x-expected-entity-length': 3 }),
       ];
       safety.equal([statuses, await app.text('a'), await app.list()], [statuses.map(() => 400), 'earlier', ['a']]);
-      assert.equal([await app.put('a', ''), await chunked('a', 3), await synced()], [204, 204, { a: 'new' }]);
+      assert.equal(
+        { emptyPut: await app.put('a', ''), chunkedPut: await chunked('a', 3), synced: await synced() },
+        { emptyPut: 204, chunkedPut: 204, synced: { a: 'new' } },
+      );
       await a.ok('restore_file', 'a');
       safety.equal(await synced(), { a: 'earlier' });
     },
@@ -235,8 +249,12 @@ runSideBySide('saving through WebDAV', [
     async run(scene) {
       const { app, a } = await setUp(scene, '--write', { 'd/a': 'a' });
       safety.equal(
-        [await app.status('HEAD', ''), await app.status('HEAD', 'd'), await app.status('HEAD', 'e/')],
-        [200, 200, 404],
+        {
+          root: await app.status('HEAD', ''),
+          directory: await app.status('HEAD', 'd'),
+          missing: await app.status('HEAD', 'e/'),
+        },
+        { root: 200, directory: 200, missing: 404 },
       );
       for (const origin of ['moz-extension://1-2', 'chrome-extension://abc'])
         assert.is(await app.put('d/a', 'a', { origin }), 204);

@@ -101,8 +101,8 @@ runSideBySide('writing through WebDAV', [
       ];
       const { code, stdout, stderr } = await runTool('dbus-run-session', ['--', 'sh', '-c', script.join(' && ')], env);
       safety.equal(
-        [code, stdout.split('\n').slice(-2), stdout.includes('secret')],
-        [0, ['pub', ''], false],
+        { code, lastLines: stdout.split('\n').slice(-2), showsSecret: stdout.includes('secret') },
+        { code: 0, lastLines: ['pub', ''], showsSecret: false },
         stdout + stderr,
       );
       await expectEverywhere([a], { 'pub/newer/photo': 'photo', 'pub/note': 'two', secret: 'secret' });
@@ -218,22 +218,22 @@ runSideBySide('writing through WebDAV', [
         );
       }
       safety.equal(
-        [
-          await app.status('GET', 'file'),
-          await app.copy('file', 'z'),
-          await app.put('file', 'x'),
-          await app.move('file', 'z.tmp'),
-        ],
-        [404, 404, 405, 403],
+        {
+          get: await app.status('GET', 'file'),
+          copy: await app.copy('file', 'z'),
+          put: await app.put('file', 'x'),
+          move: await app.move('file', 'z.tmp'),
+        },
+        { get: 404, copy: 404, put: 405, move: 403 },
       );
       safety.equal(
-        [
-          await app.status('DELETE', ''),
-          await app.move('d', ''),
-          await app.copy('', 'd/e'),
-          await app.copy('d/b', 'd'),
-        ],
-        [403, 403, 403, 403],
+        {
+          deleteRoot: await app.status('DELETE', ''),
+          moveOntoRoot: await app.move('d', ''),
+          copyRoot: await app.copy('', 'd/e'),
+          copyOntoParent: await app.copy('d/b', 'd'),
+        },
+        { deleteRoot: 403, moveOntoRoot: 403, copyRoot: 403, copyOntoParent: 403 },
       );
       assert.is(await app.status('MOVE', 'a', { destination: `http://other.invalid${app.base}z` }), 502);
       safety.is(await app.put('z', 'x', { origin: 'https://other.invalid' }), 403);
@@ -244,8 +244,12 @@ runSideBySide('writing through WebDAV', [
 
       const reader = await DavApp.make(gateway, b, '--path', 'pub');
       safety.equal(
-        [await reader.text('a'), await reader.put('z.tmp', 'x'), await reader.status('DELETE', 'a')],
-        ['a', 403, 403],
+        {
+          text: await reader.text('a'),
+          put: await reader.put('z.tmp', 'x'),
+          delete: await reader.status('DELETE', 'a'),
+        },
+        { text: 'a', put: 403, delete: 403 },
       );
       assert.equal(
         [(await reader.send('OPTIONS', '')).headers.dav, (await app.send('OPTIONS', '')).headers.dav],
@@ -284,13 +288,17 @@ runSideBySide('writing through WebDAV', [
       assert.equal(await (await DavApp.make(gateway, b, '--path', 'pub', '--write')).list(), ['.gitignore', 'd']);
       for (const name of ['.nfs01', 'id.key', '.git'])
         safety.equal(
-          [await app.put(name, 'x'), await app.move('a.part', name), await app.copy('d', name)],
-          [403, 403, 403],
+          { put: await app.put(name, 'x'), move: await app.move('a.part', name), copy: await app.copy('d', name) },
+          { put: 403, move: 403, copy: 403 },
           name,
         );
       safety.equal(
-        [await app.put('D', 'x'), await app.put('none/a.tmp', 'x'), await app.status('MKCOL', 'e.tmp')],
-        [409, 409, 403],
+        {
+          otherCase: await app.put('D', 'x'),
+          missingParent: await app.put('none/a.tmp', 'x'),
+          temporaryDirectory: await app.status('MKCOL', 'e.tmp'),
+        },
+        { otherCase: 409, missingParent: 409, temporaryDirectory: 403 },
       );
 
       const { token } = await app.lock('d/plan.docx');
@@ -351,17 +359,29 @@ runSideBySide('writing through WebDAV', [
       await a.upload(a.path('item'));
       const app = await DavApp.make(gateway, a, '--write');
       safety.equal(
-        [await app.status('DELETE', 'item/a'), await app.put('item/b', 'b'), await app.copy('item/a', 'a')],
-        [403, 403, 201],
+        {
+          delete: await app.status('DELETE', 'item/a'),
+          put: await app.put('item/b', 'b'),
+          copyOut: await app.copy('item/a', 'a'),
+        },
+        { delete: 403, put: 403, copyOut: 201 },
       );
 
       safety.equal(
-        [await app.put('secret', 'x'), await app.put('own.tmp', 'y'), await app.copy('secret', 'a.tmp')],
-        [201, 201, 201],
+        {
+          put: await app.put('secret', 'x'),
+          stage: await app.put('own.tmp', 'y'),
+          copy: await app.copy('secret', 'a.tmp'),
+        },
+        { put: 201, stage: 201, copy: 201 },
       );
       safety.equal(
-        [await app.move('secret', 'b.tmp'), await app.move('b.tmp', 'c.tmp'), await app.copy('c.tmp', 'd.tmp')],
-        [201, 201, 201],
+        {
+          moveAside: await app.move('secret', 'b.tmp'),
+          moveAgain: await app.move('b.tmp', 'c.tmp'),
+          copy: await app.copy('c.tmp', 'd.tmp'),
+        },
+        { moveAside: 201, moveAgain: 201, copy: 201 },
       );
       safety.is(await app.status('DELETE', 'secret'), 204);
       await a.ok('purge', 'secret', '--yes');
@@ -391,13 +411,13 @@ runSideBySide('writing through WebDAV', [
 
       await a.ok('lock', 'pub/a');
       safety.equal(
-        [
-          await app.put('a', 'x'),
-          await app.status('DELETE', 'a'),
-          await app.move('b', 'a'),
-          (await app.lock('a')).status,
-        ],
-        [423, 423, 423, 423],
+        {
+          put: await app.put('a', 'x'),
+          delete: await app.status('DELETE', 'a'),
+          moveOnto: await app.move('b', 'a'),
+          lock: (await app.lock('a')).status,
+        },
+        { put: 423, delete: 423, moveOnto: 423, lock: 423 },
       );
       assert.match((await app.send('PROPFIND', 'a', { depth: '0' })).text, '<D:owner>ann<');
       await a.ok('unlock', 'pub/a');
@@ -435,8 +455,12 @@ runSideBySide('writing through WebDAV', [
         const refused = replyTo(upload);
         await end();
         safety.equal(
-          [await one.put(`${directory}z`, 'x'), await one.status('GET', `${directory}large`), (await refused).status],
-          [401, 401, 401],
+          {
+            put: await one.put(`${directory}z`, 'x'),
+            get: await one.status('GET', `${directory}large`),
+            runningUpload: (await refused).status,
+          },
+          { put: 401, get: 401, runningUpload: 401 },
         );
         await until('the gateway has cut the download', async () => (await gateway.metric('downloads')) === 0);
         await until('its client has noticed', () => download.resume().destroyed);
@@ -460,12 +484,21 @@ runSideBySide('writing through WebDAV', [
       cut.write('part', () => cut.destroy());
       const { status, token } = await app.lock('open');
       assert.equal(
-        [status, await app.put('a.part', 'staged'), await app.put('b.part', 'moved'), await app.move('b.part', 'b')],
-        [201, 201, 201, 201],
+        {
+          lock: status,
+          stageA: await app.put('a.part', 'staged'),
+          stageB: await app.put('b.part', 'moved'),
+          moveB: await app.move('b.part', 'b'),
+        },
+        { lock: 201, stageA: 201, stageB: 201, moveB: 201 },
       );
       assert.equal(
-        [await app.status('MKCOL', 'd'), await app.move('b', 'd/b'), await app.move('d', 'e')],
-        [201, 201, 201],
+        {
+          mkcol: await app.status('MKCOL', 'd'),
+          moveFile: await app.move('b', 'd/b'),
+          moveDirectory: await app.move('d', 'e'),
+        },
+        { mkcol: 201, moveFile: 201, moveDirectory: 201 },
       );
       const sent: Record<string, string> = {};
       const send = async (first: number) => {
@@ -478,12 +511,12 @@ runSideBySide('writing through WebDAV', [
       await sending;
       await gateway.start();
       safety.equal(
-        [
-          await app.put('open', 'x'),
-          await app.put('open', 'saved', { if: `(${token})` }),
-          await app.move('a.part', 'a'),
-        ],
-        [423, 204, 201],
+        {
+          withoutToken: await app.put('open', 'x'),
+          withToken: await app.put('open', 'saved', { if: `(${token})` }),
+          moveStaged: await app.move('a.part', 'a'),
+        },
+        { withoutToken: 423, withToken: 204, moveStaged: 201 },
       );
       await (await a.sync()).ok('wait');
       const expected = { ...sent, a: 'staged', 'e/b': 'moved', open: 'saved' };

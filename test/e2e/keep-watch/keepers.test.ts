@@ -87,7 +87,7 @@ runSideBySide('keepers', [
       });
       await until('both are here', async () => (await keptBy(bob)).files === 2);
       const { state, missing, bytes } = await keptBy(bob);
-      assert.equal([state, missing, bytes], ['complete', 0, 3 * MB]);
+      assert.equal({ state, missing, bytes }, { state: 'complete', missing: 0, bytes: 3 * MB });
       safety.is(sha1Of(`${directory}/plan`), sha1);
 
       // People's own changes stay theirs, and a new version is kept beside them.
@@ -163,7 +163,10 @@ runSideBySide('keepers', [
         return now.state === 'full' && now.files === files && now;
       };
       const full = await until('the room is used', () => fullWith(5));
-      assert.equal([full.files, full.missing, full.bytes, full.room], [5, 3, 5 * MB, 5 * MB]);
+      assert.equal(
+        { files: full.files, missing: full.missing, bytes: full.bytes, room: full.room },
+        { files: 5, missing: 3, bytes: 5 * MB, room: 5 * MB },
+      );
       assert.match(full.reason ?? '', /no room for 3 files/);
       await bob.ok('keep', directory, '--room', '7M');
       await until('more room is used', () => fullWith(7));

@@ -58,7 +58,7 @@ test(
     // The group may know a moment before the daemon has its answer.
     const settled = async () => (await watches(alice)).find(({ waiting }) => waiting === 0);
     const watching = await until('nothing waits', settled);
-    assert.equal([watching.shared, watching.problem], [3, null]);
+    assert.equal({ shared: watching.shared, problem: watching.problem }, { shared: 3, problem: null });
     assert.equal(
       watching.failed.map(({ file, code }) => [file, code]),
       [['taken', 'FILE_EXISTS']],

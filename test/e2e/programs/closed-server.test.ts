@@ -115,7 +115,10 @@ test(
     );
     safety.match(await joinInBrowser('dan', 'a password'), 'has expired');
     await forSafety(bob.fails('INVALID_INVITATION', 'join', other.code));
-    assert.equal([(await server.ok('link', 'lab')).links, (await server.ok('invitations')).invitations], [[], []]);
+    assert.equal(
+      { links: (await server.ok('link', 'lab')).links, invitations: (await server.ok('invitations')).invitations },
+      { links: [], invitations: [] },
+    );
     await restart(0);
     await until('both work again', async () => (await readBoth()).every((answer) => answer === '200 plan.txt'), {
       everyMs: 300,

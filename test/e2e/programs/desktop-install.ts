@@ -107,7 +107,10 @@ export async function installOverLastRelease(world: World): Promise<void> {
       click(join(share, 'nautilus/scripts/Show in mini-torrent'), [], {
         NAUTILUS_SCRIPT_SELECTED_FILE_PATHS: `${path}\n`,
       });
-    assert.equal([await show(download), await show(`${file}.gone`), await show(file)], [6, 6, 0]);
+    assert.equal(
+      { outsideFolder: await show(download), missing: await show(`${file}.gone`), synced: await show(file) },
+      { outsideFolder: 6, missing: 6, synced: 0 },
+    );
     await notified('not in a folder that mini-torrent syncs');
     await showsVersionsAndLock(await opened(4));
 

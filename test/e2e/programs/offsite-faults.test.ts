@@ -95,7 +95,10 @@ async function absentAndFullBucket(site: Site): Promise<void> {
   writeFiles(server.path('Team'), { 'video.bin': randomBytes(5 * 2 ** 20) });
   await server.fails('DISK_FULL', 'offsite', 'run');
   const { state, problem } = await answerOf(server, 0, 'offsite');
-  safety.equal([state, problem!.includes('is full'), pingCount(site)], ['failed', true, pings]);
+  safety.equal(
+    { state, saysFull: problem!.includes('is full'), pings: pingCount(site) },
+    { state: 'failed', saysFull: true, pings },
+  );
   await site.expectRestorable(content);
   rmSync(server.path('Team/video.bin'));
   await server.ok('wait', 'lab');
@@ -126,7 +129,10 @@ async function joinedWeeklyRun(site: Site): Promise<void> {
     },
   );
   await until('the second run has ended', () => exit !== null);
-  assert.equal([exit, pingCount(site), status.problem, status.checked_at !== null], [0, pings + 1, null, true]);
+  assert.equal(
+    { exit, pings: pingCount(site), problem: status.problem, isChecked: status.checked_at !== null },
+    { exit: 0, pings: pings + 1, problem: null, isChecked: true },
+  );
   assert.match(site.calls, /^check --read-data-subset=1\/26.*^prune/ms);
 }
 
@@ -158,7 +164,10 @@ async function missingFolder(site: Site): Promise<void> {
   renameSync(server.path('Team'), server.path('unmounted'));
   mkdirSync(server.path('Team'));
   const { state, problem } = await answerOf(server, 9, 'offsite', 'run');
-  safety.equal([state, problem!.includes('is missing'), pingCount(site)], ['incomplete', true, pings]);
+  safety.equal(
+    { state, saysMissing: problem!.includes('is missing'), pings: pingCount(site) },
+    { state: 'incomplete', saysMissing: true, pings },
+  );
   assert.match(await server.fails('USAGE', 'offsite', 'forget', '--before', 'now'), '--yes');
   // restic 0.18 answers so when an append-only server refuses.
   site.before('forget*', 'exit 0');

@@ -65,7 +65,10 @@ async function faults(site: Site): Promise<void> {
     server.fails('TIMEOUT', ...start, site.path('keys.env')),
   ]);
   const status = await answerOf(server, 0, 'offsite');
-  safety.equal([status.state, status.last_at, site.calls.match(/^init/gm)!.length], ['failed', last_at, 1]);
+  safety.equal(
+    { state: status.state, last_at: status.last_at, inits: site.calls.match(/^init/gm)!.length },
+    { state: 'failed', last_at, inits: 1 },
+  );
   await site.tool('nft', 'delete table ip down');
 
   assert.is((await site.start(REPOSITORY, '--keep', '7', '--limit', '10M')).created, false);

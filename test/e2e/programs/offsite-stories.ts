@@ -32,8 +32,8 @@ export async function totalLoss(site: Site, start: readonly [string, ...string[]
   safety.is(statSync(site.recoveryFile).mode & 0o777, 0o600);
   const first = await answerOf(server, 0, 'offsite');
   assert.equal(
-    [first.state, first.problem, first.groups.map(({ reason }) => reason)],
-    ['complete', null, [null, 'no_folder', null]],
+    { state: first.state, problem: first.problem, reasons: first.groups.map(({ reason }) => reason) },
+    { state: 'complete', problem: null, reasons: [null, 'no_folder', null] },
   );
 
   await closedLaptop(site, bob, first.last_at!);
@@ -113,8 +113,8 @@ async function closedLaptop({ server }: Site, bob: Computer, completeAt: number)
   const { state, last_at, last_complete_at, groups } = await answerOf(server, 9, 'offsite', 'run', '--timeout', '1');
   const { files, missing, reason } = groups[0]!;
   safety.equal(
-    [state, last_at! > completeAt, last_complete_at, files, missing, reason],
-    ['incomplete', true, completeAt, 22, 1, 'not_here'],
+    { state, isNewer: last_at! > completeAt, last_complete_at, files, missing, reason },
+    { state: 'incomplete', isNewer: true, last_complete_at: completeAt, files: 22, missing: 1, reason: 'not_here' },
   );
   await bob.ok('daemon', 'start');
   await server.ok('wait', 'lab');
@@ -155,7 +155,10 @@ async function restoreServer(site: Site): Promise<Computer> {
     'plan.txt': 'plan 3',
     'later.txt': 'later',
   });
-  assert.equal([missing, set_aside, readdirSync(next.path('back'))], [0, 4, ['lab', 'lab.unpublished', 'vault']]);
+  assert.equal(
+    { missing, set_aside, restored: readdirSync(next.path('back')) },
+    { missing: 0, set_aside: 4, restored: ['lab', 'lab.unpublished', 'vault'] },
+  );
   for (const step of steps.filter((one) => one.startsWith('mt ')))
     await next.text(...step.split(' ').slice(1), ...(step.startsWith('mt login') ? ['pw-ann'] : []));
   assert.is((await next.ok('ignore', 'lab', '--why', 'salaries.txt')).ignored, true);

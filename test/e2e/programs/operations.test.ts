@@ -247,7 +247,10 @@ testOrSkip(
     ];
     const units = names.map((unit) => join(PROJECT, unit));
     const verified = spawnSync('systemd-analyze', ['verify', ...units], { encoding: 'utf8' });
-    assert.equal([verified.status, verified.stdout, verified.stderr], [0, '', '']);
+    assert.equal(
+      { status: verified.status, stdout: verified.stdout, stderr: verified.stderr },
+      { status: 0, stdout: '', stderr: '' },
+    );
     for (const unit of units.slice(0, 2)) {
       // in tenths: systemd's own daemons have 20 to 90
       const args = ['security', '--offline=true', '--threshold=25', unit];

@@ -173,7 +173,10 @@ testOrSkip(test, 'the executable confines a program, and has the list of common 
   assert.ok(readFileSync(executable).includes('\niloveyou\n'));
   if (own.stderr.includes('the kernel refuses Landlock')) return;
   assert.is(own.stdout, 'readable', own.stderr);
-  safety.equal([other.stdout, other.stderr.includes('Permission denied')], ['', true]);
+  safety.equal(
+    { stdout: other.stdout, isDenied: other.stderr.includes('Permission denied') },
+    { stdout: '', isDenied: true },
+  );
 });
 
 testOrSkip(

@@ -70,7 +70,10 @@ run('an upgrade is noticed, systemd keeps the server, and backups go only to the
   const upgraded = await server.ok<ServerStatus>('server', 'start');
   safety.is(upgraded.pid, Number(readFileSync(server.path('main-pid'), 'utf8')));
   assert.match(warningOf(upgraded, 'NO_LINGERING')!, 'loginctl enable-linger');
-  safety.equal([warningOf(upgraded, 'OTHER_VERSION'), existsSync(`${disk}/${BACKUP_MARKER}`)], [undefined, true]);
+  safety.equal(
+    { warning: warningOf(upgraded, 'OTHER_VERSION'), hasMarker: existsSync(`${disk}/${BACKUP_MARKER}`) },
+    { warning: undefined, hasMarker: true },
+  );
   writeFileSync(server.path('linger'), '');
 
   // A boot without the disk, by a script that repeats the option. Release 0.5.0 has left a backup below the mount

@@ -90,7 +90,10 @@ run(
     process.kill(frozen, 'SIGCONT');
     assert.not.match(await again, 'create_group');
     const second = await server.status();
-    assert.equal([second.url, statesOf(second), server.pids().length], [first.url, ALL_RUNNING, 5]);
+    assert.equal(
+      { url: second.url, states: statesOf(second), processes: server.pids().length },
+      { url: first.url, states: ALL_RUNNING, processes: 5 },
+    );
 
     process.kill(second.programs[0]!.pid!, 'SIGKILL');
     assert.match(await server.text('daemon', 'stop'), 'The server starts it again');

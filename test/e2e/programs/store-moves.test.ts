@@ -80,7 +80,10 @@ testOrSkip(test, 'a late store gets every version, and keeps them through moves 
     await withMount(server.path('small'), 'size=5m', async () => {
       await server.ok('server', 'stop');
       safety.match(await server.fails('DISK_FULL', 'server', 'start', '--store', 'small'), 'Nothing was moved');
-      safety.equal([readdirSync(server.path('small')), site.document('options')!.store], [[], undefined]);
+      safety.equal(
+        { entries: readdirSync(server.path('small')), store: site.document('options')!.store },
+        { entries: [], store: undefined },
+      );
     });
 
     // This disk has the bytes, and runs out of inodes half-way.

@@ -178,7 +178,10 @@ testOrSkip(
       ...commandAt(windows, `${CURRENT_VERSION}\\Uninstall\\mini-torrent`, '/v', 'QuietUninstallString')!,
     );
     await until('the program is gone', () => !existsSync(directory), SLOW);
-    assert.equal([atLogin(), verb(), existsSync(shortcut)], [null, null, false]);
+    assert.equal(
+      { atLogin: atLogin(), verb: verb(), hasShortcut: existsSync(shortcut) },
+      { atLogin: null, verb: null, hasShortcut: false },
+    );
     safety.is(read(join(folder, NAME)), 'plan');
     safety.ok(find('Local/mini-torrent/peer'));
   }),

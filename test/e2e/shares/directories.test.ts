@@ -56,11 +56,14 @@ test(
     makeTree(alice.path('tree'), PLAN);
     const picture = pictureOf(alice.path('tree'));
     const up = await alice.ok('upload_file', 'tree', 'lab');
-    assert.equal([up.file_name, up.kind, up.content_size, up.new_file], ['tree', 'directory', CONTENT_SIZE, true]);
+    assert.equal(
+      { file_name: up.file_name, kind: up.kind, content_size: up.content_size, new_file: up.new_file },
+      { file_name: 'tree', kind: 'directory', content_size: CONTENT_SIZE, new_file: true },
+    );
     const [row] = await filesOf(bob);
     assert.equal(
-      [row!.file_name, row!.kind, row!.content_size, row!.size],
-      ['tree', 'directory', CONTENT_SIZE, up.size],
+      { file_name: row!.file_name, kind: row!.kind, content_size: row!.content_size, size: row!.size },
+      { file_name: 'tree', kind: 'directory', content_size: CONTENT_SIZE, size: up.size },
     );
     assert.match((await bob.mt('list_files', 'lab')).stdout, /tree\/ +3\.3 MB +1 /);
     await alice.fails('ALREADY_SHARED', 'upload_file', 'tree', 'lab');
@@ -157,7 +160,7 @@ test(
     assert.is((await done())!.state, 'paused');
     await bob.ok('resume_download', 'lab', 'tree');
     await bob.ok('cancel_download', 'lab', 'tree');
-    safety.equal([leftovers(bob), existsSync(bob.path('tree'))], [[], false]);
+    safety.equal({ leftovers: leftovers(bob), exists: existsSync(bob.path('tree')) }, { leftovers: [], exists: false });
 
     // Killed again and again while it is finished: whole, or not there at all.
     await bob.ok('limits', '--down', '0');

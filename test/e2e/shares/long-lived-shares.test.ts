@@ -187,7 +187,10 @@ async function rotting(world: World): Promise<void> {
   await soon('an edit is no rot', async () => (await shareOf(alice, 'f')).state === 'changed');
   await alice.fails('INTEGRITY', 'scrub', 'lab', 'f');
   const status = await alice.ok<{ pieces_damaged: number; pieces_repaired: number }>('scrub');
-  assert.equal([status.pieces_damaged, status.pieces_repaired], [3, 3]);
+  assert.equal(
+    { pieces_damaged: status.pieces_damaged, pieces_repaired: status.pieces_repaired },
+    { pieces_damaged: 3, pieces_repaired: 3 },
+  );
   safety.is(sha1Of(path), edited, 'left as its user wrote it');
   await rottingDirectory(alice, bob, carol);
 }

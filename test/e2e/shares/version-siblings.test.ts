@@ -127,7 +127,7 @@ test(
     await alice.ok('upload_file', path, 'lab', '--replace');
     copyFileSync(path, copy);
     const shared = await bob.ok('upload_file', copy, 'lab');
-    assert.equal([shared.version, shared.new_file], [2, false]);
+    assert.equal({ version: shared.version, new_file: shared.new_file }, { version: 2, new_file: false });
     const { files } = await alice.ok<{ files: { copies: number }[] }>('list_files', 'lab');
     assert.is(files[0]!.copies, 2);
 

@@ -107,7 +107,10 @@ runSideBySide('mt cat', [
       closed.child.stdout.destroy();
       interrupted.child.kill('SIGINT');
       await until('Ctrl-C has ended it', () => interrupted.child.exitCode !== null);
-      assert.equal([await closed.exit, closed.stderr, await interrupted.exit], [0, '', 130]);
+      assert.equal(
+        { closedExit: await closed.exit, closedStderr: closed.stderr, interruptedExit: await interrupted.exit },
+        { closedExit: 0, closedStderr: '', interruptedExit: 130 },
+      );
       writeFileSync(ann.path('escape.txt'), 'é\u001b]0;title\u0007\tb\r\n');
       await ann.ok('upload_file', ann.path('escape.txt'), group);
       const line = [process.execPath, world.bins.mt, 'cat', group, 'escape.txt', ...PATIENT].map((word) =>
@@ -205,7 +208,7 @@ runSideBySide('mt cat', [
       await ann.ok('remove_member', group, carl.name);
       await untilEmpty();
       const { code, bytes } = await reading.finish();
-      assert.equal([code, bytes.length < 2 * MIB], [5, true]);
+      assert.equal({ code, isCutShort: bytes.length < 2 * MIB }, { code: 5, isCutShort: true });
       await scene.admit(ann, carl);
       await cat(scene, carl, 'f', '--range', '0-0');
       await carl.program.stop();
@@ -227,7 +230,10 @@ runSideBySide('mt cat', [
       const content = await upload(scene, scene.ann, MIB);
       await withMount(carl.path('data/cache'), 'size=64k', async () => {
         const { message, suggestion } = await carl.fails('DISK_FULL', 'cat', scene.group, 'f', ...PATIENT);
-        assert.equal([message.includes(join('data', 'cache')), suggestion!.includes('--cache 0')], [true, true]);
+        assert.equal(
+          { namesCache: message.includes(join('data', 'cache')), suggestsNoCache: suggestion!.includes('--cache 0') },
+          { namesCache: true, suggestsNoCache: true },
+        );
         safety.ok((await cat(scene, carl, 'f', '--cache', '0')).equals(content));
       });
     },

@@ -95,7 +95,10 @@ runSideBySide('mt mount', [
         for (const path of [`/proc/${rclone}/cmdline`, '/proc/self/mountinfo'])
           safety.not.match(readFileSync(path, 'utf8'), secret, `${path} shows the secret`);
         const busy = await open(join(drive, 'link'));
-        safety.equal([await mount.stop(), mount.mt.stderr, isMounted(drive), existsSync(drive)], [0, '', false, false]);
+        safety.equal(
+          { exit: await mount.stop(), stderr: mount.mt.stderr, isMounted: isMounted(drive), exists: existsSync(drive) },
+          { exit: 0, stderr: '', isMounted: false, exists: false },
+        );
         await busy.close().catch(() => {});
       });
     },
@@ -157,7 +160,7 @@ runSideBySide('mt mount', [
       await until('rclone has unmounted', () => !isMounted(drive));
       const second = await mount();
       process.kill(childrenOf(second.mt.child.pid!)[0]!, 'SIGKILL');
-      assert.equal([await second.mt.exit, isMounted(drive)], [9, false]);
+      assert.equal({ exit: await second.mt.exit, isMounted: isMounted(drive) }, { exit: 9, isMounted: false });
       const third = await mount();
       third.mt.child.kill('SIGSTOP');
       for (const pid of [...childrenOf(third.mt.child.pid!), third.mt.child.pid!]) process.kill(pid, 'SIGKILL');
@@ -169,7 +172,7 @@ runSideBySide('mt mount', [
       await withDrive(fourth, async ({ mt }) => {
         assert.equal(await readdir(drive), ['kept']);
         await run('fusermount3', ['-u', drive]);
-        assert.equal([await mt.exit, isMounted(drive)], [0, false]);
+        assert.equal({ exit: await mt.exit, isMounted: isMounted(drive) }, { exit: 0, isMounted: false });
       });
     },
   },

@@ -208,8 +208,15 @@ test('a copy is due daily, an hour after the last one if access has changed, and
       ),
     );
   assert.equal(
-    [dueAfter(0, 4), dueAfter(0, 6), dueAfter(1, 0), dueAfter(20, 6), dueAfter(0, 0, 2), dueAfter(0, 6, null)],
-    [24, 1, 0.1, 6, 0, undefined],
+    {
+      unchanged: dueAfter(0, 4),
+      accessChanged: dueAfter(0, 6),
+      oneFailure: dueAfter(1, 0),
+      manyFailures: dueAfter(20, 6),
+      newBackup: dueAfter(0, 0, 2),
+      noBackup: dueAfter(0, 6, null),
+    },
+    { unchanged: 24, accessChanged: 1, oneFailure: 0.1, manyFailures: 6, newBackup: 0, noBackup: undefined },
   );
 });
 
