@@ -6,8 +6,7 @@ import type { Logger } from 'pino';
 import { hasCause } from '../../../codec/causes/causes.ts';
 import { isMtError, nullOn, toMtError } from '../../../codec/errors.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { type GroupSettings, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { FolderTransfers, ProofTransfers } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
@@ -24,6 +23,7 @@ import { OfficeLocks } from '../locks/office-locks.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { FolderTrackers } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { adaptToOlderTrackers } from './older-trackers.ts';
 import { FolderTicker, ownTurn } from './pacing.ts';
 import { UnderReplicatedFiles } from './under-replicated-files.ts';
 import { listVersions } from './version-listing.ts';
@@ -150,31 +150,13 @@ export class Folder {
 
 function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal): FolderTrackers {
   const call = { signal, timeoutMs: CALL_MS_MAX };
-  return {
+  const trackers: FolderTrackers = {
     epoch: () => client.tracker?.clusterId ?? null,
     listVersions: () => listVersions(client, group_id, signal),
-    changes: ({ since, after, ...newer }) => {
-      // Trackers that went back to a backup of an older release refuse the other fields.
-      const isKnown = (client.connection?.version ?? PROTOCOL_SINCE.freshProof) >= PROTOCOL_SINCE.freshProof;
-      return client.read('changes', { group_id, since, after, ...(isKnown && newer) }, call);
-    },
-    commit: ({ replaced, ...commit }) => {
-      const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.stepPublisher;
-      const steps = isKnown ? commit.steps : stepsBeforeRules5(commit.steps);
-      // Without a connection `replaced` is included: a refused commit is repeated, and a dropped report is lost.
-      const isSupported =
-        replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
-      return client.command('commit', { group_id, ...commit, steps, ...(isSupported && { replaced }) }, call);
-    },
-    checkFolder: async (id) => {
-      const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.loadControl;
-      return isKnown ? (await client.read('check_folder', { group_id, id }, call)).folder : null;
-    },
-    checkPast: async (asked) => {
-      const isKnown = (client.connection?.version ?? PROTOCOL_SINCE.stepPublisher) >= PROTOCOL_SINCE.stepPublisher;
-      const items = isKnown ? asked : asked.map(({ began: _, ...item }) => item);
-      return (await client.read('check_past', { group_id, items }, call)).past;
-    },
+    changes: (query) => client.read('changes', { group_id, ...query }, call),
+    commit: (commit) => client.command('commit', { group_id, ...commit }, call),
+    checkFolder: async (id) => (await client.read('check_folder', { group_id, id }, call)).folder,
+    checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
     revisionAt: async (at) => {
       const resolved = client.read('resolve_moment', { group_id, moment: { at } }, call);
       return (await resolved.catch(nullOn('INVALID_ARGUMENT')))?.revision ?? 0;
@@ -193,6 +175,7 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     },
     checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
   };
+  return adaptToOlderTrackers(trackers, client);
 }
 
 function realClock(client: TrackerClient, onPause: () => Promise<void>): Clock {

@@ -177,6 +177,7 @@ export class PeerListener {
       socket.destroy();
       return;
     }
+
     const timer = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX);
     let link: PeerConnection | null = null;
     let helloSeen = false;
@@ -188,24 +189,18 @@ export class PeerListener {
       setTimeout(() => socket.destroy(), REFUSAL_LINGER_MS).unref();
       if (!isMtError(error)) throw error;
     };
+
     const admit = async (hello: WantHello): Promise<void> => {
       const version = agreeOnVersion(OWN_VERSIONS, hello.versions);
       const onOpen = hello.link === undefined ? null : this.#expect(`${fingerprint} ${hello.link}`, socket);
       const { ticket, isOnlyReceiver, attributes, enter } = await this.#gate.admit(hello, fingerprint);
       clearTimeout(timer);
       if (socket.destroyed || !this.#admission.markAuthenticated(nameOf(socket))) return;
+
       // With several receivers, one socket each is enough.
       const mayJoin = isOnlyReceiver && onOpen !== null;
-      const features = {
-        describes: true,
-        ...(hello.small_files && { batches: true, confirms: true }),
-        ...(hello.ranges && { ranges: true }),
-        ...(hello.runs && { load: true }),
-        ...(mayJoin && { link: hello.link! }),
-        ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),
-      };
-      // Release 0.1.0 speaks version 1 and rejects unknown fields.
-      socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...(version > PROTOCOL_VERSION_MIN && features) }));
+      socket.write(helloInResponseTo(hello, { version, mayJoin, attributes }));
+
       const peer = { fingerprint, userId: ticket.user_id, takesRuns: hello.runs ?? false };
       link = new PeerConnection({
         role: 'upload',
@@ -220,6 +215,7 @@ export class PeerListener {
       link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
       enter(link);
     };
+
     /** A reversed connection: it is handed to the caller, which sends the hello. */
     const onReversalRequest = ({ call, relayed }: { call: string; relayed: boolean }): void => {
       const take = this.#calls.take(call, fingerprint);
@@ -234,9 +230,11 @@ export class PeerListener {
         if (!isJoined) socket.destroy();
       });
     };
+
     const parser = new FrameParser(
       (type) => {
         if (link) return link.payloadMax(type);
+        // Nothing may follow the first frame until the peer is admitted.
         return helloSeen ? undefined : peerPayloadMax(type, 'dialler', false);
       },
       (type, payload) => {
@@ -262,6 +260,25 @@ export class PeerListener {
       link?.fail(new MtError('CLOSED', 'The peer ended the connection'));
     });
   }
+}
+
+/** Encodes this side's hello, with the features that both peers support. */
+function helloInResponseTo(
+  hello: WantHello,
+  { version, mayJoin, attributes }: { version: number; mayJoin: boolean; attributes: FileAttributes | null },
+): Uint8Array {
+  // Release 0.1.0 speaks version 1 and rejects unknown fields.
+  if (version <= PROTOCOL_VERSION_MIN) return encodePeerHello({ versions: OWN_VERSIONS });
+
+  return encodePeerHello({
+    versions: OWN_VERSIONS,
+    describes: true,
+    ...(hello.small_files && { batches: true, confirms: true }),
+    ...(hello.ranges && { ranges: true }),
+    ...(hello.runs && { load: true }),
+    ...(mayJoin && { link: hello.link! }),
+    ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),
+  });
 }
 
 /** Random names for tunnelled sockets, which have no addresses. */

@@ -18,24 +18,16 @@ import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { deadlineErrorOf, type RetryState } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
-import {
-  explainUnsupportedMethod,
-  openStreamToTracker,
-  probeTracker,
-  requireKnownFields,
-  type TrackerConnection,
-} from './dial-tracker.ts';
+import { openStreamToTracker, probeTracker, type TrackerConnection } from './dial-tracker.ts';
 import { isRetryable, outcomeUnknown } from './errors.ts';
 import { KnownTunnels } from './known-tunnels.ts';
+import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent } from './listing.ts';
 import {
   adaptParamsToVersion,
-  type Page,
-  type ReadParams,
-  type RowsOf,
-  rowsIn,
-  untilSent,
+  explainUnsupportedMethod,
+  requireKnownFields,
   withoutNewerParams,
-} from './listing.ts';
+} from './older-trackers.ts';
 import { RequestIds } from './request-ids.ts';
 import type { Route } from './routes.ts';
 import { withLocalSuggestion } from './suggestions.ts';

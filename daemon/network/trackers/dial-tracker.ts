@@ -13,7 +13,6 @@ import { HEARTBEAT_MS } from '../../../codec/limits.ts';
 import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.ts';
 import { mayLackLocalNetworkPermission } from '../../../codec/system/network/local-network.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE, PROTOCOL_VERSION_MAX } from '../../../codec/versions.ts';
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../../codec/wire/rpc.ts';
 import { connectTcp } from '../../base/system/connect.ts';
@@ -67,6 +66,7 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
   setTimeout(() => isConnected || unanswered.abort(), timeoutFactor * DIAL_MS_MAX).unref();
   const late = AbortSignal.timeout(Math.max(timeoutFactor, queueTimeoutFactor) * DIAL_MS_MAX);
   const signal = AbortSignal.any([options.signal, unanswered.signal, late]);
+
   const tunnel =
     address.tunnel &&
     (await openTunnel(address.tunnel, signal).catch((error: Error) => {
@@ -83,9 +83,11 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
   socket.once('connect', () => {
     isConnected = !tunnel;
   });
+
   try {
     await handshake(socket, address);
     const clusterKeys = checkCertificate(socket, address, trust);
+
     socket.setNoDelay(true);
     const rpc: TrackerRpc = new RpcConnection(socket, {
       calls: trackerApi,
@@ -95,6 +97,7 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
     });
     const hello = await rpc.ready;
     trust.accept(clusterKeys);
+
     const { localAddress = '', localPort = 0 } = tunnel?.tcp ?? socket;
     const local = { host: plainHost(localAddress), port: localPort };
     const remote = tunnel ? address : { host: plainHost(socket.remoteAddress ?? address.host), port: address.port };
@@ -177,29 +180,4 @@ function unreachable(address: Address, cause: Error): MtError {
   if (!failures.some(mayLackLocalNetworkPermission)) return new MtError('TRACKER_UNREACHABLE', message);
   const advice = 'If that computer is on, allow node in System Settings, Privacy & Security, Local Network.';
   return new MtError('TRACKER_UNREACHABLE', withCause(message, 'local_network'), advice);
-}
-
-/** Converts an older tracker's PROTOCOL error into a message that it does not support the call. */
-export function explainUnsupportedMethod(error: unknown, { rpc }: TrackerConnection, method: string): unknown {
-  if (!isMtError(error, 'PROTOCOL') || rpc.version >= PROTOCOL_VERSION_MAX) return error;
-  return unknownThere(method);
-}
-
-/**
- * Refuses fields that an older tracker would ignore, and so create an ordinary group or invite to one group only.
- * @throws MtError PROTOCOL_VERSION
- */
-export function requireKnownFields({ rpc }: TrackerConnection, params: object): void {
-  if ('team' in params && params.team === true && rpc.version < PROTOCOL_SINCE.teams) throw unknownThere('team groups');
-  if ('store' in params && rpc.version < PROTOCOL_SINCE.store) throw unknownThere("the server's store");
-  if ('further_groups' in params && rpc.version < PROTOCOL_SINCE.displayNames)
-    throw unknownThere('invitations to several groups');
-}
-
-function unknownThere(what: string): MtError {
-  return new MtError(
-    'PROTOCOL_VERSION',
-    `The trackers run an older version, which does not know ${what}`,
-    'Ask the people who run them to update all trackers. Then it works by itself.',
-  );
 }

@@ -1,8 +1,7 @@
 // Requests and decodes paged tracker listings. Trackers that support it send long ones in columns.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
-import { type TrackerApi, trackerApi } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { type Columns, type Row, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { Params } from '../../../codec/wire/rpc.ts';
 
@@ -27,38 +26,6 @@ export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K]
   | 'archived'
   | 'was_stored'
 >];
-
-/**
- * Adapts a read's parameters to the tracker's protocol version: long listings are requested in columns.
- * @param version trackers of release 0.1.0 (version 1) have only rows, and reject unknown fields.
- */
-export function adaptParamsToVersion<P extends object>(method: keyof typeof trackerApi, params: P, version: number): P {
-  if (method === 'list_versions' && version < PROTOCOL_SINCE.trees) {
-    const { own: _own, ...older } = params as P & { own?: boolean };
-    return older as P;
-  }
-  if (!('columns' in trackerApi[method].params.entries)) return withoutNewerParams(method, params, version);
-  const { manifest_hashes, ...older } = params as P & { manifest_hashes?: boolean };
-  const known = (version < PROTOCOL_SINCE.packedColumns ? older : params) as P;
-  return version > 1 ? { ...known, columns: true } : known;
-}
-
-/** The optional parameter of each method that a tracker before PROTOCOL_SINCE.pathDetails would refuse. */
-const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
-  find_entry: 'detailed',
-  list_directory: 'detailed',
-  link_find_entry: 'detailed',
-  link_list_directory: 'detailed',
-  upload: 'as_of',
-  link_upload: 'mtime_ms',
-  check_purged: 'by_mark',
-};
-
-/** Removes the request parameter that a tracker of this protocol version does not support. */
-export function withoutNewerParams<P extends object>(method: keyof TrackerApi, params: P, version: number): P {
-  if (version >= PROTOCOL_SINCE.pathDetails || !DETAILS[method]) return params;
-  return Object.fromEntries(Object.entries(params).filter(([name]) => name !== DETAILS[method])) as P;
-}
 
 /** Waits two event loop iterations, by which time a request queued in the current iteration has been written. */
 export async function untilSent(): Promise<void> {

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PROTOCOL_SINCE } from '../../../../codec/versions.ts';
-import { adaptParamsToVersion } from '../../../../daemon/network/trackers/listing.ts';
+import { adaptParamsToVersion } from '../../../../daemon/network/trackers/older-trackers.ts';
 
 const test = suite('the shape of a read');
 
