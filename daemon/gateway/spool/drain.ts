@@ -108,59 +108,73 @@ export class Drain {
     }
   }
 
+  /** Checks one user's uploads to one group, gathers proof of other copies, and deletes those that may go. */
   async #settle(of: SpoolParams, uploads: readonly Upload[]): Promise<void> {
     const { spool, client, peers } = this.#deps;
     const hashes = [...new Set(uploads.map(({ hash }) => hash))];
     const uploadsOf = (hash: string) =>
-      spool.withContent(of.group_id, hash).filter((one) => one.user_id === of.user_id);
-    const before = new Map(hashes.map((hash) => [hash, uploadsOf(hash).filter((one) => !spool.isUnderWay(one))]));
+      spool.withContent(of.group_id, hash).filter((upload) => upload.user_id === of.user_id);
+    const before = new Map(hashes.map((hash) => [hash, uploadsOf(hash).filter((upload) => !spool.isUnderWay(upload))]));
+
     const checked = await client.read(
       'check_spooled',
       { ...of, hashes: hashes.map(bytesOf) },
       { signal: this.#closing.signal },
     );
     const proof = await this.#prove(of, hashes, checked, peers);
+
     await spool.exclusively(async () => {
       // Skip a content if another upload of it began meanwhile, since the check did not cover that file.
       const contents = hashes
-        .map((hash, at) => ({
-          hash,
-          ...checked.contents[at]!,
-          uploads: before.get(hash)!,
-          by: proof.verdicts.get(hash),
-        }))
+        .map((hash, at) => ({ hash, ...standingOf(checked.contents[at]!), uploads: before.get(hash)! }))
         .filter(({ hash, uploads: known }) => uploadsOf(hash).length === known.length)
-        .map((content) => ({ ...content, isHere: content.uploads.some((one) => spool.isPresent(one)) }));
-      const proven = proof.isFresh() ? contents.filter(({ by, isHere }) => isHere && Array.isArray(by)) : [];
-      const reasonOf = (content: (typeof contents)[number], isProven: boolean) =>
-        content.isHere ? spoolDeletionReason({ ...content, isProven }, client.clock.lowerBoundMs()) : 'missing';
-      // The trackers release a content from all spools of this gateway, and another user's upload may still have it.
-      const isWithOthers = (hash: string) => spool.withContent(of.group_id, hash).some((one) => spool.isPresent(one));
-      const gone = contents.filter((one) => (one.isHere ? reasonOf(one, false) !== null : !isWithOthers(one.hash)));
-      const unlisted = contents.filter(
-        (one) => one.isHere && one.retired_at === null && one.copies + one.paths.length === 0,
-      );
-      for (const { retired_at, uploads: known } of contents) {
-        for (const upload of known) if (retired_at !== 0 && !upload.is_published) spool.markPublished(upload);
-      }
-      for (const content of contents.filter((one) => one.isHere && isUnknown(one))) {
-        for (const upload of content.uploads) this.#noteStranded(upload, 'NO_SUCH_FILE');
-      }
-      const changes = {
-        evict: proven.map(({ hash, by }) => ({ hash: bytesOf(hash), others: 1, by: by as number[] })),
-        release: gone.map(({ hash }) => bytesOf(hash)),
-        hold: unlisted.map(({ hash }) => bytesOf(hash)),
-      };
-      const hasChanges = Object.values(changes).some(({ length }) => length > 0);
-      const kept = hasChanges
-        ? (await client.command('release_spooled', { ...of, proof: proof.commit, ...changes })).kept
-        : [];
-      for (const content of contents) {
-        const at = proven.indexOf(content);
-        const reason = reasonOf(content, at >= 0 && !kept.includes(at) && proof.isFresh());
-        for (const upload of content.uploads) if (reason) await spool.destroy(upload, reason);
-      }
+        .map((content) => ({ ...content, isHere: content.uploads.some((upload) => spool.isPresent(upload)) }));
+      await this.#release(of, contents, proof);
     });
+  }
+
+  /** Reports to the trackers which contents leave the spool, and only then deletes them. */
+  async #release(of: SpoolParams, contents: readonly SpooledContent[], proof: Proof): Promise<void> {
+    const { spool, client } = this.#deps;
+    const reasonOf = (content: SpooledContent, { isProven }: { isProven: boolean }) =>
+      content.isHere ? spoolDeletionReason({ ...content, isProven }, client.clock.lowerBoundMs()) : 'missing';
+    // The trackers release a content from all spools of this gateway, and another user's upload may still have it.
+    const isWithOthers = (hash: string) =>
+      spool.withContent(of.group_id, hash).some((upload) => spool.isPresent(upload));
+
+    const here = contents.filter(({ isHere }) => isHere);
+    const proven = proof.isFresh() ? here.filter(({ hash }) => Array.isArray(proof.verdicts.get(hash))) : [];
+    const gone = contents.filter((content) =>
+      content.isHere ? reasonOf(content, { isProven: false }) !== null : !isWithOthers(content.hash),
+    );
+    const unlisted = here.filter(({ version, hasHolder }) => version.state === 'current' && !hasHolder);
+
+    // A content that the trackers know was published, even if the response to its upload was lost.
+    for (const { version, uploads } of contents) {
+      for (const upload of uploads)
+        if (version.state !== 'unknown' && !upload.is_published) spool.markPublished(upload);
+    }
+    for (const { uploads } of here.filter(isUnknown)) {
+      for (const upload of uploads) this.#noteStranded(upload, 'NO_SUCH_FILE');
+    }
+
+    const changes = {
+      evict: proven.map(({ hash }) => ({ hash: bytesOf(hash), others: 1, by: proof.verdicts.get(hash) as number[] })),
+      release: gone.map(({ hash }) => bytesOf(hash)),
+      hold: unlisted.map(({ hash }) => bytesOf(hash)),
+    };
+    const hasChanges = Object.values(changes).some(({ length }) => length > 0);
+    const refused = hasChanges
+      ? (await client.command('release_spooled', { ...of, proof: proof.commit, ...changes })).kept
+      : [];
+
+    for (const content of contents) {
+      const at = proven.indexOf(content);
+      const isEvicted = at >= 0 && !refused.includes(at);
+      // The proof may have expired during the command, or during the deletions before this one.
+      const reason = reasonOf(content, { isProven: isEvicted && proof.isFresh() });
+      for (const upload of content.uploads) if (reason) await spool.destroy(upload, reason);
+    }
   }
 
   async #prove(of: SpoolParams, hashes: readonly string[], checked: Checked, peers: PeerPort): Promise<Proof> {
@@ -176,6 +190,7 @@ export class Drain {
       callPeer: (_file, { fingerprint, call }, wait) =>
         client.read('spool_call_peer', { ...of, fingerprint, call, ticket, addresses: peers.allAddresses }, wait),
     });
+
     const needs = hashes.map((hash, at) => {
       const { paths } = contents[at]!;
       return { hash, paths: paths.length > 0 ? paths : [null], others: 1 };
@@ -219,7 +234,7 @@ export class Drain {
       const checked = await client
         .read('check_spooled', params, { signal: this.#closing.signal })
         .catch(nullOn(...SPOOL_REFUSAL_CODES));
-      const known = rest.filter((_, at) => checked && !isUnknown(checked.contents[at]!));
+      const known = rest.filter((_, at) => checked && !isUnknown(standingOf(checked.contents[at]!)));
       for (const upload of known) spool.reassign(upload, user_id);
       rest = rest.filter((upload) => !known.includes(upload));
     }
@@ -237,12 +252,45 @@ export class Drain {
   }
 }
 
-type Standing = Pick<Checked['contents'][number], 'retired_at' | 'pinned' | 'purged'>;
+/** Whether a content is a file's version in the group. `retired`: it was replaced or deleted. */
+type VersionState =
+  { readonly state: 'unknown' } | { readonly state: 'current' } | { readonly state: 'retired'; readonly atMs: number };
 
-const UNKNOWN: Standing = { retired_at: 0, pinned: false, purged: false };
+/** What the trackers know about a content. */
+interface Standing {
+  readonly version: VersionState;
+  readonly pinned: boolean;
+  readonly purged: boolean;
+  /** They list this gateway or another computer as having it. */
+  readonly hasHolder: boolean;
+}
 
-function isUnknown({ retired_at, purged }: Standing): boolean {
-  return retired_at === 0 && !purged;
+interface SpooledContent extends Standing {
+  readonly hash: string;
+  readonly uploads: readonly Upload[];
+  /** At least one upload's file is on disk. */
+  readonly isHere: boolean;
+}
+
+const UNKNOWN: Standing = { version: { state: 'unknown' }, pinned: false, purged: false, hasHolder: false };
+
+export function standingOf({ retired_at, pinned, purged, copies, paths }: Checked['contents'][number]): Standing {
+  return { version: versionStateOf(retired_at), pinned, purged, hasHolder: copies + paths.length > 0 };
+}
+
+function versionStateOf(retiredAt: number | null): VersionState {
+  if (retiredAt === null) return { state: 'current' };
+  return retiredAt === 0 ? { state: 'unknown' } : { state: 'retired', atMs: retiredAt };
+}
+
+/** The inverse of `versionStateOf`, since `destroyReason` takes the trackers' encoding. */
+function retiredAtOf(version: VersionState): number | null {
+  if (version.state === 'current') return null;
+  return version.state === 'unknown' ? 0 : version.atMs;
+}
+
+function isUnknown({ version, purged }: Standing): boolean {
+  return version.state === 'unknown' && !purged;
 }
 
 /**
@@ -257,11 +305,12 @@ export function spoolDeletionReason(
   },
   nowMs: number,
 ): DestroyReason | null {
-  const { retired_at, pinned, purged, uploads, isProven } = content;
-  const isPublished = retired_at !== 0 || uploads.some(({ is_published }) => is_published);
+  const { version, pinned, purged, uploads, isProven } = content;
+  const isPublished = version.state !== 'unknown' || uploads.some(({ is_published }) => is_published);
   if (isPublished && !purged && !isProven) return null;
+
   const facts = {
-    retiredAtMs: retired_at,
+    retiredAtMs: retiredAtOf(version),
     isPinned: pinned,
     isPurged: purged,
     isProven,
@@ -269,7 +318,7 @@ export function spoolDeletionReason(
     isVerified: true,
     handle: null,
     archivedAtMs: Math.max(...uploads.map(({ stored_at }) => stored_at)),
-    disposition: retired_at === 0 ? 'unreceived' : 'evicted',
+    disposition: version.state === 'unknown' ? 'unreceived' : 'evicted',
   } as const;
   return destroyReason(facts, nowMs);
 }
