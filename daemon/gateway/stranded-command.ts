@@ -38,11 +38,15 @@ export async function runStranded(dataDir: string, { scope, copyTo, discard }: S
 /** Formats the output of `mt gateway --stranded` or `--spooled`. */
 export function describeStranded(rows: readonly Row[], scope: StrandedArguments['scope']): string {
   if (rows.length === 0) return `No upload is ${scope}.`;
-  const lines = rows.flatMap(({ id, user_id, group_id, path, size, stored_at, copied_to, discarded }) => [
-    `${id}  ${new Date(stored_at).toISOString().slice(0, 10)}  ${user_id}  ${formatSize(size)}  ${group_id}/${path}`,
-    ...(copied_to === null ? [] : [`  copied to ${copied_to}`]),
-    ...(discarded ? ['  discarded'] : []),
-  ]);
+
+  const lines: string[] = [];
+  for (const { id, user_id, group_id, path, size, stored_at, copied_to, discarded } of rows) {
+    const day = new Date(stored_at).toISOString().slice(0, 10);
+    lines.push(`${id}  ${day}  ${user_id}  ${formatSize(size)}  ${group_id}/${path}`);
+    if (copied_to !== null) lines.push(`  copied to ${copied_to}`);
+    if (discarded) lines.push('  discarded');
+  }
+
   if (scope === 'spooled' && rows[0]!.copied_to === null) lines.push('Add --copy-to DIR to copy them out.');
   if (scope === 'stranded' && !rows.every(({ discarded }) => discarded))
     lines.push('Add --copy-to DIR to copy them out, and --discard all (or their ids) to delete them from the spool.');

@@ -162,12 +162,14 @@ export class Session {
     // A session that another cluster refused is still valid in its own cluster.
     const session = this.#current ?? settings.get('session');
     if (!session) throw notLoggedIn();
+    // One transaction, so that a crash cannot forget the session without ending it at the trackers.
     const row = db.transaction(() => {
       settings.delete('session');
       return outbox.add({ session: session.token, method: 'logout', userId: session.userId, file: null });
     })();
     this.#leave();
     log.info({ user: session.userId }, 'logged out');
+
     try {
       await outbox.wait(row, { timeoutMs, withdrawable: false });
     } catch (caught) {
@@ -202,6 +204,7 @@ export class Session {
         withCommand('Log out first with: ', 'mt logout'),
       );
     }
+
     const address = localAddresses.main;
     const { session, epoch, isStore } = await make(address);
     const current = { userId, token: session, ...(isStore && { isStore }) };
@@ -219,6 +222,7 @@ export class Session {
     // A stale timer would keep the new session from scheduling its own comparison.
     clearTimeout(this.#comparing ?? undefined);
     this.#comparing = null;
+
     this.#current = session;
     this.#refusedBy = undefined;
     this.#groupEpochs.clear();
@@ -227,6 +231,7 @@ export class Session {
     this.#tolerateDiskFull(() => this.#deps.outbox.onSession(session));
     this.#deps.dataPlane.onSession(session.userId);
     this.#deps.folders.setUser(session.userId);
+
     const { signal } = this.#run;
     this.#guard(session, this.#stayOnline(session, epoch, signal), signal);
     this.#guard(session, this.#follow(signal), signal);
@@ -248,8 +253,10 @@ export class Session {
   async #endedElsewhere(session: StoredSession): Promise<void> {
     const { client, settings, log } = this.#deps;
     const cluster = client.tracker?.clusterId ?? null;
+    // A login under way may be what replaced this session.
     await this.#login.catch(() => {});
     if (this.#current?.token !== session.token) return;
+
     // Earlier releases recorded only the cluster that had the shares.
     const accepted = settings.get('session_cluster') ?? settings.get('cluster_id') ?? cluster;
     const user = session.userId;
@@ -264,6 +271,7 @@ export class Session {
       if (client.tracker?.clusterId === cluster)
         client.leaveTracker(new MtError('CLOSED', 'This tracker is of another cluster'));
     }
+
     this.#leave();
     this.onTracker();
   }
@@ -283,6 +291,7 @@ export class Session {
     });
   }
 
+  /** Sends heartbeats, and resumes the session whenever the address changes or the trackers count it as offline. */
   async #stayOnline(session: StoredSession, firstEpoch: number | null, signal: AbortSignal): Promise<void> {
     const { localAddresses, log } = this.#deps;
     let epoch = firstEpoch;
@@ -292,12 +301,14 @@ export class Session {
         if (epoch === null) return;
         this.#compareIn(0);
       }
+
       this.#presenceEpoch = epoch;
       this.#inBackground(announceShares(this.#deps, session, signal), 'shares could not be announced');
       this.#inBackground(announceName(this.#deps, session, signal), "the computer's name could not be announced");
       // The first heartbeat is early, since it reports the daemon's addresses.
       this.beatSoon();
       this.#deps.portCheck.refresh();
+
       for (;;) {
         await this.#heartbeats.untilDue(signal);
         if (signal.aborted) return;
@@ -389,13 +400,30 @@ export class Session {
     }
   }
 
+  /** Applies one event. With `reset`, it is a snapshot that follows a gap in the stream. */
   #onEvent(session: StoredSession, event: SessionEvent): void {
     if (this.#current?.token !== session.token) return;
-    const { shares, client, dataPlane } = this.#deps;
+    const { client, dataPlane } = this.#deps;
     if (event.reset && !event.session_ended) this.#noteAccepted();
     if (event.trackers) this.#tolerateDiskFull(() => client.setMembers(event.trackers!));
+
+    this.#applyAccessChanges(event);
+    this.#applyFileChanges(event);
+    this.#applyLeftGroups(event);
+
+    for (const groupId of event.purged_groups ?? []) {
+      this.#deps.reads?.onPurged(groupId);
+      void this.#deps.sha1States?.dropPurged(groupId, (hashes) => unknownContents(client, groupId, hashes));
+    }
+    for (const call of event.calls ?? []) dataPlane.onReversalRequest(call);
+    if (event.session_ended) void this.#endedElsewhere(session);
+  }
+
+  #applyAccessChanges(event: SessionEvent): void {
+    const { dataPlane } = this.#deps;
     const hasJoined = event.epochs.some(({ group_id }) => !this.#groupEpochs.has(group_id));
     if (event.reset || hasJoined || event.left_groups.length > 0) this.#deps.top?.onMemberships();
+
     for (const { group_id, epoch } of event.epochs) {
       this.#groupEpochs.set(group_id, epoch);
       dataPlane.onEpoch(group_id, epoch, event.reset);
@@ -404,6 +432,10 @@ export class Session {
     for (const { user_id, fingerprint, group_id } of event.revoked) {
       dataPlane.onRevoked({ userId: user_id, fingerprint, groupId: group_id });
     }
+  }
+
+  #applyFileChanges(event: SessionEvent): void {
+    const { shares, dataPlane } = this.#deps;
     for (const { group_id, file_name } of event.removed_files) {
       const file = { groupId: group_id, fileName: file_name };
       this.#tolerateDiskFull(() => shares.drop(file));
@@ -414,25 +446,27 @@ export class Session {
         shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash),
       );
     }
+  }
+
+  #applyLeftGroups(event: SessionEvent): void {
+    const { shares, dataPlane } = this.#deps;
     // The snapshot lists all of the user's groups, so a missing one was left during the gap. That is confirmed before
     // anything is forgotten, since this tracker may lag. Files may have been removed too.
     const known = new Set(event.epochs.map(({ group_id }) => group_id));
-    if (event.reset)
-      this.#compareIn(shares.records().every(({ groupId }) => known.has(groupId)) ? Math.random() * COMPARE_MS_MAX : 0);
+    if (event.reset) {
+      const mayHaveLeft = shares.records().some(({ groupId }) => !known.has(groupId));
+      this.#compareIn(mayHaveLeft ? 0 : Math.random() * COMPARE_MS_MAX);
+    }
+
     for (const groupId of event.left_groups) {
       this.#groupEpochs.delete(groupId);
       this.#tolerateDiskFull(() => shares.dropGroup(groupId));
       dataPlane.onGroupLeft(groupId);
       this.#deps.folders.onGap(groupId);
     }
+
     if (event.reset) this.#deps.folders.onGap(null);
     if (event.reset || event.left_groups.length > 0)
       this.#deps.reads?.onMemberships((id) => (event.reset ? known.has(id) : !event.left_groups.includes(id)));
-    for (const groupId of event.purged_groups ?? []) {
-      this.#deps.reads?.onPurged(groupId);
-      void this.#deps.sha1States?.dropPurged(groupId, (hashes) => unknownContents(this.#deps.client, groupId, hashes));
-    }
-    for (const call of event.calls ?? []) dataPlane.onReversalRequest(call);
-    if (event.session_ended) void this.#endedElsewhere(session);
   }
 }

@@ -209,19 +209,14 @@ function requireAccepted({ yes }: ConfirmationParams, { logs_out_server, groups 
     const ids = some.slice(0, GROUPS_LISTED_MAX).map(({ group_id }) => group_id);
     return ids.length === 0 ? [] : [`${what} ${ids.join(', ')}${some.length > ids.length ? ' and others' : ''}`];
   };
+
   const guests = [...new Set(groups.flatMap((group) => group.guests ?? []))];
-  const effects = [
-    ...named(
-      'end',
-      groups.filter(({ ends }) => ends),
-    ),
-    ...named(
-      'lose the only copy of files in',
-      groups.filter(({ only_copies, unnamed }) => only_copies.length > 0 || unnamed),
-    ),
-    ...(guests.length > 0 ? [`end the access of the guests ${guestNames(guests)}`] : []),
-    ...(logs_out_server ? ["log out the server's own daemon, whose folders then stop"] : []),
-  ];
+  const ending = groups.filter(({ ends }) => ends);
+  const losing = groups.filter(({ only_copies, unnamed }) => only_copies.length > 0 || unnamed);
+  const effects = [...named('end', ending), ...named('lose the only copy of files in', losing)];
+  if (guests.length > 0) effects.push(`end the access of the guests ${guestNames(guests)}`);
+  if (logs_out_server) effects.push("log out the server's own daemon, whose folders then stop");
+
   if (yes || effects.length === 0) return;
   const advice = withCommand('Nothing was changed. To go ahead, add ', '--yes', '.');
   throw new MtError('NEEDS_ATTENTION', `This would ${effects.join(', and ')}`, advice);

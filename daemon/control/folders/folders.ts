@@ -4,7 +4,7 @@ import { problemFromError } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type FolderRow, WAITING_LISTED_MAX } from '../../../codec/control/folder-api.ts';
 import { isMtError, MtError, toMtError, withCommand } from '../../../codec/errors.ts';
-import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 import { shownSelection } from '../../folder/core/selection.ts';
 import { hasMarker } from '../../folder/disk/root.ts';
 import type { FolderStatus } from '../../folder/engine/engine.ts';
@@ -64,19 +64,15 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
     show_folder: async ({ group_id, brief }, { signal }) => {
       const unstarted = (await unstartedRows(folders))?.find((row) => row.group_id === group_id && row.mode !== 'send');
       if (unstarted) return { ...unstarted, ...NO_DETAILS };
+
       await folders.active();
       const folder = modes.requireReceiver(group_id);
       const { status, group } = await currentStatus(client, folder, signal);
-      const devices = (group?.devices ?? []).map((device) => {
-        const { user_id, name, online, last_seen, is_caller } = device;
-        const reported = stateOfDevice(device, group!.revision);
-        const own = status.failure?.code === 'PATH_NOT_FOUND' ? 'missing' : status.status;
-        const state = is_caller ? own : reported === 'unpublished' ? 'attention' : reported;
-        return { user_id, name, online, up_to_date: state === 'up_to_date', status: state, last_seen };
-      });
-      const isLocked = group !== null && Object.keys(folder.view.progress.locks ?? {}).length > 0;
+      const devices = group ? deviceRowsOf(group, status) : [];
+
+      const hasLocks = group !== null && Object.keys(folder.view.progress.locks ?? {}).length > 0;
       const locks =
-        isLocked &&
+        hasLocks &&
         (await client.listAll('list_locks', { group_id }, { timeoutMs: PROBE_MS_MAX, signal }).catch(() => null));
       const waiting = folder.view.waiting().slice(0, WAITING_LISTED_MAX);
       const details = {
@@ -92,11 +88,14 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
       return { ...rowOf(status), ...shownSelection(folder.record.selection), ...details, devices };
     },
     wait_for_folder: async ({ group_id, user_id, everyone, leave_open, timeout_ms }, { signal }) => {
-      const meant = (await folders.active()).filter(({ record }) => record.groupId === group_id);
+      const ofGroup = (await folders.active()).filter(({ record }) => record.groupId === group_id);
       await top.followRenames(callOptions({ timeout_ms }, signal));
-      if (meant.length === 0) modes.requireReceiver(group_id);
+      // This throws the error that explains why the group has no folder here.
+      if (ofGroup.length === 0) modes.requireReceiver(group_id);
+
       const members =
         user_id === null ? null : await client.listAll('list_members', { group_id }, { signal }).catch(() => null);
+      // A wait for somebody who is no member would never end.
       if (members && !members.some((member) => member.user_id === user_id)) {
         throw new MtError(
           'NO_SUCH_MEMBER',
@@ -104,8 +103,9 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
           withCommand('List its members with: ', `mt list_members ${group_id}`),
         );
       }
+
       const revision = await waitForFolders(
-        meant.map(({ engine }) => engine),
+        ofGroup.map(({ engine }) => engine),
         {
           userId: user_id,
           everyone,
@@ -115,7 +115,7 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
           listDevices: (either) => client.read('list_devices', { group_id }, { signal: either }),
         },
       );
-      const hasOpen = leave_open === true && meant.some(({ view }) => view.openFiles.length > 0);
+      const hasOpen = leave_open === true && ofGroup.some(({ view }) => view.openFiles.length > 0);
       return { group_id, revision, ...(hasOpen && { has_open: true as const }) };
     },
   };
@@ -161,6 +161,17 @@ export async function listedStatus(client: TrackerClient, folder: Folder, signal
   return (await currentStatus(client, folder, signal)).status;
 }
 
+/** Lists the group's computers. This one shows its current status, and the others what they last reported. */
+function deviceRowsOf(group: Devices, own: FolderStatus): Result<ControlApi, 'show_folder'>['devices'] {
+  const ownState = own.failure?.code === 'PATH_NOT_FOUND' ? 'missing' : own.status;
+  return group.devices.map((device) => {
+    const { user_id, name, online, last_seen, is_caller } = device;
+    const reported = stateOfDevice(device, group.revision);
+    const state = is_caller ? ownState : reported === 'unpublished' ? 'attention' : reported;
+    return { user_id, name, online, up_to_date: state === 'up_to_date', status: state, last_seen };
+  });
+}
+
 /**
  * Queries the trackers, waits briefly for a round, and returns the folder's status.
  * @returns `group` null if the query failed.
@@ -176,6 +187,7 @@ export async function currentStatus(
   const answer = await (client.tracker || !client.connectionError ? queryDevices() : Promise.reject(noTracker())).catch(
     toMtError,
   );
+
   const { engine } = folder;
   const afterRounds = async (limitMs: number): Promise<FolderStatus> => {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
@@ -183,6 +195,7 @@ export async function currentStatus(
     if (folder.signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile');
     return engine.status(answer instanceof MtError ? answer : answer.revision);
   };
+
   engine.wake();
   const status = await afterRounds(ROUND_MS_MAX);
   const isChecking = engine.isBusy && status.pending === 0 && ['syncing', 'up_to_date'].includes(status.status);

@@ -30,21 +30,20 @@ export function guardHandlers({
         more: all.length - waiting.length,
       };
     },
+
     guard: async ({ group_id, action, only_held, only_waiting }, { signal }) => {
       await folders.active();
       const folder = modes.requireReceiver(group_id);
       const { guard } = folder.view;
-      if (
-        folder.record.mode !== 'two-way' &&
-        !guard.isHolding &&
-        !(action === 'confirm' && folder.view.waiting().length > 0)
-      ) {
+      const confirmsWaiting = () => action === 'confirm' && folder.view.waiting().length > 0;
+      if (folder.record.mode !== 'two-way' && !guard.isHolding && !confirmsWaiting()) {
         throw new MtError(
           'INVALID_ARGUMENT',
           `The folder of ${group_id} only receives, so it has no guard`,
           withCommand('To sync it in both directions: ', `mt sync ${group_id} <directory>`),
         );
       }
+
       // An answer about waiting entries leaves the hold alone. Its undo fetches every moved entry again.
       const isOfHold = action === 'on' || action === 'off' || only_held || !only_waiting;
       if ((action === 'confirm' || action === 'undo') && isOfHold) await settle(folder, signal);
@@ -52,6 +51,7 @@ export function guardHandlers({
       const refetched = action === 'undo' ? await folder.engine.undoMoves() : 0;
       const isOfWaiting = action === 'confirm' && (only_waiting || !only_held);
       const confirmed = isOfWaiting ? await folder.engine.confirmWaiting(only_waiting) : [];
+
       const uncovered = confirmed.filter(({ cause }) => cause === 'uncovered').length;
       return {
         group_id,

@@ -32,6 +32,7 @@ export function ignoreHandlers({
     const own = active.length > 0 ? active : folders.of(groupId);
     return own.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
   };
+
   /**
    * Changes the local rules of the group's folders. Inactive folders are included, since the next folder inherits from
    * them.
@@ -44,9 +45,11 @@ export function ignoreHandlers({
         await folder.engine.removeKeptRules(change.remove);
       }
     });
+
   const liftGitignore = async (groupId: string, rules: readonly string[]): Promise<void> => {
     if (rules.length > 0) for (const { engine } of folders.of(groupId)) await engine.liftGitignore(rules);
   };
+
   /** Returns the effective rules. Falls back to the folder's cached group settings if no tracker responds. */
   const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<Rules> => {
     const known = folder?.view.progress.settings;
@@ -65,31 +68,35 @@ export function ignoreHandlers({
       isDeep: true,
     });
   };
+
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const own = await foldersOf(group_id);
       if (local && own.length === 0) throw noFolderForRules(group_id);
+
       if (add.length + remove.length > 0) {
         const { rules } = await rulesFor(group_id, own[0], wait);
-        const ofAll = folders
+        const localRules = folders
           .of(group_id)
           .flatMap(({ view }) => view.rules().rules.filter(({ source }) => source === 'local'));
-        const change = resolveRuleChange([...rules, ...ofAll], local ? 'local' : 'group', add, remove);
-        if (local) await changeLocalRules(group_id, change);
-        else await client.command('change_ignore_rules', { group_id, ...change }, wait);
-        if (!local)
-          await liftGitignore(
-            group_id,
-            change.add.filter((rule) => rule.startsWith('!')),
-          );
+        const change = resolveRuleChange([...rules, ...localRules], local ? 'local' : 'group', add, remove);
+        if (local) {
+          await changeLocalRules(group_id, change);
+        } else {
+          await client.command('change_ignore_rules', { group_id, ...change }, wait);
+          const negations = change.add.filter((rule) => rule.startsWith('!'));
+          await liftGitignore(group_id, negations);
+        }
       }
       return ruleListingOf(await rulesFor(group_id, own[0], wait));
     },
+
     use_gitignore: async ({ group_id, on, local, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const [add, remove] = on ? [[GITIGNORE_DIRECTIVE], []] : [[], [GITIGNORE_DIRECTIVE]];
       if (local && on) throw new MtError('INVALID_ARGUMENT', '--gitignore on is a setting of the whole group');
+
       if (!local) await client.command('change_ignore_rules', { group_id, add, remove }, wait);
       const own = await foldersOf(group_id);
       if (local && own.length === 0) modes.requireReceiver(group_id);
@@ -97,12 +104,15 @@ export function ignoreHandlers({
       await liftGitignore(group_id, remove);
       return ruleListingOf(await rulesFor(group_id, own[0], wait));
     },
+
     explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
       const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);
       const rules = await rulesFor(group_id, folder, callOptions(rest, signal));
+
       const stats = folder && (await lstat(join(folder.record.path, path)).catch(() => null));
       const row = folder?.view.rows.get(path);
       const isDirectory = stats ? stats.isDirectory() : row?.remote?.kind === 'directory';
+      // Special files and mini-torrent's own data match no pattern: the scan notes why it skips them.
       const rule =
         rules.ignoredBy(path, isDirectory) ??
         (row?.local?.kind === 'special' || row?.local?.note === MESSAGES.dataRule ? row.local.note : null);

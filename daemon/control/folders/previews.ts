@@ -6,6 +6,7 @@ import { pagesOf } from '../../../codec/pages.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { fixedRuleOf, IgnoreRules } from '../../folder/rules/ignore.ts';
 import { patternMatcher } from '../../folder/rules/matcher.ts';
+import type { Folder } from '../../folder/service/folder.ts';
 import {
   diskEntries,
   ENTRIES_MAX,
@@ -33,41 +34,56 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
     }
   }
 
+  /** Yields the files that a folder at `root` would sync, or none unless it applies .gitignore files. */
+  async function* syncedFiles(
+    root: string,
+    folder: Folder | undefined,
+    { groupId, entriesMax }: { groupId: string; entriesMax: number },
+    wait: CallSettings,
+    signal: AbortSignal,
+  ): AsyncGenerator<string> {
+    const known = client.tracker ? null : folder?.view.progress.settings;
+    const group = known ?? (await modes.settingsOf(groupId, wait));
+    const rules = new IgnoreRules({
+      isTeam: group.team,
+      group: group.rules,
+      local: folder?.record.localRules ?? [],
+      nested: [],
+      kept: folder?.view.progress.keptRules,
+      mode: 'two-way',
+      isDeep: folder?.record.isDeep ?? true,
+    });
+    if (!rules.usesGitignore) return;
+
+    let count = 0;
+    for await (const entry of syncedEntries(root, { rules }, signal)) {
+      if (count++ === entriesMax) return;
+      if (!entry.isDirectory) yield entry.path.normalize();
+    }
+  }
+
   return {
     ...firstSyncHandlers(context),
     preview_outer_gitignore: async ({ group_id, path, ...rest }, { signal }) => {
       const own = (await folders.active()).filter(({ record }) => record.groupId === group_id);
       const roots =
         path === null ? own.flatMap(({ record }) => (record.mode === 'receive' ? [] : record.path)) : [path];
+      const entriesMax = path === null ? STATUS_ENTRIES_MAX : ENTRIES_MAX;
       for (const root of roots) {
         const folder = own.find(({ record }) => record.path === root);
-        const files = async function* (): AsyncGenerator<string> {
-          const known = client.tracker ? null : folder?.view.progress.settings;
-          const group = known ?? (await modes.settingsOf(group_id, callOptions(rest, signal)));
-          const sources = {
-            isTeam: group.team,
-            group: group.rules,
-            local: folder?.record.localRules ?? [],
-            nested: [],
-          };
-          const kept = folder?.view.progress.keptRules;
-          const rules = new IgnoreRules({ ...sources, kept, mode: 'two-way', isDeep: folder?.record.isDeep ?? true });
-          if (!rules.usesGitignore) return;
-          let count = 0;
-          for await (const entry of syncedEntries(root, { rules }, signal)) {
-            if (count++ === (path === null ? STATUS_ENTRIES_MAX : ENTRIES_MAX)) return;
-            if (!entry.isDirectory) yield entry.path.normalize();
-          }
-        };
+        const files = () =>
+          syncedFiles(root, folder, { groupId: group_id, entriesMax }, callOptions(rest, signal), signal);
         const found = await findOuterGitignore(root, files, readGitignore);
         if (found) return { found };
       }
       return { found: null };
     },
+
     preview_archive: async ({ group_id }) => {
       await folders.active();
       return modes.requireReceiver(group_id).engine.view.archiveTotals();
     },
+
     count_matches: async ({ group_id, patterns, ...rest }, { signal }) => {
       const matchers = patterns.map((pattern) => patternMatcher(pattern.replace(/^!/, '')));
       const counts = patterns.map(() => 0);
@@ -83,6 +99,7 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
         }
         return true;
       };
+
       let isComplete = true;
       const records = await recordsOf(group_id);
       for (const { path } of records) {
@@ -91,6 +108,7 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
       // A folder lacks deselected entries, so search the group too. Without a tracker, the folder's count stands.
       const canQuery = records.length === 0 || client.tracker !== null;
       if (canQuery && !(await count(groupEntries(group_id, callOptions(rest, signal))))) isComplete = false;
+      // An incomplete search cannot tell that a pattern matches nothing.
       return { counts: counts.map((found) => (found > 0 || isComplete ? found : null)) };
     },
   };

@@ -44,12 +44,15 @@ export function entryStateOf(stores: LocalHolders, groupId: string, entry: Liste
   return isWanted ? inFolder(folder!, row, entry) : outsideFolder(stores, groupId, entry.path);
 }
 
+/** Returns the state of an entry that the folder has or wants. The first state that applies is shown. */
 function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntry): EntryState {
   if (folder.view.failure)
     return { state: 'problem', ...noteOf(problemFromError(folder.view.failure)), local_path: null };
+
   const { local, remote, problem, state, marks } = row;
   const local_path = local ? absolutePathOf({ folder, row }) : null;
   const as = (shown: EntryRow['state'], note: string | null = null): EntryState => ({ state: shown, note, local_path });
+
   const isLeftOver = state === 'lingering' && remote?.kind === 'directory';
   if (state === 'ignored' || (state === 'lingering' && !isLeftOver)) {
     const plain = IGNORE_REASONS.get(marks.rule ?? '');
@@ -58,11 +61,16 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
   if (local && conflictOriginalOf(path, remote?.publisher) !== null)
     return { ...as('conflict'), ...(problem && noteOf(problem)) };
   if (problem) return { ...as('problem'), ...noteOf(problem) };
+
+  // A directory shows the state of what is inside it.
   const below = kind === 'directory' ? folder.view.stateBelow(path) : null;
   if (below) return as(below);
   if (state === 'unselected') return as('remote');
   if (isLeftOver) return as('remote', 'Only some files are still on this computer');
-  if (PENDING.includes(state) || state === 'held' || !local || (remote?.revision ?? 0) < revision) return as('pending');
+
+  const isBehind = !local || (remote?.revision ?? 0) < revision;
+  if (PENDING.includes(state) || state === 'held' || isBehind) return as('pending');
+
   const { only, skip, pinned = [] } = folder.record.selection;
   const isPartial = kind === 'directory' && [...only, ...skip, ...pinned].some((other) => isBelow(other, path));
   return as('synced', isPartial ? 'Only the selected parts are on this computer' : null);

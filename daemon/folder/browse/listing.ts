@@ -32,11 +32,13 @@ export async function listEntries(
   await parts.folders.active();
   const folder = parts.folders.receiver(groupId);
   const ranges = await queryTrackers(parts.client, folder, groupId, query, wait);
+
   const selector = new PageSelector<ListedEntry>(query);
   const offer = (entry: ListedEntry): void => selector.add(sortKeyOf(entry, query.order), entry);
   const listed = new Map(ranges?.flatMap(({ entries }) => entries.map((entry) => [entry.path, entry])));
   for (const entry of listed.values()) offer(entry);
   let total = ranges?.reduce((sum, range) => sum + range.total, 0) ?? 0;
+
   const deleted = new Set<string>();
   const rows = folder ? await folder.view.findRows(query, pathMatcherOf(query), ranges ? 'unsynced' : 'all') : [];
   const ignored =
@@ -44,13 +46,16 @@ export async function listEntries(
       ? await ignoredPageOf(folder.view, query, (row) => entryOf(folder, row))
       : null;
   total += ignored?.otherCount ?? 0;
-  for (const row of new Map([...(ignored?.rows ?? []), ...rows].map((one) => [one.path, one])).values()) {
+  for (const row of new Map([...(ignored?.rows ?? []), ...rows].map((row) => [row.path, row])).values()) {
     if (isDeletedHere(folder!, row)) deleted.add(row.path);
+    // The trackers count every entry that the group has, even if it is on another page.
     if (row.path === PRIVATE_DIRECTORY || listed.has(row.path) || (ranges && row.remote)) continue;
     const entry = entryOf(folder!, row);
-    if (entry) offer(entry);
-    if (entry) total++;
+    if (!entry) continue;
+    offer(entry);
+    total++;
   }
+
   const { items, lastKey, hasMore } = selector.page();
   const entries = items
     .filter(({ path }) => !deleted.has(path))
@@ -69,6 +74,7 @@ async function queryTrackers(
 ): Promise<Range[] | null> {
   if (folder && !client.tracker && client.connectionError) return null;
   const settings = folder ? { ...wait, timeoutMs: TRACKER_MS_MAX } : wait;
+
   const ranges: Range[] = [];
   try {
     do {
@@ -104,6 +110,7 @@ function entryOf({ view }: Folder, row: Row): ListedEntry | null {
       changed_at: remote.mtimeMs && Math.max(0, remote.mtimeMs),
       revision: remote.revision,
     };
+
   if (!local) return null;
   if (local.kind === 'directory' || local.kind === 'link')
     return { ...unknown, kind: local.kind, size: 0, changed_at: null, revision: 0 };

@@ -47,10 +47,10 @@ export function describeKeptRules(kept: KeptRules, groupId: string): string | nu
   const patterns = patternsOf(kept).filter((rule) => !isNegation(rule));
   const words = patterns.map((rule) => shellWord(rule)).join(' ');
   const separator = patterns.some((rule) => rule.startsWith('-')) ? '-- ' : '';
-  const commands = [
-    ...(words ? [`mt ignore ${groupId} --local --remove ${separator}${words}`] : []),
-    ...(kept.flat().includes(GITIGNORE_DIRECTIVE) ? [`mt ignore ${groupId} --local --gitignore off`] : []),
-  ];
+
+  const commands: string[] = [];
+  if (words) commands.push(`mt ignore ${groupId} --local --remove ${separator}${words}`);
+  if (kept.flat().includes(GITIGNORE_DIRECTIVE)) commands.push(`mt ignore ${groupId} --local --gitignore off`);
   if (commands.length === 0) return null;
   return `The trackers went back to an earlier state, or the group was created again, with other ignore rules. This computer still ignores what it did before, by local rules. To remove them: ${commands.join('; ')}`;
 }

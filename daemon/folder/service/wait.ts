@@ -92,22 +92,28 @@ class Wait {
     const { view } = engine;
     const { leavesOpenFiles } = this.#request;
     using _ = leavesOpenFiles ? null : engine.publishOpenFiles('');
+
     const beganMs = performance.now();
+    // Only a full scan that begins after this call is sure to see the user's latest changes.
     let scanCount = Number.POSITIVE_INFINITY;
     const onScanning = (count: number): void => {
       scanCount = count;
     };
     engine.rescan().then(onScanning, () => {});
+
     let answer = await this.#devices();
     let target = answer instanceof MtError ? answer : answer.revision;
     for (let isFirst = true; ; isFirst = false) {
       const { isActive, groupId } = engine.record;
       if (!isActive) throw new MtError('CANCELLED', `The folder of ${groupId} was ended before it was up to date`);
+
       // Counting rows costs as much as there are pending ones, so it waits until the folder comes to rest.
       const isResting = !engine.isBusy && scanCount !== Number.POSITIVE_INFINITY;
       const hasLeaving = isResting && view.rows.has('problem');
       if (!isFirst && (answer instanceof MtError || hasLeaving)) answer = await this.#devices();
+      // The target is the first revision that the trackers report, so that later changes do not prolong the wait.
       if (target instanceof MtError) target = answer instanceof MtError ? answer : answer.revision;
+
       if (isResting) {
         const status = engine.status(target);
         const isScanned = view.fullScanCount > scanCount;
@@ -129,8 +135,10 @@ class Wait {
           ? null
           : answer.devices.filter(({ user_id }) => userId === null || user_id === userId);
       const behind = devices?.filter((device) => !hasRevision(device, revision)) ?? [];
+      // One computer of a named member is enough. Otherwise every computer must have it.
       const isReached = devices && (userId === null ? behind.length === 0 : behind.length < devices.length);
       if (isReached && !(answer instanceof MtError)) return answer.revision;
+
       if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
         const advice = withCommand('Upgrade that daemon, or wait for another member with ', '--for', '.');
         throw new MtError(
@@ -139,12 +147,14 @@ class Wait {
           advice,
         );
       }
+
       // A pause is meant to end, and the state of an offline computer may be out of date.
       const blocked = behind.filter(({ online, state }) => online && state && state !== 'paused' && STOPPED[state]);
       if (blocked.length > 0 && (userId === null || blocked.length === behind.length)) {
         const advice = withCommand('See its status there with: ', `mt sync ${this.#engine.record.groupId}`);
         throw new MtError('NEEDS_ATTENTION', `Another computer cannot go on (${namesOf(blocked)})`, advice);
       }
+
       if (answer instanceof MtError && !isTemporary(answer)) throw answer;
       // The timeout cancels a running request, and is then explained by the previous response.
       if (devices) {
@@ -218,24 +228,28 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean, waitedMs: nu
       withCommand('Continue with: ', `mt sync ${group_id} --resume`),
     );
   }
-  if (status.held && isScanned && !status.isProgressing)
+
+  // The remaining states may be out of date until the scan has ended.
+  if (!isScanned) return;
+  if (status.held && !status.isProgressing)
     throw new MtError('NEEDS_ATTENTION', describeHold(status.held), holdAdvice(group_id));
-  if (isScanned && status.status === 'attention' && status.state === 'full' && status.problems.length === 0)
+
+  const hasOtherCause = status.status === 'attention' && status.problems.length === 0;
+  if (hasOtherCause && status.state === 'full')
     throw new MtError('NEEDS_ATTENTION', status.shortfall!, withCommand('See the details with: ', 'mt show_kept'));
-  const [loss] =
-    status.status === 'attention' && status.problems.length === 0
-      ? status.troubles.filter(({ file }) => file !== null)
-      : [];
-  if (isScanned && loss)
+  const loss = hasOtherCause && status.troubles.find(({ file }) => file !== null);
+  if (loss)
     throw new MtError(
       'NEEDS_ATTENTION',
       `${loss.file}: ${loss.message}`,
       withCommand('See all of them with: ', `mt sync ${group_id}`),
     );
+
+  // A file that is still being written gets some time to settle.
   const blocked = status.problems.filter(
     ({ problem, local }) => needsPerson(problem!) && (local?.kind !== 'unsettled' || waitedMs > RESTLESS_MS),
   );
-  if (!isScanned || status.isProgressing || blocked.length === 0) return;
+  if (status.isProgressing || blocked.length === 0) return;
   const more = blocked.length > 1 ? ` (and ${blocked.length - 1} more)` : '';
   throw new MtError(
     'NEEDS_ATTENTION',

@@ -158,7 +158,8 @@ export class DavRoutes {
         const request = () => new WriteRequest(exchange, app, files, this.#locks);
         if (!write)
           return await this.#readAsApp(exchange, app, secret, treeOfApp(app, files), () => discoverLocks(request()));
-        if (!PROGRAM_ORIGIN.test(exchange.request.headers.origin ?? '')) guard.requireOwnOrigin(exchange, true);
+        if (!PROGRAM_ORIGIN.test(exchange.request.headers.origin ?? ''))
+          guard.requireOwnOrigin(exchange, { mayBeAbsent: true });
         this.#failedPuts.refuseCleanUp(exchange);
         await this.#slots.use(view.user_id, () => write(request()));
       }),

@@ -86,7 +86,7 @@ export class Guard {
    * @param mayBeAbsent for a request that programs send too, and that carries its own secret.
    * @throws MtError FORBIDDEN
    */
-  requireOwnOrigin({ request }: Exchange, mayBeAbsent = false): void {
+  requireOwnOrigin({ request }: Exchange, { mayBeAbsent = false } = {}): void {
     const { origin, host } = request.headers;
     const direct = `${request.socket instanceof TLSSocket ? 'https' : 'http'}://${host}`;
     if (origin === undefined ? mayBeAbsent : origin === this.#url || origin === direct) return;

@@ -7,7 +7,7 @@ import { type Archive, zipOf } from '../../../codec/http/zip.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import { versionReplaced } from './archives.ts';
 import type { RouteContext } from './context.ts';
-import type { Downloads, TreeChoice } from './downloads.ts';
+import type { Download, Downloads, TreeChoice } from './downloads.ts';
 import { type Exchange, isResuming, queryOf } from './exchange.ts';
 import { TIMEOUTS } from './limits.ts';
 import { linkTargetOf, trimmedAddressOf } from './link-address.ts';
@@ -21,28 +21,34 @@ export async function serveContent(context: RouteContext, visit: LinkVisit, acce
   const { signal, response } = exchange;
   const { path, version } = linkTargetOf(address);
   const root = { groupId: link.group_id, path: link.path, revision: null };
+  // A live link has no revision of its own, and shows the current one.
   const revision =
     link.revision ?? (await access.paths.findEntry(root, { signal, timeoutMs: TIMEOUTS.trackersMs })).revision;
   const from = { access, groupId: link.group_id, revision, root: link.path };
+
   let node: TreeNode;
   try {
     node = await downloads.treeOf(from).find(path, signal);
   } catch (error) {
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
+    // A mail program may have taken the punctuation after the link for a part of it.
     const trimmed = trimmedAddressOf(address);
     if (trimmed) return await serveContent(context, { ...visit, address: trimmed }, access);
     throw link.is_partial ? contentGoneError(path) : error;
   }
+
   const purged = link.purged ?? 0;
   const top = posix.basename(link.path) || link.group_id;
   const by = { kind: 'link', id: link.link_id, credential: { kind: 'link', link_id: link.link_id } } as const;
-  const urlOf = (one: TreeNode) =>
+  // A purge changes a directory's archive even at a fixed revision, so it changes the URL too.
+  const urlOf = (target: TreeNode) =>
     versionUrlOf(
       `/d/${address.word}`,
-      one.path === '' ? top : `${top}/${one.path}`,
-      one.kind === 'file' ? one : { revision: Math.max(revision, purged) },
+      target.path === '' ? top : `${top}/${target.path}`,
+      target.kind === 'file' ? target : { revision: Math.max(revision, purged) },
     );
 
+  // /s/ is a page, /d/ the current bytes, and /f/ the bytes of one version.
   if (address.prefix === 's') {
     const place = { link, word: address.word, top, path, urlOf };
     if (node.availability === 'gone') throw contentGoneError(path);
@@ -51,31 +57,47 @@ export async function serveContent(context: RouteContext, visit: LinkVisit, acce
       await sendPage(exchange, 200, directoryPage(place, node, await listed(downloads, exchange, from, path)));
     });
   }
+
   const name = (node.kind === 'directory' && version?.name) || posix.basename(path) || top;
   const download = { by, from, node, name, isPartial: link.is_partial };
   if (!version) {
     if (!exchange.request.url!.includes('?')) response.setHeader('content-location', urlOf(node));
     return await downloads.send(exchange, download);
   }
-  if (node.kind === 'file') {
-    if (version.word !== versionSegmentOf(node)) throw versionReplaced();
-    if (queryOf(exchange).has('thumbnail')) return await thumbnails.send(exchange, download);
-    // Pass the name: in a single-file link the file's path is empty, and would not identify a picture.
-    if (queryOf(exchange).has('large')) return await thumbnails.sendLarge(exchange, download, name);
-    if (queryOf(exchange).has('preview')) return await downloads.sendPreview(exchange, by, from, node, name);
-    return await downloads.send(exchange, download);
-  }
-  const requested = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
+  if (node.kind !== 'file') return await sendArchiveVersion(downloads, visit, download, { path, word: version.word });
+  if (version.word !== versionSegmentOf(node)) throw versionReplaced();
+
+  const query = queryOf(exchange);
+  if (query.has('thumbnail')) return await thumbnails.send(exchange, download);
+  // Pass the name: in a single-file link the file's path is empty, and would not identify a picture.
+  if (query.has('large')) return await thumbnails.sendLarge(exchange, download, name);
+  if (query.has('preview')) return await downloads.sendPreview(exchange, by, from, node, name);
+  await downloads.send(exchange, download);
+}
+
+/** Sends a directory's archive, unless it differs from the version that the URL names, such as `r42`. */
+async function sendArchiveVersion(
+  downloads: Downloads,
+  { exchange, link }: LinkVisit,
+  download: Download,
+  { path, word }: { path: string; word: string },
+): Promise<void> {
+  const { signal } = exchange;
+  const { from, name } = download;
+  const requested = Number(/^r(\d{1,15})$/.exec(word)?.[1] ?? Number.NaN);
   if (Number.isNaN(requested)) throw versionReplaced();
+
   // A purge removes files from past revisions, so only an entity tag can identify the bytes that a client got from an
   // earlier URL.
-  if (purged > requested && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
-  if (link.revision !== null || requested === revision) return await downloads.send(exchange, download);
+  const isPurgedSince = (link.purged ?? 0) > requested;
+  if (isPurgedSince && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
+  if (link.revision !== null || requested === from.revision) return await downloads.send(exchange, download);
+
   // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
   const requireUnchanged = async ({ tag }: Archive): Promise<void> => {
     try {
-      const then = await access.paths.findEntry(
-        { ...root, revision: requested },
+      const then = await from.access.paths.findEntry(
+        { groupId: link.group_id, path: link.path, revision: requested },
         { signal, timeoutMs: TIMEOUTS.trackersMs },
       );
       const tree = downloads.treeOf({ ...from, revision: requested });

@@ -81,7 +81,7 @@ export class LinkRoutes {
     const link = await links.open(pass, { signal, timeoutMs: TIMEOUTS.trackersMs });
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       try {
-        guard.requireOwnOrigin(exchange, true);
+        guard.requireOwnOrigin(exchange, { mayBeAbsent: true });
       } catch (error) {
         throw new PublicError('FORBIDDEN', toMtError(error).message);
       }
@@ -137,6 +137,7 @@ export class LinkRoutes {
     return named?.display_name ?? null;
   }
 
+  /** Serves an upload link in its three forms: tus, a plain PUT, and the page with its HTML form. */
   async #serveUploads(visit: LinkVisit): Promise<void> {
     const { exchange, link, address } = visit;
     const { prefix, word, rest } = address;
@@ -145,16 +146,19 @@ export class LinkRoutes {
     const isTus =
       prefix === 'd' && method !== 'PUT' && method !== 'GET' && (rest === '' ? method !== 'HEAD' : isUploadId(rest));
     if (isTus) return await this.#uploads.tus(visit);
+
     if (prefix === 'f' || (!isForm && (method === 'GET' || method === 'HEAD'))) {
       throw new PublicError('NO_SUCH_FILE', 'This link takes files, and shows none');
     }
     const howToPut = "To upload with PUT, end the address with a slash and the file's name";
     if (!checkMethod(exchange, isForm ? ['GET', 'HEAD', 'POST'] : ['PUT'], howToPut)) return;
+
     if (method === 'PUT') {
       if (rest === '') throw new PublicError('INVALID_NAME', howToPut);
       await this.#uploads.put(visit);
       return sendText(exchange.response, 201, 'The file has arrived.');
     }
+
     if (method !== 'POST') return sendPage(exchange, 200, uploadPage(link, word, null));
     const { files, error } = await this.#uploads.post(visit);
     const problem = error ? errorForVisitor(error) : null;

@@ -94,7 +94,7 @@ export class LinkUploads {
         return { user_id: link.user_id, group_id: link.group_id, path: pathFor(visit, name), details };
       },
       reserve: (sizeBytes) => this.#ensureQuota(visit, sizeBytes),
-      whileAllowed: (_staged, _isChecked, work) => this.#inSlot(visit, work),
+      whileAllowed: (_staged, _rights, work) => this.#inSlot(visit, work),
       publishing: async (staged, details, isChecked) => ({
         client,
         path: isChecked ? staged.path : pathFor(visit, details.name),

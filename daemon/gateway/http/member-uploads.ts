@@ -118,7 +118,7 @@ export class MemberUploads {
         const meant = validateInput({ ...rest, path, expect, mtime_ms }, uploadSchema);
         return { user_id, ...(await this.#admit(exchange, browser, meant, sizeBytes)) };
       },
-      whileAllowed: async (staged, isChecked, work) => {
+      whileAllowed: async (staged, { isChecked }, work) => {
         if (!isChecked)
           await requireWriter(browser, staged.group_id, { signal: exchange.signal, timeoutMs: TIMEOUTS.trackersMs });
         await this.#whileAllowed(exchange, browser, staged, work);

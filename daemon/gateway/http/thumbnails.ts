@@ -42,7 +42,9 @@ export class ThumbnailRoutes {
     const from = { access: browser.access, groupId: group_id, revision: null };
     const node = await this.#downloads.treeOf(from).find(path, exchange.signal);
     const wanted = { by: memberDownloaderOf(browser), from, node };
-    const thumbnail = await (large ? this.#makeLarge(exchange, wanted) : this.#make(exchange, wanted, false));
+    const thumbnail = await (large
+      ? this.#makeLarge(exchange, wanted)
+      : this.#make(exchange, wanted, { isLarge: false }));
     return thumbnailResultOf(thumbnail, large);
   }
 
@@ -57,7 +59,7 @@ export class ThumbnailRoutes {
   }
 
   async send(exchange: Exchange, wanted: Wanted): Promise<void> {
-    const thumbnail = await this.#make(exchange, wanted, false);
+    const thumbnail = await this.#make(exchange, wanted, { isLarge: false });
     const [type, body] = thumbnail ? [THUMBNAIL_TYPE, thumbnail] : ['image/svg+xml', TRANSPARENT];
     const headers = { 'content-type': type, 'content-length': body.length, 'content-security-policy': PREVIEW_SANDBOX };
     exchange.response.writeHead(200, headers).end(body);
@@ -68,7 +70,7 @@ export class ThumbnailRoutes {
    * @param name decides the media type.
    */
   async #makeLarge(exchange: Exchange, wanted: Wanted, name = wanted.node.path): Promise<Buffer | null> {
-    const image = await this.#make(exchange, { ...wanted, node: { ...wanted.node, path: name } }, true);
+    const image = await this.#make(exchange, { ...wanted, node: { ...wanted.node, path: name } }, { isLarge: true });
     if (image) this.#downloads.report(exchange, { ...wanted, isPreview: true });
     return image;
   }
@@ -76,7 +78,7 @@ export class ThumbnailRoutes {
   #make(
     { signal }: Exchange,
     { by, from: { access, groupId }, node }: Wanted,
-    isLarge: boolean,
+    { isLarge }: { isLarge: boolean },
   ): Promise<Buffer | null> {
     const request = {
       access,

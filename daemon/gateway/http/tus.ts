@@ -59,8 +59,12 @@ export interface TusEndpoint<Details> {
   ): Promise<Pick<NewStagedFile, 'user_id' | 'group_id' | 'path'> & { details: Details }>;
   /** Enforces the endpoint's own quota, in the same event loop turn in which the spool reserves the space. */
   reserve?(sizeBytes: number): void;
-  /** Runs `work` while the sender may upload. @param isChecked `admit` has just checked that right. */
-  whileAllowed(staged: StagedFile, isChecked: boolean, work: (signal: AbortSignal) => Promise<void>): Promise<void>;
+  /** Runs `work` while the sender may upload. With `isChecked`, `admit` has just checked that right. */
+  whileAllowed(
+    staged: StagedFile,
+    rights: { isChecked: boolean },
+    work: (signal: AbortSignal) => Promise<void>,
+  ): Promise<void>;
   /**
    * Returns how to publish a complete upload.
    * @param isChecked false if the rules for names may have changed since `admit`.
@@ -86,16 +90,18 @@ export async function serveTus<D>(exchange: Exchange, spool: Spool, endpoint: Tu
   response.setHeader('tus-resumable', VERSION).setHeader('tus-version', VERSION);
   if (method === 'OPTIONS')
     response.setHeader('tus-extension', EXTENSIONS).setHeader('tus-max-size', endpoint.sizeBytesMax);
+
   if (!checkMethod(exchange, id === '' ? ['POST'] : ['HEAD', 'PATCH', 'DELETE'], 'This address is for tus')) return;
   if (headers['tus-resumable'] !== VERSION) return sendText(response, 412, `Send the header Tus-Resumable: ${VERSION}`);
   const hasBytes = method === 'PATCH' || (method === 'POST' && contentLengthOf(exchange) !== 0);
   if (hasBytes && headers['content-type']?.toLowerCase() !== BYTES_TYPE)
     return sendText(response, 415, `Send the bytes as ${BYTES_TYPE}`);
   requireWholeBody(exchange);
+
   const call = { exchange, spool, endpoint };
   if (method === 'POST') return await create(call);
   const staged = find(call, id);
-  await endpoint.whileAllowed(staged, false, async (signal) => {
+  await endpoint.whileAllowed(staged, { isChecked: false }, async (signal) => {
     exchange.markAuthenticated();
     if (method === 'HEAD') await catchUp(call, id);
     if (method === 'PATCH') await patch(call, id, signal);
@@ -117,21 +123,25 @@ async function create<D>(call: Call<D>): Promise<void> {
   const metadata = parseMetadata(text);
   const key = metadata.key || null;
   if ((contentLengthOf(exchange) ?? 0) > sizeBytes) throw tooLong();
+
   const findRepeated = () => (key === null ? undefined : staging.withKey(endpoint.sender.owner, key));
   if (sizeBytes > endpoint.sizeBytesMax && !findRepeated()) throw neverFits();
   const admitted = findRepeated() ? null : await endpoint.admit(metadata, sizeBytes);
+
+  // Look again: a repeated request may have created the upload during `admit`.
   let staged = findRepeated();
   if (staged) {
     const { id } = staged;
     if (staged.size_bytes !== sizeBytes || endpoint.format.parse(staged.details).metadata !== text)
       throw new PublicError('INVALID_ARGUMENT', 'Another upload has this key');
-    await endpoint.whileAllowed(staged, false, () => catchUp(call, id));
+    await endpoint.whileAllowed(staged, { isChecked: false }, () => catchUp(call, id));
   } else {
     endpoint.reserve?.(sizeBytes);
     const details = endpoint.format.stringify({ metadata: text, details: admitted!.details });
     staged = staging.add({ ...admitted!, ...endpoint.sender, key, details }, sizeBytes);
     await receiveNew(call, staged);
   }
+
   exchange.response.setHeader('location', `${endpoint.path}/${staged.id}`);
   respond(call, staged.id, 201);
 }
@@ -141,8 +151,8 @@ function receiveNew<D>(call: Call<D>, staged: StagedFile): Promise<void> {
   return staging.hold(staged.id, async (superseded) => {
     let receiving: Promise<void> | undefined;
     try {
-      await call.endpoint.whileAllowed(staged, true, (signal) => {
-        receiving = receive(call, staged, AbortSignal.any([signal, superseded]), true);
+      await call.endpoint.whileAllowed(staged, { isChecked: true }, (signal) => {
+        receiving = receive(call, staged, AbortSignal.any([signal, superseded]), { isChecked: true });
         return receiving;
       });
     } catch (error) {
@@ -161,12 +171,18 @@ async function patch<D>(call: Call<D>, id: string, signal: AbortSignal): Promise
     if (offsetBytes !== staged.offset_bytes)
       throw new PublicError('VERSION_CONFLICT', 'The upload is at another offset', 'Ask for it with HEAD.');
     if (offsetBytes + (contentLengthOf(call.exchange) ?? 0) > staged.size_bytes) throw tooLong();
-    if (staged.state === 'open') await receive(call, staged, AbortSignal.any([signal, superseded]), false);
-    else await publishIfWhole(call, id, false);
+    if (staged.state === 'open')
+      await receive(call, staged, AbortSignal.any([signal, superseded]), { isChecked: false });
+    else await publishIfWhole(call, id, { isChecked: false });
   });
 }
 
-async function receive<D>(call: Call<D>, staged: StagedFile, signal: AbortSignal, isChecked: boolean): Promise<void> {
+async function receive<D>(
+  call: Call<D>,
+  staged: StagedFile,
+  signal: AbortSignal,
+  { isChecked }: { isChecked: boolean },
+): Promise<void> {
   // A creation without bytes needs no file and no flush. If a power cut takes its row, the client creates the upload
   // again.
   if (contentLengthOf(call.exchange) === 0 && staged.offset_bytes < staged.size_bytes) return;
@@ -179,7 +195,7 @@ async function receive<D>(call: Call<D>, staged: StagedFile, signal: AbortSignal
     }
   }
   await call.spool.staging.append(staged.id, body(), signal);
-  await publishIfWhole(call, staged.id, isChecked);
+  await publishIfWhole(call, staged.id, { isChecked });
 }
 
 /** Flushes an upload, and publishes it if it is complete. Does not disturb a request that is still receiving. */
@@ -187,10 +203,10 @@ async function catchUp<D>(call: Call<D>, id: string): Promise<void> {
   const { staging } = call.spool;
   await staging.flush(id);
   const { offset_bytes, size_bytes } = find(call, id);
-  if (offset_bytes === size_bytes) await staging.hold(id, () => publishIfWhole(call, id, false));
+  if (offset_bytes === size_bytes) await staging.hold(id, () => publishIfWhole(call, id, { isChecked: false }));
 }
 
-async function publishIfWhole<D>(call: Call<D>, id: string, isChecked: boolean): Promise<void> {
+async function publishIfWhole<D>(call: Call<D>, id: string, { isChecked }: { isChecked: boolean }): Promise<void> {
   const staged = find(call, id);
   if (staged.offset_bytes < staged.size_bytes || staged.state === 'published') return;
   // An upload that was already sent to the trackers must get their first response, whatever has changed since.

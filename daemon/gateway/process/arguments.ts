@@ -70,18 +70,18 @@ const isSwitch = (name: Name): boolean => GATEWAY_OPTIONS[name].kind === 'switch
 export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv): GatewayArguments {
   const flags = parse(argv);
   const settings = loadSettings({ program: 'mt-gateway', table: GATEWAY_OPTIONS, flags, env });
+
   const certFile = settings.get('cert');
   const keyFile = settings.get('key');
   if ((certFile === undefined) !== (keyFile === undefined)) throw usage('--cert and --key go together');
   const acme = acmeArgumentsOf(settings);
   const atLogin = (flags['at-login'] as boolean | undefined) ?? null;
   const stranded = strandedOf(flags);
+  // Removing the login item and listing the spool need no trackers.
   const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false || stranded ? '' : usualTrackerInfo(env));
-  const explicit = NAMES.filter(
-    (name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)),
-  );
   const packages = settings.get('packages');
   const isTyped = settings.from('packages') === 'flag' && !flags.unattended && !IS_SUPERVISED;
+
   return {
     listen: settings.read('listen', parseAddress),
     peerListen: settings.read('peer-listen', parseAddress),
@@ -101,15 +101,25 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     json: flags.json === true,
     atLogin,
     stranded,
-    restartArgs: [
-      ...(flags.config === undefined ? [] : ['--config', settings.file!]),
-      ...(settings.from('tracker-info') === 'file' ? [] : ['--tracker-info', trackerInfoFile]),
-      ...explicit.flatMap((name) =>
-        isSwitch(name) ? `--${settings.isOn(name) ? '' : 'no-'}${name}` : [`--${name}`, settings.get(name)!],
-      ),
-      ...(explicit.includes('packages') ? ['--unattended'] : []),
-    ],
+    restartArgs: restartArgsOf(settings, flags, trackerInfoFile),
   };
+}
+
+/** Returns arguments that start the same gateway again. The configuration file's values are left to that file. */
+function restartArgsOf(settings: Settings<Name>, flags: ReturnType<typeof parse>, trackerInfoFile: string): string[] {
+  const args: string[] = [];
+  if (flags.config !== undefined) args.push('--config', settings.file!);
+  if (settings.from('tracker-info') !== 'file') args.push('--tracker-info', trackerInfoFile);
+
+  const explicit = NAMES.filter(
+    (name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)),
+  );
+  for (const name of explicit) {
+    if (isSwitch(name)) args.push(settings.isOn(name) ? `--${name}` : `--no-${name}`);
+    else args.push(`--${name}`, settings.get(name)!);
+  }
+  if (explicit.includes('packages')) args.push('--unattended');
+  return args;
 }
 
 export function defaultDataDir(env: NodeJS.ProcessEnv): string {

@@ -131,14 +131,14 @@ export class DownloadTable {
 
   /** Returns the downloads that users started, oldest first. */
   all(): DownloadRecord[] {
-    return this.#read(false);
+    return this.#read({ isKept: false });
   }
 
   ofKeepers(): DownloadRecord[] {
-    return this.#read(true);
+    return this.#read({ isKept: true });
   }
 
-  #read(isKept: boolean): DownloadRecord[] {
+  #read({ isKept }: { isKept: boolean }): DownloadRecord[] {
     return this.#all.all(Number(isKept)).map((row) => ({
       id: row.id,
       userId: row.user_id,
@@ -190,6 +190,7 @@ export class DownloadTable {
       download.createdAt,
       JSON.stringify(download.placement),
     );
+
     const blank = { reasonCode: null, reason: null, inode: null, settled: false, bootId: null, bytesFetched: 0 };
     return { ...download, ...blank, phase: 'downloading', id: Number(lastInsertRowid) };
   }

@@ -51,26 +51,19 @@ export async function finishWhole(
   open: Whole,
   isCancelled: () => boolean,
 ): Promise<{ readonly index: Uint8Array | null } | 'damaged' | 'cancelled'> {
-  const ctimeNs = await ctimeOf(state.record.destination);
-  const { placement } = state.record;
-  const replaceable = await findReplaceable(state.record, ports);
-  // A changed file is not read again at each retry.
-  if (placement.replaces?.length && ctimeNs !== null && !replaceable)
-    state.change({ placement: { ...placement, replaces: [] } });
-  const earlier = async (): Promise<EarlierVersionState> => {
-    const { destination, force } = state.record;
-    if (hasOwnLog(state.record, destination, ports.shares)) return force ? 'differing' : null;
-    if (replaceable && (await isStillReplaceable(replaceable, ctimeNs, state.record, ports))) return 'untouched';
-    return placement.replaces && !force ? null : await earlierVersionStateOf(state.record, ports);
-  };
-  let found = await earlier();
+  const { ctimeNs, isReplaceable, checkEarlier } = await examineDestination(state, ports);
+  let found = await checkEarlier();
   await requireFreeName(state.record, found);
+
   state.change({ phase: 'finishing', reasonCode: null, reason: null });
   try {
     if (!(await checkWhole(state.record, open, resources.disk))) return 'damaged';
-    if (found === 'untouched' && !replaceable && !(await isOldContent(state.record, ports.shares, isCancelled)))
-      found = 'differing';
+    // An edit can keep the size and the time, so the old content is read before it is replaced.
+    const mayHideEdit = found === 'untouched' && !isReplaceable;
+    if (mayHideEdit && !(await isOldContent(state.record, ports.shares, isCancelled))) found = 'differing';
+    // A cancelled comparison also reports a difference.
     if (found === 'differing' && isCancelled()) return 'cancelled';
+
     let unpacked: UnpackedTree | null = null;
     if (isDirectory(state.record)) {
       // An edited or moved basis is kept, so it must share no files with the new directory.
@@ -79,21 +72,51 @@ export async function finishWhole(
       unpacked = await unpackDownload(state.record, { fd: open.file.fd, basisFiles }, { onMade, isCancelled });
       if (!unpacked) return 'cancelled';
     }
+
     await state.whenDurable();
+    // After a failed flush, the disk may lack pieces that were verified in memory.
     if (open.file.hasFailedFlush) return 'damaged';
     await setFinalPermissions(state.record, open.file.fd);
     if (unpacked) await requireHardLinksUnchanged(state.record, unpacked);
-    const last = await earlier();
+
+    // The steps above take a while, and the user may have edited the destination meanwhile.
+    const last = await checkEarlier();
     // For a directory, replace.ts keeps the files that were written since.
     const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
     const old = last === 'untouched' && differs ? 'differing' : last;
     const keptAs = await giveFinalName(state.record, old, Boolean(unpacked?.linked.paths.length));
     if (old === 'differing' && keptAs !== null) state.noteOldCopy(keptAs);
+
     return { index: unpacked?.index ?? null };
   } catch (error) {
     if (error instanceof BasisChanged) return 'damaged';
     throw error;
   }
+}
+
+/**
+ * Examines what the destination holds before finishing begins.
+ * @returns its ctime, whether its content was found to be replaceable, and a function that gives its current state.
+ */
+async function examineDestination(
+  state: DownloadState,
+  ports: DownloadContext['ports'],
+): Promise<{ ctimeNs: bigint | null; isReplaceable: boolean; checkEarlier: () => Promise<EarlierVersionState> }> {
+  const ctimeNs = await ctimeOf(state.record.destination);
+  const { placement } = state.record;
+  const replaceable = await findReplaceable(state.record, ports);
+  // A changed file is not read again at each retry.
+  if (placement.replaces?.length && ctimeNs !== null && !replaceable)
+    state.change({ placement: { ...placement, replaces: [] } });
+
+  const checkEarlier = async (): Promise<EarlierVersionState> => {
+    const { destination, force } = state.record;
+    if (hasOwnLog(state.record, destination, ports.shares)) return force ? 'differing' : null;
+    if (replaceable && (await isStillReplaceable(replaceable, ctimeNs, state.record, ports))) return 'untouched';
+    // With `replaces`, only those contents may be overwritten, whatever this daemon shares from that path.
+    return placement.replaces && !force ? null : await earlierVersionStateOf(state.record, ports);
+  };
+  return { ctimeNs, isReplaceable: Boolean(replaceable), checkEarlier };
 }
 
 /** Reports whether the destination still has the content of a version that was recorded at that path. */
@@ -116,6 +139,7 @@ async function checkWhole(
   const { manifest } = file.content;
   const digest = await hash?.digest();
   if (digest && Buffer.compare(digest, manifest.sha1) === 0) return true;
+
   const all = Array.from({ length: manifest.pieceCount }, (_, piece) => piece);
   const own = all.filter((piece) => !file.isReferenced(piece));
   const right = new Set(await checkPieces(file, disk, own));
@@ -187,28 +211,31 @@ export async function giveFinalName(
     if (isHardLinked && earlier !== 'untouched') return await move().then(() => null);
     return isDone ? null : await replaceDestination(record, earlier, unpackDirectoryName(record), move);
   }
+
   if (isDone) return await removePart(record).then(() => null);
   const mustMoveAside =
     earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
   if (mustMoveAside)
-    return await replaceDestination(record, earlier, basename(record.partPath), () => nameFile(record, false));
-  await nameFile(record, record.force || earlier === 'untouched');
+    return await replaceDestination(record, earlier, basename(record.partPath), () =>
+      nameFile(record, { force: false }),
+    );
+  await nameFile(record, { force: record.force || earlier === 'untouched' });
   return null;
 }
 
-async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
+async function nameFile(record: DownloadRecord, { force }: { force: boolean }): Promise<void> {
   const partName = basename(record.partPath);
   const finalName = basename(record.destination);
-  await withDownloadDirectory(record, async (place) => {
-    const part = await lstat(place.at(partName), { bigint: true }).catch(() => null);
+  await withDownloadDirectory(record, async (directory) => {
+    const part = await lstat(directory.at(partName), { bigint: true }).catch(() => null);
     if (part?.ino !== record.inode) throw replacedError(record.partPath);
-    if (force || !record.placement.replaces) return await moveIntoPlace(place, { partName, finalName, force });
+    if (force || !record.placement.replaces) return await moveIntoPlace(directory, { partName, finalName, force });
 
     // A tree must get no stray file. A hard link leaves one on FUSE while the part is open, and a placeholder after a
     // crash. So nothing is awaited between this check and the rename, as for the tree's other files.
-    if (lstatSync(place.at(finalName), { throwIfNoEntry: false }))
+    if (lstatSync(directory.at(finalName), { throwIfNoEntry: false }))
       throw fileError({ code: 'EEXIST' }, record.destination);
-    renameSync(place.at(partName), place.at(finalName));
+    renameSync(directory.at(partName), directory.at(finalName));
   });
 }
 
@@ -261,8 +288,8 @@ export async function recheckFinished(
     await flushFile(record, file, mapPath, log);
     return true;
   }
-  await withDownloadDirectory(record, (place) =>
-    rename(place.at(basename(record.destination)), place.at(basename(record.partPath))),
+  await withDownloadDirectory(record, (directory) =>
+    rename(directory.at(basename(record.destination)), directory.at(basename(record.partPath))),
   );
   return false;
 }

@@ -50,7 +50,6 @@ export interface UploadResult {
 /** Cached manifests, up to 400 KB each, for files that get one version after another. */
 const HASHED_MAX = 8;
 
-/** Implements `mt upload_file`: hashes a local file or directory and registers it. No content is sent. */
 export class Uploads {
   readonly #shares: Shares;
   readonly #hasher: FileHasher;
@@ -105,46 +104,74 @@ export class Uploads {
   }
 
   async #upload(request: UploadRequest, fileName: string): Promise<UploadResult> {
-    const { groupId, timeoutMs } = request;
+    const { groupId } = request;
     const file: FileRef = { groupId, fileName };
     const userId = this.#shares.session?.userId;
     await using source = closing(await openUpload(request.path, request.signal));
+
     const known = this.#shares.record(file);
     const isReplacing = request.mode !== 'add';
     const isKnown = known !== null && isSameSource(known, source);
     const mayBeKnown = isReplacing || request.orKnown;
     const { inFolder } = request;
     if ((isKnown || (inFolder && isSameSource(inFolder, source))) && !mayBeKnown) throw alreadyShared(file);
+
     const { path, identity, tree } = source;
     const [listed, madeAt] = await Promise.all([this.#locate(file, request), this.#readGroupMadeAt(request)]);
+    // Another size means other content, so this fails before the file is hashed.
     if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
     const version = listed?.version ?? 1;
+
+    // An unchanged share of the group's current version needs no new manifest.
     const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
     const isListed = listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash);
     if (isListed && !(await findHiddenEdit(known!))) {
       return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
     }
+
     const manifest = await this.#hash(source, request, `${groupId}/${fileName}`);
     await source.requireUnchanged();
     const encoded = encodeManifest(manifest);
     const hash = manifestHash(encoded);
     if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
     const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
+
     // Another user may have logged in meanwhile, and must not get this share.
     if (this.#shares.session?.userId !== userId) throw notLoggedIn();
+    return await this.#publish(share, { source, manifest, listed, known }, request);
+  }
+
+  /**
+   * Registers hashed content: as a new version, as a share's new path, or as a new share.
+   * @param found `listed` is the group's file of this name and `known` this daemon's share of it, both before hashing.
+   */
+  async #publish(
+    share: ServableShare,
+    found: { source: UploadSource; manifest: Manifest; listed: FileInfo | null; known: ShareRecord | null },
+    request: UploadRequest,
+  ): Promise<UploadResult> {
+    const { fileName, path, manifestHash: hash } = share;
+    const { source, manifest, listed, known } = found;
+    const { mode, inFolder, timeoutMs } = request;
+    const isReplacing = mode !== 'add';
     // The share of this name may have been added or removed during hashing.
-    const nowKnown = this.#shares.record(file);
+    const nowKnown = this.#shares.record(share);
+    const sharesOtherContent = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
+
     if (listed && sameBytes(listed.manifest_hash, hash)) {
       // The newest version arrived by other means, while an earlier one is still shared from here.
-      const isUpdate = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
-      if (isUpdate) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
+      if (sharesOtherContent) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
     } else if (listed && isReplacing) {
-      const last = ((inFolder?.path === path ? inFolder : known) ?? inFolder)?.manifestHash ?? listed.manifest_hash;
-      return { fileName, manifest, ...(await this.#replace(share, request.mode === 'force' ? null : last, request)) };
+      // Name the version that this computer had, so that the trackers refuse if somebody has replaced it since.
+      const base = (inFolder?.path === path ? inFolder : known) ?? inFolder;
+      const replaces = mode === 'force' ? null : (base?.manifestHash ?? listed.manifest_hash);
+      return { fileName, manifest, ...(await this.#replace(share, replaces, request)) };
     }
-    if (nowKnown && (sameBytes(nowKnown.manifestHash, hash) || !isReplacing)) {
-      return { ...(await this.#again(nowKnown, { source, hash, manifest })), version };
-    }
+
+    const version = listed?.version ?? 1;
+    if (nowKnown && !(sharesOtherContent && isReplacing))
+      return { ...(await this.#relocate(nowKnown, { source, hash, manifest })), version };
+
     const { newFile } = await this.#shares.publish(share, timeoutMs);
     this.#shares.versions.dropReplaced(nowKnown, share);
     return { fileName, manifest, newFile, version };
@@ -189,8 +216,8 @@ export class Uploads {
     return { newFile: answer.new_file, version: answer.version };
   }
 
-  /** Handles an upload under a name that is already shared from here. */
-  async #again(
+  /** Serves an existing share from the uploaded path. @throws MtError FILE_EXISTS, ALREADY_SHARED */
+  async #relocate(
     known: ShareRecord,
     found: { source: UploadSource; hash: Uint8Array; manifest: Manifest },
   ): Promise<Omit<UploadResult, 'version'>> {
