@@ -147,12 +147,8 @@ export class Modes {
       if (!isConfirmed) requireNotShorter({ fromDays, toDays });
       const keep = { ...options, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
       const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
-      const mode: Mode =
-        known?.record.mode === 'receive' && known.record.path === directory.path
-          ? 'receive'
-          : isSending
-            ? 'two-way'
-            : 'receive';
+      const staysKeeper = known?.record.mode === 'receive' && known.record.path === directory.path;
+      const mode: Mode = isSending && !staysKeeper ? 'two-way' : 'receive';
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
       if (known && movingFrom?.path === known.record.path) await requireNoWriters(known, directory.path);
       const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);

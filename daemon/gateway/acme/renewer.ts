@@ -206,7 +206,9 @@ export class Renewer {
     this.#info = { renewAtMs: Infinity, pollAtMs: 0, backoff: new Backoff() };
     this.#write(CERTIFICATE_FILES.issued, pem);
     this.#endRequest();
-    [this.#limits, this.#problem, this.#backoff] = [before, null, new Backoff()];
+    this.#limits = before;
+    this.#problem = null;
+    this.#backoff = new Backoff();
   }
 
   /**

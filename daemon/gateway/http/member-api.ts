@@ -64,7 +64,9 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
           callOptions({ timeout_ms }, signal),
         );
         for (const entry of range.entries) selector.add(sortKeyOf(entry, query.order), entry);
-        [total, isCut, from] = [total + range.total, isCut || range.has_more, range.resume];
+        total += range.total;
+        isCut ||= range.has_more;
+        from = range.resume;
       } while (from !== null);
       const { items, lastKey, hasMore } = selector.page();
       const entries = items.map(

@@ -190,13 +190,12 @@ export class MemberUploads {
       await spool.refreshSyncedGroups(group_id, sizeBytes);
       spool.requireSpace(sizeBytes, senderOf(browser), group_id);
     }
+
     const {
       path,
       revision: as_of,
       similar = path,
-    } = (client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails
-      ? { path: meant.path, revision: null, similar: undefined }
-      : await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
+    } = await followPath(client, { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
     if (parentOf(similar) !== parentOf(path)) throw caseCollisionError(similar);
     const entry = await findListedEntry(client, group_id, similar, wait);
     const existing = entry && {
@@ -243,6 +242,16 @@ function requireUsableName({ path, ignored: rule, existing }: UploadCheck): void
 export function caseCollisionError(path: string): MtError {
   const message = `"${path}" exists already, and many disks cannot hold names that differ only in case`;
   return new MtError('FILE_EXISTS', message, 'Choose another name.');
+}
+
+/** Returns where a path of an earlier revision is now. Older trackers cannot tell, so the path is taken as it is. */
+async function followPath(
+  client: Browser['client'],
+  query: { group_id: string; path: string; revision: number | null },
+  wait: { signal: AbortSignal; timeoutMs: number },
+): Promise<{ path: string; revision: number | null; similar?: string | undefined }> {
+  if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails) return { path: query.path, revision: null };
+  return await client.read('follow_path', query, wait);
 }
 
 /**

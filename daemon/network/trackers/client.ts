@@ -324,7 +324,7 @@ export class TrackerClient {
     while (!either.aborted) {
       let connection: TrackerConnection | undefined;
       try {
-        connection = await this.#connector.connection(either, false);
+        connection = await this.#connector.connection(either, { isUrgent: false });
         await connection.rpc.call(method, full, { signal: either, onEvent });
       } catch (error) {
         if (either.aborted) return;
@@ -459,7 +459,7 @@ export class TrackerClient {
     const leftMs = Math.max(0, attempts.deadlineMs - performance.now());
     const signal = AbortSignal.any([attempts.signal, AbortSignal.timeout(Math.ceil(leftMs))]);
     try {
-      return await this.#connector.connection(signal, attempts.isUrgent);
+      return await this.#connector.connection(signal, { isUrgent: attempts.isUrgent });
     } catch (error) {
       if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted)
         throw deadlineErrorOf(attempts, this.connectionError);

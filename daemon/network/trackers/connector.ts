@@ -136,7 +136,7 @@ export class TrackerConnector {
    * @param isUrgent false for a stream or a heartbeat, which can wait while redials are spread.
    * @throws MtError UNTRUSTED_CLUSTER or PROTOCOL_VERSION at once, CANCELLED when `signal` aborts first.
    */
-  connection(signal: AbortSignal, isUrgent = true): Promise<TrackerConnection> {
+  connection(signal: AbortSignal, { isUrgent = true } = {}): Promise<TrackerConnection> {
     if (this.#connection?.rpc.isOpen) return Promise.resolve(this.#connection);
     if (signal.aborted || this.#closing.signal.aborted) return Promise.reject(cancelled());
     this.#wake?.abort();

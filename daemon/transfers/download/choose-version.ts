@@ -43,13 +43,10 @@ export async function chooseVersion(
   const wanted = isEarlier ? await locate(trackers, { ...file, version: requested }, timeout_ms) : newest;
   const isHere = !wanted || shares.find(file, wanted.located.file.manifest_hash) !== null;
   const isUpdate = copy !== null && !isEarlier && (await isVersionOf(copy, newest!.located, wasVersion!));
-  const earlier = isUpdate
-    ? {
-        path: copy.path,
-        isEdited:
-          hasOwnLog(file, copy.path, shares) || !(await isAnyUntouched(ports, shares.copiesAt(file, copy.path))),
-      }
-    : null;
+  const isEdited =
+    isUpdate &&
+    (hasOwnLog(file, copy.path, shares) || !(await isAnyUntouched(ports, shares.copiesAt(file, copy.path))));
+  const earlier = isUpdate ? { path: copy.path, isEdited } : null;
   return { wanted, standing: { isEarlier, isRemoved }, isHere, earlier };
 }
 

@@ -54,14 +54,7 @@ const PROOF_MS_MAX = 60_000;
  */
 export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequirement[]): Promise<Proof> {
   const located = await ports.locate(needs.map(({ hash }) => hash));
-  if (!located) {
-    return {
-      commit: { asked_at: 0, confirmers: [] },
-      verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
-      snapshots: new Map(),
-      isFresh: () => true,
-    };
-  }
+  if (!located) return refusalOfOlderTrackers(needs);
   const tallies = needs.map((need) => ({
     ...need,
     counts: need.paths.map(() => 0),
@@ -109,5 +102,15 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
       needs.flatMap(({ hash }, index) => (located.snapshots?.[index] ? [[hash, located.snapshots[index]]] : [])),
     ),
     isFresh: () => oldestMs === undefined || Math.abs(ports.nowMs() - oldestMs) <= PROOF_MS_MAX,
+  };
+}
+
+/** Older trackers cannot locate holders, so no content is proven. */
+function refusalOfOlderTrackers(needs: readonly ProofRequirement[]): Proof {
+  return {
+    commit: { asked_at: 0, confirmers: [] },
+    verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
+    snapshots: new Map(),
+    isFresh: () => true,
   };
 }
