@@ -101,6 +101,7 @@ class PeerDataPlane implements DataPlane {
     const key = createPrivateKey(ports.identity.keyPem);
     const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
     this.fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
+
     this.#serving = new PeerServer(ports, this.#resources, log);
     this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);
     this.#reversalResponder = new ReversalResponder({
@@ -112,6 +113,7 @@ class PeerDataPlane implements DataPlane {
       log,
     });
     this.listenPort = new ListenPort(this.#listener, listen, keptPort);
+
     const maps = join(dirname(db.name), 'downloads');
     mkdirSync(maps, { recursive: true, mode: 0o700 });
     this.#downloading = {
@@ -124,6 +126,7 @@ class PeerDataPlane implements DataPlane {
       log,
       mapPath: ({ id }) => join(maps, `${id}.map`),
     };
+
     this.#manager = new DownloadManager(this.#downloading);
     this.#staged = new StagedDownloads({ ...this.fetching, serving: this.#serving }, join(dirname(db.name), 'staging'));
     this.#batches = new BatchFetcher(this.fetching, this.#staged);

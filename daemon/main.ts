@@ -38,10 +38,12 @@ async function run(args: DaemonArguments): Promise<void> {
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'mt-peerd cannot go on');
   holdYoungGeneration();
+
   const daemon = await startDaemon(args, log);
   endStartUp();
   keepHeapSmall();
   delayJitOptimisation();
+
   const toFirstDirectory = enterDirectory(args.dataDir);
   const monitor = await monitorIfEnabled(args, daemon);
   const stop = stopOnSignal(log, () => Promise.all([monitor?.close(), daemon.close()]), fatal);
@@ -52,6 +54,7 @@ async function run(args: DaemonArguments): Promise<void> {
     tryReload(log, () => reload(daemon, log));
     enterDirectory(args.dataDir);
   });
+
   if (monitor) log.info({ host: monitor.host, port: monitor.port }, 'metrics are served');
   // `mt daemon start` must never take the store for the user's daemon.
   if (args.storeDirectory === null) rememberStart(args, log);

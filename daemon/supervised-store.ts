@@ -19,9 +19,11 @@ export async function serveAsStore(context: ControlContext, directory: string, l
   const logIn = async (): Promise<unknown> =>
     joinAsStore(context, (await requestFromSupervisor('store_code')).code, {});
   const { signal } = new AbortController();
+
   // A login at each start revokes what an earlier cluster key has admitted. The old session serves if that fails, as on
   // a full disk.
   if (session.isStore) await logIn().catch((error: unknown) => log.warn(toMtError(error).message));
+
   for (let failureCount = 0; ; ) {
     try {
       if (!session.isStore) await logIn();

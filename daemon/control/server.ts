@@ -48,7 +48,6 @@ const CONNECTIONS_MAX = 1_000;
 
 type Connection = RpcConnection<Record<never, never>, ControlApi, typeof controlHelloSchema>;
 
-/** Serves the daemon's control API to `mt` on a private local socket. */
 export class ControlServer {
   readonly #context: ControlContext;
   readonly #handlers: Omit<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket' | ReadMethod>;

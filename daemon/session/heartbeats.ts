@@ -29,7 +29,6 @@ export interface HeartbeatDeps {
   readonly portCheck: { readonly isOpen: boolean | null; refresh(): void };
 }
 
-/** Sends the periodic heartbeats that renew a daemon's lease and report its addresses and progress. */
 export class Heartbeats {
   readonly #deps: HeartbeatDeps;
   readonly #wait: typeof nextTick;

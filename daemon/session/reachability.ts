@@ -37,10 +37,12 @@ export function trackReachability(
   const { listen, announce } = args;
   if (!listenPort.address)
     log.warn(`this computer does not have the address ${listen?.host} now: the daemon listens there once it does`);
+
   const mapping = args.mapPort
     ? new PortMapping({ listenPort: () => listenPort.address, gateway: defaultGateway })
     : null;
   closers.push(() => mapping?.close());
+
   const localAddresses: LocalAddresses = new LocalAddresses({
     listen,
     announce,
@@ -63,6 +65,7 @@ export function trackReachability(
       portCheck.refresh();
     },
   });
+
   const portCheck: PortCheck = new PortCheck(client, () => localAddresses.external, onChange);
   closers.push(() => localAddresses.close());
   closers.push(() => portCheck.close());

@@ -68,7 +68,6 @@ export interface SessionDeps extends HeartbeatDeps {
   readonly lostVersions?: AnnouncerDeps['lostVersions'];
 }
 
-/** Manages a daemon's login: its token, heartbeats, resumption, and the trackers' events. */
 export class Session {
   readonly #deps: SessionDeps;
   readonly #groupEpochs = new Map<string, number>();

@@ -145,6 +145,8 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const version = values.version === true;
   const wantsConfig = values['print-config'] === true;
   if (positionals.length > 3) throw usage('Too many arguments');
+
+  // --help and --version must work without trackers, so they get placeholders.
   const flags = { ...values, ...parsePositionals(help || version ? ['127.0.0.1:0', ''] : positionals) };
   const storeDirectory = env[STORE_VARIABLE] || null;
   const settings = storeDirectory ? loadForStore(flags, env) : loadWithLastStart(flags, env);
@@ -155,6 +157,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
       'Join with an invitation code: mt join <code>. Or name the file of your trackers: mt daemon start trackers.txt',
     );
   }
+
   const args = {
     help,
     version,
@@ -171,6 +174,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     storeDirectory,
     ...(storeDirectory && env[UNDO_DAYS_VARIABLE] && { storeUndoDays: parseUndoDays(env[UNDO_DAYS_VARIABLE]) }),
   };
+
   const config = values.config === undefined ? null : settings.file;
   const start = { data_dir: args.dataDir, socket: args.socket, config, options: explicitOptions(settings) };
   return { ...args, start, config: wantsConfig ? shownConfig(settings, args) : null };

@@ -24,6 +24,7 @@ export async function detach(dataDir: string): Promise<void> {
     windowsHide: true,
     stdio: ['ignore', 'pipe', fd],
   });
+
   const ready = new Promise<string>((resolve) => {
     let output = '';
     child.stdout!.setEncoding('utf8').on('data', (text: string) => {
@@ -33,12 +34,14 @@ export async function detach(dataDir: string): Promise<void> {
   });
   const ended = once(child, 'exit').then(([code]): number => code ?? 1);
   const result = await Promise.race([ready, ended]);
+
   if (typeof result === 'number') {
     const output = readFileSync(path).subarray(sizeBefore).toString('utf8').slice(-TAIL_CHARS_MAX);
     if (output === '') throw silentExitError(path);
     process.stderr.write(output);
     process.exit(result);
   }
+
   process.stdout.write(`${result}In the background as process ${child.pid}, log ${path}\n`);
   process.exit(0);
 }

@@ -10,7 +10,6 @@
 //   sha1-states/          saved SHA-1 states, whose loss only slows downloads (storage/disk/sha1-state-cache.ts)
 import { join } from 'node:path';
 
-/** Returns the paths of the files in a daemon's data directory. */
 export function dataFiles(dataDir: string) {
   return {
     store: join(dataDir, 'peerd.sqlite'),

@@ -26,7 +26,6 @@ export interface DirectoryIdentity {
   readonly inode: bigint;
 }
 
-/** An open directory through which paths are resolved, as with openat(2), to defeat symlink swaps. */
 export class DirectoryHandle implements DirectoryIdentity {
   readonly path: string;
   readonly inode: bigint;

@@ -12,8 +12,9 @@ const HOW_TO_FREE = CAN_UNLINK_OPEN ? undefined : 'If another program has it ope
 /** Converts a failed operation on a user's file into an error for that user. */
 export function fileError(cause: unknown, path: string): MtError {
   if (isMtError(cause)) return cause;
-  const passing = transientError(cause, path);
-  if (passing) return passing;
+  const transient = transientError(cause, path);
+  if (transient) return transient;
+
   const code = errnoOf(cause);
   switch (code) {
     case 'ENOSPC':

@@ -22,7 +22,6 @@ interface Pending<Answer> {
   readonly reject: (error: Error) => void;
 }
 
-/** A worker thread that runs jobs in order, and keeps the process alive only while one is pending. */
 export class JobThread<Job, Answer> {
   /** The summed cost of the pending jobs. */
   load = 0;

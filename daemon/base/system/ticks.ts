@@ -14,7 +14,6 @@ export function msUntilTick(intervalMs: number): number {
   return Math.ceil(intervalMs + EARLY_MS - ((performance.now() + EARLY_MS) % intervalMs));
 }
 
-/** Runs `work` at multiples of the interval, so that timers share wake-ups. It keeps no process alive. */
 export function every(intervalMs: number, work: () => void): Ticker {
   let timer: NodeJS.Timeout;
   const schedule = (): void => {

@@ -22,7 +22,6 @@ export const WEBSOCKET_OPTIONS = {
   autoPong: false,
 } as const;
 
-/** Wraps an open WebSocket in a byte stream. */
 export function streamOverWebSocket(webSocket: WebSocket): Duplex {
   const stream = new Duplex({
     allowHalfOpen: false,
@@ -44,6 +43,7 @@ export function streamOverWebSocket(webSocket: WebSocket): Duplex {
       done(error);
     },
   });
+
   webSocket.on('message', (bytes: Buffer) => stream.push(bytes) || webSocket.pause());
   webSocket.on('close', () => stream.push(null));
   webSocket.on('error', () => stream.destroy());

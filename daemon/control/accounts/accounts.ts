@@ -27,6 +27,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
         .catch(() => null);
       return found?.similar ? { similar: found.similar } : {};
     },
+
     find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, callOptions(rest, signal)),
     login: async ({ user_id, password, otp, timeout_ms }, { signal }) => {
       await session.login(user_id, password, { otp, timeoutMs: timeout_ms });
@@ -39,6 +40,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
     change_password: ({ old_password, new_password, ...rest }) =>
       client.command('change_password', { old_password, new_password }, callOptions(rest)),
     password_status: (params, { signal }) => client.read('password_status', {}, callOptions(params, signal)),
+
     whoami: async () => {
       const user_id = session.userId;
       if (user_id === null || !client.connection) return { user_id };
@@ -47,6 +49,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
         .catch(() => null);
       return { user_id, ...(role?.guest && { guest: role.guest }) };
     },
+
     list_sessions: async (params, { signal }) => {
       const rows = await client.listAll('list_sessions', {}, callOptions(params, signal));
       return {

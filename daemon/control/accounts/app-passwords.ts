@@ -23,6 +23,7 @@ export function appPasswordHandlers({
       const fingerprint = fingerprintOf(linkKeyOf(secret));
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint };
       const request = { ...terms, ...derived, name: name.trim().toWellFormed() || NAME_DEFAULT };
+
       const made = await client
         .command('create_app_password', request, callOptions({ timeout_ms }))
         .catch((error: unknown) => {
@@ -34,6 +35,7 @@ export function appPasswordHandlers({
         await client.command('retire_computer', { group_id: null, user_id, fingerprint }, callOptions({ timeout_ms }));
         throw needsNewerTrackers(terms);
       }
+
       return {
         computer_id: computerIdOf({ user_id, fingerprint }),
         user_id,

@@ -34,6 +34,7 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
     const { user_id, fingerprint } = found;
     return { group_id: user_id === session.userId ? null : group_id, user_id, fingerprint };
   };
+
   return {
     list_computers: async ({ group_id, ...rest }, { signal }) => {
       const rows = (await listComputers(client, group_id, callOptions(rest, signal))).map((computer) =>
@@ -45,6 +46,7 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
       const wait = callOptions(params, signal);
       return await collectOnlyCopies(client.pages('list_only_copies', await find(params, wait), wait), namedMax);
     },
+
     forget_computer: async (params) => {
       const wait = callOptions(params);
       const computer = await find(params, wait);
@@ -57,6 +59,7 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
         ...(await withLinkPaths(client, retired, wait)),
       };
     },
+
     forget_stolen_computer: async ({ computer_id, ...rest }) => {
       const wait = callOptions(rest);
       const computer = await find({ group_id: null, computer_id }, wait);
@@ -64,6 +67,7 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
       const retired = await client.command('retire_stolen_computer', { fingerprint: computer.fingerprint }, wait);
       return { logged_out: true, ...copies, ...retired, ...(await withLinkPaths(client, retired, wait)) };
     },
+
     revoke_session: async ({ session: target, ...rest }) => {
       const wait = callOptions(rest);
       const { fingerprint } =

@@ -21,6 +21,7 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       // The sort is stable, so groups of equal standing stay sorted by name.
       return { groups: wanted.sort((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing)) };
     },
+
     list_members: async ({ group_id, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const members = [];
@@ -44,6 +45,7 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       }
       return { members, ...about };
     },
+
     list_own_groups: async (params, { signal }) => ({
       groups: await client.listAll('list_own_groups', {}, callOptions(params, signal)),
     }),
@@ -51,15 +53,17 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       const { value } = await client.pages('list_colleagues', {}, callOptions(params, signal)).next();
       return { colleagues: value.colleagues };
     },
+
     preview_guest: async ({ group_ids, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const previews = await Promise.all(group_ids.map((group_id) => client.read('preview_guest', { group_id }, wait)));
       return {
-        deleted_files: previews.reduce((sum, one) => sum + one.deleted_files, 0),
-        is_partial: previews.some((one) => one.is_partial),
-        open_registration: previews.some((one) => one.open_registration),
+        deleted_files: previews.reduce((sum, preview) => sum + preview.deleted_files, 0),
+        is_partial: previews.some((preview) => preview.is_partial),
+        open_registration: previews.some((preview) => preview.open_registration),
       };
     },
+
     find_display_name: ({ of, ...rest }, { signal }) =>
       of.kind === 'server'
         ? client.read('read_server_name', {}, callOptions(rest, signal))

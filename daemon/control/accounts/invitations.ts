@@ -129,6 +129,7 @@ export async function makeInvitation(
   // A version probe: an older tracker would drop the unknown field and invite a full member, but it refuses this read.
   if (role === 'reader' && group_id !== null && method === 'invite')
     await client.read('list_devices', { group_id }, callOptions(rest));
+
   const generated = generateCode(client);
   const { id, secret_hash } = generated.hashed;
   const payload = {
@@ -141,6 +142,8 @@ export async function makeInvitation(
     ...(role === 'reader' && { reader: true as const }),
   };
   const { expires_at } = await client.command(method, payload, callOptions(rest));
+
+  // The inviter is warned if another computer could not reach the trackers that the code names.
   const outer = ownCluster(client).trackers.filter(({ host }) => !isLoopback(host));
   const [gateway, isReachable] = await Promise.all([gatewayUrl(), isAnyReachable(client, outer)]);
   const made = {

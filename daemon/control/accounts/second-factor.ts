@@ -28,6 +28,7 @@ export function secondFactorHandlers(
 ): Pick<Handlers<ControlApi>, keyof typeof factorApi> {
   return {
     second_factor_status: (params, { signal }) => client.read('second_factor_status', {}, callOptions(params, signal)),
+
     new_second_factor: async () => {
       const { userId } = session;
       if (userId === null) throw notLoggedIn();
@@ -37,6 +38,7 @@ export function secondFactorHandlers(
       const tag = `${new Date().toISOString().slice(0, 10)} ${randomBytes(2).toString('hex')}`;
       return generateTotpSecret(`${userId}@${server} (${tag})`);
     },
+
     second_factor_on: async ({ password, secret, code, otp, ...rest }) => {
       const recovery_codes = Array.from({ length: RECOVERY_CODE_COUNT }, generateRecoveryCode);
       const recovery_hashes = recovery_codes.map(hashRecoveryCode);
@@ -44,6 +46,7 @@ export function secondFactorHandlers(
       await client.command('second_factor_on', params, callOptions(rest));
       return { recovery_codes };
     },
+
     second_factor_off: ({ password, otp, ...rest }) =>
       client.command('second_factor_off', { password, otp }, callOptions(rest)),
     login_code: async (params) => {

@@ -7,7 +7,6 @@ import { type ControlContext, callOptions } from './context.ts';
 
 type PassedOn = keyof typeof userCommands;
 
-/** Returns the control handlers that forward a command to the trackers unchanged. */
 export function commandHandlers({ client }: Pick<ControlContext, 'client'>): Pick<Handlers<ControlApi>, PassedOn> {
   const names = Object.keys(userCommands) as PassedOn[];
   const handlers = names.map((name) => [

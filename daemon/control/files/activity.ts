@@ -17,6 +17,7 @@ export function activityHandlers(
       return { path, revision };
     },
     list_recent: (params, { signal }) => client.read('list_recent', {}, callOptions(params, signal)),
+
     search_groups: async ({ text, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const groupIds = (await client.listAll('list_groups', {}, wait))
@@ -24,6 +25,7 @@ export function activityHandlers(
         .map(({ group_id }) => group_id);
       return searchGroups((params) => client.read('browse', params, wait), groupIds, text);
     },
+
     list_activity: ({ timeout_ms, ...query }, { signal }) =>
       client.read('list_activity', query, callOptions({ timeout_ms }, signal)),
     undo_change: async ({ group_id, key, at, dry_run, ...rest }, { signal }) => {

@@ -15,7 +15,6 @@ import { activityHandlers } from './activity.ts';
 /** The number of removals in flight. The trackers commit concurrent commands together. */
 const REMOVALS_AT_ONCE = 32;
 
-/** Returns the control handlers of the page's file manager. */
 export function browseHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof browseApi> {
   const { client, folders } = context;
   const findEdits = async (groupId: string): Promise<Engine['edits'] | undefined> =>
@@ -26,6 +25,7 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
     if (edits) return edits;
     throw new MtError('NO_SUCH_SHARE', `No folder on this computer syncs with ${groupId}`, 'Sync a folder first.');
   };
+
   return {
     list_entries: ({ group_id, timeout_ms, ...query }, { signal }) =>
       listEntries(context, group_id, query, callOptions({ timeout_ms }, signal)),
@@ -47,6 +47,7 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
     resolve_conflict: async ({ group_id, path, keep }) => ({
       path: await (await requireEdits(group_id)).resolveConflict(path, keep),
     }),
+
     delete_entry: async ({ group_id, path, ...rest }) => {
       const edits = await findEdits(group_id);
       const { kept, others } = edits ? await edits.delete(path) : { kept: 0, others: [path] };

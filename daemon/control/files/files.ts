@@ -38,10 +38,12 @@ export function fileHandlers({
       }
       return { files };
     },
+
     list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {
       const { versions } = await client.read('list_versions', { group_id, file_name }, callOptions(rest, signal));
       return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
     },
+
     history: async ({ group_id, file_name, after, revisions, ...rest }, { signal }) => {
       const answer: Result<ControlApi, 'history'> = { events: [], cursor: after };
       for await (const page of client.pages('history', { group_id, file_name }, callOptions(rest, signal), after)) {
@@ -54,9 +56,11 @@ export function fileHandlers({
       }
       return answer;
     },
+
     list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
       seeders: await client.listAll('list_seeders', { group_id, file_name }, callOptions(rest, signal)),
     }),
+
     upload_file: async ({ path, group_id, replace, force, or_known = false, timeout_ms }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const mode = replace || force ? (force ? 'force' : 'replace') : 'add';
@@ -69,6 +73,7 @@ export function fileHandlers({
         signal,
         onProgress,
       } as const;
+
       const { manifest, newFile, version, ...uploaded } = await uploadFile(folders, uploads, request);
       return {
         group_id,
@@ -81,6 +86,7 @@ export function fileHandlers({
         new_file: newFile,
       };
     },
+
     stop_share: async (params) => {
       const file = fileRefOf(params);
       await shares.stop(file, params.timeout_ms, await folders.files.stop(file));

@@ -14,16 +14,19 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
     lock: async ({ group_id, path, life_ms, ...rest }, { signal }) => {
       const limit = limited(signal, rest.timeout_ms);
       const lock = await client.command('lock', { group_id, path, life_ms, automatic: false }, callOptions(rest));
+
       await folders.active();
       const folder = folders.receiver(group_id);
       const failed = explain(`You hold the lock on "${path}", but this computer does not have its newest version`);
       const is_here = folder !== undefined && (await syncFile(folder.engine, path, 'current', limit).catch(failed));
       return { ...lock, group_id, is_here };
     },
+
     unlock: async ({ group_id, path, force, ...rest }, { signal }) => {
       const limit = limited(signal, rest.timeout_ms);
       const list = () => client.listAll('list_locks', { group_id }, callOptions(rest, signal));
       const own = (await list()).find((lock) => lock.path === path && lock.user_id === session.userId);
+      // Publish first, so that the next holder starts from this user's last edit.
       if (own && !force) {
         const failed = explain(`"${path}" stays locked, because your last edit is not published`);
         await publishFile(
@@ -32,6 +35,7 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
           limit,
         ).catch(failed);
       }
+
       try {
         const { user_id } = await client.command(
           'unlock',
@@ -48,6 +52,7 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
         return { group_id, path, user_id: own.user_id };
       }
     },
+
     list_locks: async ({ group_id, ...rest }, { signal }) => ({
       locks: await client.listAll('list_locks', { group_id }, callOptions(rest, signal)),
     }),

@@ -23,6 +23,7 @@ export function readHandlers(
       revision: params.revision ?? null,
       timeoutMs: params.timeout_ms ?? COMMAND_MS_DEFAULT,
     });
+
   return {
     resolve_moment: async ({ group_id, moment, ...rest }, { signal }) => {
       const { revision } = await client.read('resolve_moment', { group_id, moment }, callOptions(rest, signal));

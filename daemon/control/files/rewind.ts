@@ -42,7 +42,7 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       );
       const [first] = refusals;
       if (first && restored.length === 0) throw first;
-      const pathsOf = (kind: Deleted['kind']) => restored.flatMap((one) => (one.kind === kind ? one.path : []));
+      const pathsOf = (kind: Deleted['kind']) => restored.flatMap((entry) => (entry.kind === kind ? entry.path : []));
       const refused = first ? { count: refusals.length, first_reason: first.message } : null;
       const moved = movedTo !== undefined && { moved_to: movedTo };
       return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused, ...moved };
@@ -109,6 +109,7 @@ export function snapshotHandlers(
       if (snapshot !== null) return snapshot;
     }
   };
+
   return {
     snapshot: async ({ group_id, name, ...rest }, { signal }) => {
       // A daemon that has just started may not have opened its folders yet.
@@ -117,9 +118,11 @@ export function snapshotHandlers(
       const gaps = await publishForSnapshot(engines, signal, rest.timeout_ms);
       if (unstarted.length > 0) gaps.unscanned = unstarted.map(({ path }) => path);
       if (signal.aborted) throw new MtError('CANCELLED', 'No snapshot was taken');
+
       await client.command('create_snapshot', { group_id, name }, callOptions(rest));
       return { ...(await describe(group_id, name, callOptions(rest, signal))), ...gaps };
     },
+
     list_snapshots: async ({ group_id, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const snapshots: SnapshotRow[] = [];

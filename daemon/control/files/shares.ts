@@ -15,7 +15,6 @@ const COUNT_MS_MIN = 1_000;
 
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
-/** Returns the control handlers for the integrity of this daemon's shares, and their copies elsewhere. */
 export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { client, shares, maintenance, folders, scrubber } = context;
   return {
@@ -29,6 +28,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const names = new Set(files.map(keyOf));
       return { shares: rows.filter((row) => names.has(keyOf(row))) };
     },
+
     wait_for_copies: async ({ copies, timeout_ms = COMMAND_MS_DEFAULT, ...params }, { signal, emit }) => {
       const endMs = performance.now() + timeout_ms;
       let fewest: ShareCopyCounts | null = null;
@@ -42,6 +42,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       if (!fewest) throw notSharedHere(fileRefOf(params));
       return fewest;
     },
+
     relocate: async ({ path, ...params }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const { group_id, file_name } = params;
@@ -49,6 +50,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const [inFolder] = folders.files.named(file).map(versionOf);
       return { group_id, file_name, path: await maintenance.relocate({ file, path, inFolder, signal, onProgress }) };
     },
+
     scrub: async (params, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const { pieces, damaged } = await scrubber.scrubNow(fileRefOf(params), { signal, onProgress });

@@ -36,7 +36,6 @@ function remember(settings: SettingsTable, { up, down }: LimitChange): void {
   settings.set('limits', { up: up ?? before?.up ?? null, down: down ?? before?.down ?? null });
 }
 
-/** Returns the control handlers for downloads and rate limits. */
 export function transferHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { dataPlane, settings } = context;
   return {
@@ -44,6 +43,7 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       const ports = await downloadPortsOf(context, params, signal);
       // The command itself warns about a copy in the group's own folder.
       const warnAbout = await publicationWarner(context, { ...params, emit }, (groupId) => groupId === params.group_id);
+
       let hasBegun = false;
       const onProgress = (row: DownloadRow): void => {
         if (!hasBegun) warnAbout(row.destination);
@@ -53,6 +53,7 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       const result = await downloadSingle(params, { ...ports, onProgress });
       return { ...result, warning: joinWarnings(warnAbout(result.destination), result.warning) };
     },
+
     show_downloads: () => ({ downloads: dataPlane.list() }),
     show_pieces: (params) => dataPlane.pieces(fileRefOf(params)),
     pause_download: async (params) => {

@@ -29,6 +29,7 @@ export function treeHandlers(
     list_tree: async (params, { signal }) => ({
       entries: (await listTree(context.client, params, callOptions(params, signal))).map(({ hash, ...entry }) => entry),
     }),
+
     download_subdirectory: async (request, { signal, emit }) => {
       const { group_id: groupId, path } = request;
       const query = { group_id: groupId, paths: [path], descendants: true };
@@ -40,6 +41,7 @@ export function treeHandlers(
         },
       );
       if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
+
       const isOwnPlace = (group: string, place: string): boolean => group === groupId && place === path;
       const warnAbout = await publicationWarner(context, { ...request, emit }, isOwnPlace);
       const ports = {

@@ -14,7 +14,6 @@ import { ENTRIES_MAX, syncedFiles, type WalkRules } from '../../folder/service/p
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
-/** Returns the read-only control handlers that predict what a directory's first sync would do. */
 export function firstSyncHandlers({
   client,
   folders,

@@ -12,7 +12,6 @@ import type { ControlContext } from '../base/context.ts';
 const SETTLE_MS_MAX = 15_000;
 const RECHECK_MS = 200;
 
-/** Returns the control handlers that switch the mass-change guard, and confirm or undo what it holds. */
 export function guardHandlers({
   folders,
   modes,

@@ -155,13 +155,16 @@ export function resolveRuleChange(
   add: readonly string[],
   remove: readonly string[],
 ): RuleChange {
+  // Adding a rule also removes the negation that may have overridden it.
   const negations = add.map((pattern) => `!${pattern}`).filter(({ length }) => length <= IGNORE_RULE_LENGTH_MAX);
   const change: RuleChange = { add: [...add], remove: negations };
+
   for (const pattern of remove) {
     const sources = rules.filter((rule) => rule.pattern === pattern).map((rule) => rule.source);
     const shown = `"${printable(pattern)}"`;
     if (sources.includes('fixed'))
       throw new MtError('INVALID_ARGUMENT', `${shown} is a fixed rule and cannot be removed`);
+
     const isInherited =
       sources.includes('default') || sources.includes('gitignore') || (source === 'local' && sources.includes('group'));
     if (sources.includes(source)) change.remove.push(pattern);

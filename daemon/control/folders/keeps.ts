@@ -15,7 +15,6 @@ type Methods = 'keep' | 'show_kept';
  */
 const MOVE_MS_MAX = 3_000;
 
-/** Returns the control handlers for receive-only folders (`mt keep`). */
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     keep: async ({ group_id, path, room, copies, versions, undo_days, yes, ...rest }, { signal }) => {
@@ -25,9 +24,11 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         { roomBytes: room, copies, versions, ...(undo_days && { undoDays: undo_days }), isConfirmed: yes },
         callOptions(rest, signal),
       );
+
       const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
       while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);
       await untilAnnounced(folder, signal);
+
       return {
         group_id,
         directory: folder.record.path,
@@ -39,6 +40,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         ...(ended && { ended }),
       };
     },
+
     show_kept: async (_params, { signal }) => {
       const receivers = (await folders.active()).filter(({ record }) => record.mode !== 'send');
       const rows = receivers.map(async (folder) => {

@@ -22,7 +22,6 @@ import { findOuterGitignore } from './outer-gitignore.ts';
 /** A lower limit on the entries scanned for the outer .gitignore warning, since every status repeats that scan. */
 const STATUS_ENTRIES_MAX = 20_000;
 
-/** Returns the control handlers that predict the effect of a first sync, an ignore rule or an archive limit. */
 export function previewHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof previewApi> {
   const { client, folders, modes } = context;
   const recordsOf = async (groupId: string) =>

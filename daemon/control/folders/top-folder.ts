@@ -24,7 +24,6 @@ import { listedStatus } from './folders.ts';
 
 type TopFolderHandlers = Pick<Handlers<ControlApi>, keyof typeof topFolderApi>;
 
-/** Returns the control handlers of `mt top_folder`, and for the status of the server's store. */
 export function topFolderHandlers({ client, folders, top }: ControlContext): TopFolderHandlers {
   /** Cached sizes of leftover directories. Nothing writes to a leftover, so it is measured once. */
   const leftoverSizes = new WeakMap<object, Promise<number>>();
@@ -36,10 +35,12 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
     const renamed = top.renames.followed;
     const renaming = state === 'ok' ? top.renames.pending(setting!.path) : [];
     const offered = waiting.flatMap(({ directory }) => directory ?? []);
+    // A name in the top folder is loose unless it belongs to one of these.
     const roots = [...records, ...renaming, ...offered].map(({ path }) => path);
     const left = state === 'ok' ? leftBehind(folders.all, setting!.path).map(({ record }) => record.path) : [];
     const loose = state === 'ok' ? await looseNames(setting!.path, roots) : [];
     const otherSync = state === 'ok' ? otherSyncAt(setting!.path) : null;
+
     return {
       path: setting?.path ?? null,
       ask_above: setting ? setting.askAboveBytes : ASK_ABOVE_DEFAULT,
@@ -66,6 +67,7 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
     const folder = folders.receiver(group_id);
     const error = top.outcome?.waiting.find((row) => row.group_id === group_id)?.error ?? null;
     if (!folder) return { group_id, size: 0, folder: null, error };
+
     const found = await listedStatus(client, folder, signal);
     const { rows, undo } = folder.view;
     const { movingFrom } = folder.record;
@@ -93,6 +95,8 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
       await top.check(callOptions(rest), group_id);
       const folder = hasFolder(group_id) && folders.receiver(group_id);
       if (folder) return { group_id, path: folder.record.path };
+
+      // No folder arrived, so explain why.
       const error = top.outcome?.waiting.find((row) => row.group_id === group_id)?.error;
       if (error) throw MtError.fromWire(error);
       if (top.state !== 'missing') throw new MtError('NO_SUCH_GROUP', `${group_id} does not wait for this computer`);
@@ -105,6 +109,7 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
       const { setting, state, outcome } = top;
       const ids = outcome?.account.groups.map(({ group_id }) => group_id) ?? running;
       const groups = await Promise.all(ids.map((id) => storedGroup(id, signal)));
+
       const leftovers = (outcome?.leftovers ?? [])
         .filter(({ path }) => existsSync(path))
         .map(async (leftover) => {

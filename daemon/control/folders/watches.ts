@@ -7,7 +7,6 @@ import { currentStatus } from './folders.ts';
 
 type Methods = 'watch' | 'unwatch' | 'list_watches';
 
-/** Returns the control handlers for send-only folders (`mt watch`). */
 export function watchHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     watch: async ({ path, group_id, subdirectories: isDeep = null, ...rest }, { signal }) => {
@@ -18,6 +17,7 @@ export function watchHandlers({ client, folders, modes }: ControlContext): Pick<
       path,
       group_ids: (await modes.unwatch(path, group_id)).map(({ record }) => record.groupId),
     }),
+
     list_watches: async (_params, { signal }) => {
       const senders = (await folders.active()).filter(({ record }) => record.mode !== 'receive');
       const rows = senders.map(async (folder) => {

@@ -41,12 +41,14 @@ export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: Cal
   const first = await read(null);
   const isHidden = await hiddenTest(deps, link, wait);
   const engine = link.isFixed ? folders?.receiver(group_id)?.engine : undefined;
+
   const hidden = new NamedPaths();
   const unkept = new NamedPaths();
   const unhosted = new NamedPaths();
   const keeping = engine?.keepForLink(link_id, LINK_KEPT_BYTES_MAX);
   let files = 0;
   let size = 0;
+
   for (let page = first; ; page = await read(page.next)) {
     const wanting = link.isFixed ? page.files.filter(({ held }) => held !== 'kept') : [];
     const kept = await keeping?.keep(wanting.map(({ hash }) => hexOf(hash)));
@@ -61,6 +63,7 @@ export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: Cal
     }
     if (page.next === null) break;
   }
+
   const disclosure: Disclosure = {
     files,
     size,
@@ -98,11 +101,13 @@ export async function finishLinkChecks(
     }
     return { ...link, gone_files: Math.max(goneCount, link.gone_files ?? 0) };
   };
+
   const checked: LinkRow[] = [];
   for (const link of links) {
     try {
       checked.push(link.partly_checked ? await finish(link) : link);
     } catch (error) {
+      // A link that has ended meanwhile is left out.
       if (!isMtError(error, 'NO_SUCH_LINK')) throw error;
     }
   }

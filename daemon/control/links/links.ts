@@ -31,6 +31,7 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
       const engines = folders?.of(group_id).map(({ engine }) => engine) ?? [];
       const unpublished = await publishChangesAt(engines, path, signal);
       if (signal.aborted) throw new MtError('CANCELLED', 'No link was made');
+
       const secret = generateLinkSecret();
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
       const request = { ...terms, ...derived };
@@ -46,6 +47,7 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
         reach: urlReachability(gateway_url),
       };
       if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
+
       try {
         const link = { group_id, link_id, path, isFixed: mode === 'fixed' };
         const { disclosure, version } = await inspectLink(deps, link, callOptions({ timeout_ms }, signal));
@@ -58,6 +60,7 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
         throw error;
       }
     },
+
     list_links: async ({ group_id, check, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const listed = await listLinks(client, { group_id, check: check && true }, wait);
@@ -65,9 +68,11 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
         ? { ...listed, links: await finishLinkChecks(client, group_id, listed.links, wait) }
         : listed;
     },
+
     list_ignored_uploads: async ({ group_id, ...rest }, { signal }) => ({
       uploads: await ignoredUploadsOf(deps, group_id, callOptions(rest, signal)),
     }),
+
     preview_link: async ({ group_id, link_id, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
       const row = (await listLinks(client, { group_id }, wait)).links.find((link) => link.link_id === link_id);
@@ -84,6 +89,7 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
       );
       return { entry: entry?.id ?? null, is_directory: entry?.is_directory ?? false, ...disclosure };
     },
+
     revoke_link: async ({ timeout_ms, ...link }) => {
       await client.command('revoke_link', link, callOptions({ timeout_ms }));
       folders?.receiver(link.group_id)?.engine.onLinkEnded();

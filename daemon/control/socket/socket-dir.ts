@@ -26,6 +26,7 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
       makePrivateDirectory(requested);
       return null;
     }
+
     await mkdir(requested, { recursive: true, mode: 0o700 });
     await using held = await DirectoryHandle.open(requested);
     const directory = held.path;
@@ -36,6 +37,8 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
       await chmod(held.root, 0o700);
       return `${directory} was open to others, and is private now: it holds the control socket`;
     }
+
+    // The directory stays open to others, so something else must protect the socket.
     if (hasPrivateAncestor(directory)) return null;
     if ((mode & STICKY) !== 0 && uid === 0) {
       return `others can enter ${directory}: the socket itself is private, a directory of its own would be better`;

@@ -20,6 +20,7 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
 export function describeDaemon(metrics: Metrics, context: ControlContext): void {
   const { gauge, gaugeBy } = metrics;
   const { client, session, outbox, uploads, dataPlane } = context;
+
   gauge('mt_peer_tracker_connected', '1 while the daemon has a link to a tracker', () =>
     Number(client.tracker !== null),
   );
@@ -30,6 +31,7 @@ export function describeDaemon(metrics: Metrics, context: ControlContext): void 
     for (const { state } of dataPlane.list()) counts[state] += 1;
     return counts;
   });
+
   gauge('mt_peer_sources', 'Peers that pieces come from now, over all downloads', () =>
     sum(dataPlane.list().map(({ peers }) => peers)),
   );
@@ -44,6 +46,7 @@ export function describeDaemon(metrics: Metrics, context: ControlContext): void 
   gaugeBy('direction', 'mt_peer_limit_bytes_per_second', 'Transfer limits; 0: none', () => ({
     ...dataPlane.limits({ up: null, down: null }),
   }));
+
   describeShares(metrics, context);
   describeKeeps(metrics, context);
   gaugeBy(

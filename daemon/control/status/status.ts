@@ -37,6 +37,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const overview = await onlyHere.read(session.userId, counts.shared, tracker && { timeoutMs, signal });
       const downloads = { downloading: 0, complete: 0, failed: 0, paused: 0 };
       for (const { state } of dataPlane.list()) downloads[state] += 1;
+
       return {
         version: about.version,
         pid: process.pid,
@@ -72,6 +73,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         bytes_downloaded: rates.bytesDownloaded,
       };
     },
+
     tracker_status: async ({ timeout_ms = COMMAND_MS_DEFAULT }, { signal }) => {
       const timeoutMs = Math.min(timeout_ms, TRACKERS_MS_MAX);
       return client.read('tracker_status', {}, { timeoutMs, signal }).catch((error: unknown) => {
@@ -79,15 +81,18 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         throw error;
       });
     },
+
     check_decoder: async () => {
       const program = findHeicDecoder();
       const reason = program && (await whyUnconfined(program));
       return { unconfined: program && reason ? { program, reason, has_remedy: MAY_CONFINE } : null };
     },
+
     check_hashing: async () => {
       const found = multiBufferOrReason();
       return { fallback_reason: typeof found === 'string' ? found : null };
     },
+
     check_clocks: async (params, { signal }) => {
       // connects first, so that the handshake is not measured
       await client.read('read_clocks', {}, callOptions(params, signal));
@@ -103,9 +108,11 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         ],
       };
     },
+
     gateway_address: async ({ timeout_ms = TRACKERS_MS_MAX }, { signal }) => ({
       url: await gatewayUrlOf(context, { timeoutMs: Math.min(timeout_ms, TRACKERS_MS_MAX), signal }),
     }),
+
     check_port: async (params, { signal }) => {
       const [{ address, ...found }, tunnel] = await Promise.all([
         about.portCheck.probe(callOptions(params, signal)),

@@ -36,7 +36,6 @@ export interface LocalHolders {
 }
 type EntryState = Pick<EntryRow, 'state' | 'note' | 'cause' | 'args' | 'local_path'>;
 
-/** Returns the state that the file manager shows for an entry: whether it is here, and whether it syncs. */
 export function entryStateOf(stores: LocalHolders, groupId: string, entry: ListedEntry): EntryState {
   const folder = stores.folders.receiver(groupId);
   const row = folder?.view.rows.get(entry.path);

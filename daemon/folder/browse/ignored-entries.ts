@@ -32,6 +32,7 @@ export async function ignoredPageOf(
   const key = JSON.stringify([view.rows.changeCount, view.fullScanCount, query]);
   const cached = cache.get(key);
   if (cached) return cached;
+
   // A row that is being reconciled may return to `ignored` without counting as a change.
   const isStable = !view.rows.has('dirty');
   const selector = new PageSelector<Row>(query);
@@ -43,6 +44,7 @@ export async function ignoredPageOf(
     selector.add(sortKeyOf(entry, query.order), row);
     count++;
   }
+
   const { items, hasMore } = selector.page();
   const page = { rows: items, otherCount: count - items.length, hasMore };
   if (isStable) cache.set(key, page);

@@ -22,7 +22,6 @@ const TRACKER_MS_MAX = 2_000;
 type Page = Result<ControlApi, 'list_entries'>;
 type Range = Result<TrackerApi, 'browse'>;
 
-/** Returns one page of a directory or search, merging the trackers' entries with the local folder's. */
 export async function listEntries(
   parts: LocalHolders & { readonly client: TrackerClient },
   groupId: string,

@@ -11,7 +11,6 @@ const GROUPS_AT_ONCE = 8;
 
 type Range = Result<TrackerApi, 'browse'>;
 
-/** Searches the paths of several groups, and returns the first page of all matches with their total. */
 export async function searchGroups(
   browse: (params: Omit<Params<TrackerApi, 'browse'>, 'session'>) => Promise<Range>,
   groupIds: readonly string[],

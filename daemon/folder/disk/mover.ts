@@ -28,7 +28,6 @@ export interface MoverDeps {
   readonly signal: AbortSignal;
 }
 
-/** Moves files between two folder roots, also across file systems. It overwrites nothing, and is crash-safe. */
 export class Mover {
   /** The source's directories that have a counterpart now, parents first. */
   readonly directories: string[] = [];

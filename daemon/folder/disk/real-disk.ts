@@ -100,7 +100,6 @@ interface Handles {
   readonly newModes: Map<string, number | null>;
 }
 
-/** Implements the engine's `Disk` with system calls that never follow a symlink below the root. */
 export class RealDisk implements Disk {
   /** Whether only this computer writes to the root's volume, so that the kernel reports every change. */
   #isLocal = false;
@@ -499,6 +498,7 @@ export class RealDisk implements Disk {
         fs.closeSync(fd);
       }
     }, FSYNCS_AT_ONCE);
+
     const outcomes = await Promise.allSettled(paths.map((entry) => queue.push(entry)));
     this.release();
     for (const outcome of outcomes) {
@@ -546,11 +546,13 @@ export class RealDisk implements Disk {
     } catch {
       // `open` reports the cause.
     }
+
     const stats = fd === null ? null : fs.fstatSync(fd, { bigint: true });
     if (fd === null || stats?.ino !== root!.inode || stats.dev !== root!.device) {
       if (fd !== null) fs.closeSync(fd);
       throw new RootChanged('the root has changed');
     }
+
     const at = pathThroughFd(fd, root!.path);
     this.#handles = {
       fd,
@@ -617,7 +619,7 @@ export class RealDisk implements Disk {
    * A bundle is not copied, so its files do not get the ACL.
    */
   #inheritAcl(staged: string, path: string, isUpdate: boolean): void {
-    const [here, there] = [staged, path].map((one) => this.#modeOfNewFileIn(parentOf(one))) as [
+    const [here, there] = [staged, path].map((file) => this.#modeOfNewFileIn(parentOf(file))) as [
       number | null,
       number | null,
     ];
@@ -746,6 +748,7 @@ function copyDurably(source: string, target: string): void {
   const before = fs.lstatSync(source, { bigint: true });
   const changedAt = (): bigint | undefined => fs.lstatSync(target, { bigint: true, throwIfNoEntry: false })?.ctimeNs;
   const targetBefore = changedAt();
+
   try {
     fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE);
     ifSupported(() =>
@@ -760,6 +763,7 @@ function copyDurably(source: string, target: string): void {
       }
     }
     syncFileSync(temporary);
+
     const after = fs.lstatSync(source, { bigint: true });
     if (after.ctimeNs !== before.ctimeNs || after.ino !== before.ino || changedAt() !== targetBefore) {
       throw Object.assign(new Error('the file changed while it was copied'), { code: 'EBUSY' });

@@ -75,7 +75,6 @@ export function pathWithin(outer: string, inner: string): string | null {
   return diskPathWithin(outer, inner)?.normalize() ?? null;
 }
 
-/** Reports whether a directory has the folder's marker. */
 export function hasMarker(path: string, { groupId, id }: FolderRecord): boolean {
   return existsSync(joinPath(path, markerPath(groupId, id)));
 }

@@ -21,7 +21,7 @@ export type OnEvent = (path: string, isDeep: boolean) => void;
  * The watched directory. It is stored on each FSWatcher, so that all of them share two listeners. Closures would take
  * 2.6 MiB for 10,000 directories.
  */
-interface Place {
+interface WatchedDirectory {
   readonly folder: Watcher;
   readonly path: string;
   /** The file name in an event about the directory itself. */
@@ -31,7 +31,6 @@ interface Place {
 const allWatchers = new Set<Watcher>();
 let eventsInTurn = 0;
 
-/** Watches one folder for file system events, which only request scans. */
 export class Watcher {
   /** The kernel refused a watch. */
   isAtLimit = false;
@@ -53,8 +52,8 @@ export class Watcher {
     const before = this.#watchers.get(path);
     try {
       const watcher = watch(target, { persistent: false, recursive: HAS_RECURSIVE_WATCH }, Watcher.#onChange);
-      const place: Place = { folder: this, path, ownName: basename(target) };
-      this.#watchers.set(path, Object.assign(watcher.on('error', Watcher.#onError), place));
+      const watched: WatchedDirectory = { folder: this, path, ownName: basename(target) };
+      this.#watchers.set(path, Object.assign(watcher.on('error', Watcher.#onError), watched));
     } catch (error) {
       this.#watchers.delete(path);
       if (errnoOf(error) === 'ENOSPC' || errnoOf(error) === 'EMFILE') this.isAtLimit = true;
@@ -96,7 +95,7 @@ export class Watcher {
     allWatchers.delete(this);
   }
 
-  static readonly #onChange = function (this: Place, type: string, name: string | null): void {
+  static readonly #onChange = function (this: WatchedDirectory, type: string, name: string | null): void {
     const { folder, path, ownName } = this;
     Watcher.#count();
     if (type === 'rename' && name && folder.#created.delete(join(path, name))) return;
@@ -105,7 +104,7 @@ export class Watcher {
     if (name && !isPrivate) folder.#onEvent(join(path, name.replaceAll(sep, '/')), false);
   };
 
-  static readonly #onError = function (this: Place): void {
+  static readonly #onError = function (this: WatchedDirectory): void {
     this.folder.#onEvent(this.path, true);
   };
 

@@ -36,7 +36,6 @@ const PUBLISH_MS_MAX = 10_000;
 /** The pause between two attempts to determine which of several documents a lock file belongs to. */
 const RESOLVE_MS = 1_000;
 
-/** Locks a document in the group for as long as an office program's lock file is beside it. */
 export class OfficeLocks {
   readonly #engine: Engine;
   readonly #client: TrackerClient;
@@ -84,8 +83,10 @@ export class OfficeLocks {
       return document;
     };
     const results = await Promise.all([
-      ...open.map((one) => (one.isAbandoned ? this.#release(one) : this.#hold(one)).catch(orUnchanged(one))),
-      ...closed.map((one) => this.#release(one).then(() => null, orUnchanged(one))),
+      ...open.map((document) =>
+        (document.isAbandoned ? this.#release(document) : this.#hold(document)).catch(orUnchanged(document)),
+      ),
+      ...closed.map((document) => this.#release(document).then(() => null, orUnchanged(document))),
     ]);
     const documents = results.filter((document) => document !== null);
     if (JSON.stringify(documents) === JSON.stringify(before)) return;
@@ -98,7 +99,9 @@ export class OfficeLocks {
     const found = new Map<string, OfficeDocument>();
     for (const { lockFile, stat } of this.#statLockFiles(known)) {
       const stamp = `${stat.inode} ${stat.mtime}`;
-      const before = known.flatMap((one) => (one.lockFile === lockFile && one.stamp === stamp ? one.path : []));
+      const before = known.flatMap((document) =>
+        document.lockFile === lockFile && document.stamp === stamp ? document.path : [],
+      );
       for (const path of new Set([...before, ...this.#resolve(lockFile, stamp)])) {
         const { remote, state } = trees.get(path);
         if (remote?.kind !== 'file' || state === 'ignored' || found.has(path)) continue;

@@ -24,16 +24,21 @@ export async function syncFile(
   const details = withCommand("See the folder's status: ", `mt sync ${engine.record.groupId}`);
   using _ = engine.publishOpenFiles(path);
   await engine.refresh(path);
+
   for (;;) {
     await engine.nextChange(RECHECK_MS, signal);
     if (signal.aborted || engine.signal.aborted) throw new MtError('TIMEOUT', 'it is still being synced', details);
     if (view.failure) throw new MtError('NEEDS_ATTENTION', view.failure.reason, view.failure.advice);
     if (view.trackerError && !isTemporary(view.trackerError)) throw view.trackerError;
+    // The row may be out of date until the engine rests and has read the whole feed.
     if (engine.isBusy || engine.isMoving || !view.isFeedCurrent) continue;
+
     const { state, local, base, remote, problem } = view.rows.get(path);
     if (['synced', 'ignored', 'unselected', 'deferred'].includes(state)) return state === 'synced' && local !== null;
     const isUnedited = local?.kind !== 'unsettled' && local?.content === base?.local.content;
     if (isUnedited && (goal === 'published' || (local && local.content === remote?.content))) return local !== null;
+
+    // A change is pending. Keep waiting, unless it cannot proceed without the user.
     if (engine.record.isPaused) throw new MtError('NEEDS_ATTENTION', 'the folder is paused', details);
     if (state === 'problem' && needsPerson(problem!))
       throw new MtError('NEEDS_ATTENTION', pickReason(problem!), details);

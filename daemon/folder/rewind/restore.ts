@@ -53,7 +53,7 @@ export async function restoreDirectory(trackers: RestoreTrackers, path: string):
   const deleted = await listDeleted(trackers, path);
   if (deleted.length === 0)
     return { restored: [], refusals: [], movedTo: (await trackers.deleted(path, null)).moved_to };
-  const below = deleted.filter((one) => one.path !== path);
+  const below = deleted.filter((item) => item.path !== path);
   return restore(trackers, below.length > 0 ? below : deleted);
 }
 
@@ -73,7 +73,7 @@ export async function restore(trackers: RestoreTrackers, deleted: readonly Delet
     refusals.set(item, refusalOf(reason, item.path));
 
   // Trackers before rules 4 name no entry, and neither do later ones for a file that has outlived the group's history.
-  const byVersion = deleted.filter((one) => one.kind === 'file').filter(({ entry }) => entry === undefined);
+  const byVersion = deleted.filter((item) => item.kind === 'file').filter(({ entry }) => entry === undefined);
   await forEachConcurrently(byVersion, RESTORES_AT_ONCE, async (file) => {
     try {
       await trackers.restoreVersion(file.path, file.version);
@@ -82,7 +82,7 @@ export async function restore(trackers: RestoreTrackers, deleted: readonly Delet
       refusals.set(file, error);
     }
   });
-  return { restored: deleted.filter((one) => !refusals.has(one)), refusals: [...refusals.values()] };
+  return { restored: deleted.filter((item) => !refusals.has(item)), refusals: [...refusals.values()] };
 }
 
 /** Converts the trackers' reason for refusing a restore into an error for the user. */

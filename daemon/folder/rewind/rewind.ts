@@ -56,7 +56,9 @@ export async function rewind(trackers: RewindTrackers, request: RewindRequest): 
   const { unavailable, skipped } = leftBy(plan);
   const undone = new Set(plan.differences.map(keyOf));
   for (const { difference } of plan.reverts) undone.delete(keyOf(difference));
-  for await (const { item, reason } of sendReverts(trackers, plan.reverts, (one) => revertOf(one, by_entry === true))) {
+  for await (const { item, reason } of sendReverts(trackers, plan.reverts, (planned) =>
+    revertOf(planned, by_entry === true),
+  )) {
     const { path, now, before } = item.difference;
     if (reason !== 'stale' && reason !== 'unavailable') throw refusedBy(reason, path, current);
     undone.add(keyOf(item.difference));

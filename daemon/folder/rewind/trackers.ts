@@ -4,7 +4,6 @@ import type { CallSettings, TrackerClient } from '../../network/trackers/client.
 import type { RestoreTrackers } from './restore.ts';
 import type { RewindTrackers } from './rewind.ts';
 
-/** Returns the tracker calls that a rewind and a restore need, bound to one group. */
 export function trackersOfGroup(
   client: TrackerClient,
   group_id: string,

@@ -120,7 +120,6 @@ export interface RuleMatch {
 /** What decides whether a path is ignored. */
 export type Rules = Pick<IgnoreRules, 'rules' | 'usesGitignore' | 'ignoredBy'>;
 
-/** Matches paths against a folder's fixed, default, .gitignore, group and local ignore rules. */
 export class IgnoreRules {
   readonly rules: readonly IgnoreRule[];
   /** The group's setting, or the one that was kept over a restore. */
@@ -149,6 +148,7 @@ export class IgnoreRules {
     const hidden = hiddenOf(sources);
     const custom = [...group, ...sources.local];
     const leftovers = sources.mode === 'receive' ? [] : LEFTOVERS;
+
     this.#sources = sources;
     const { kept = [] } = sources;
     this.usesGitignore = [sources.group, ...kept].some((list) => list.includes(GITIGNORE_DIRECTIVE));
@@ -161,6 +161,7 @@ export class IgnoreRules {
     this.#pathRules = this.rules.flatMap(({ pattern: rule, source }) =>
       (source === 'local' || source === 'group') && isPathRule(rule) ? { source, rule } : [],
     );
+
     this.#mayMatchDefault = new RegExp([...junk, ...hidden].map(expressionOf).join('|') || '(?!)');
     this.#junk = defaultsMatcher(junk, custom);
     this.#leftovers = defaultsMatcher(leftovers, custom);

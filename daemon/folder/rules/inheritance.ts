@@ -34,7 +34,7 @@ export interface InheritanceSource extends Inheritance {
   readonly state: 'active' | 'ended' | 'removed';
 }
 
-type Place = Pick<InheritanceSource, 'path' | 'inode'>;
+type FolderLocation = Pick<InheritanceSource, 'path' | 'inode'>;
 type GroupRules = Pick<GroupSettings, 'team' | 'rules'>;
 
 /**
@@ -42,8 +42,8 @@ type GroupRules = Pick<GroupSettings, 'team' | 'rules'>;
  * before 0.5.0 has set them. Then only one folder's `!` rules count, and an inactive folder elsewhere counts only if
  * none is active: it may have a rule that the user has removed since. Its `!` rules never count.
  */
-export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): Inheritance {
-  const isHere = ({ path, inode }: Place): boolean => path === place.path || inode === place.inode;
+export function inheritanceAt(location: FolderLocation, all: readonly InheritanceSource[]): Inheritance {
+  const isHere = ({ path, inode }: FolderLocation): boolean => path === location.path || inode === location.inode;
   const hasActive = all.some(({ state }) => state === 'active');
   const sources = [...all.filter(isHere), ...all.filter((source) => !isHere(source))];
   const [first = [], ...others] = sources

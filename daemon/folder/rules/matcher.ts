@@ -9,7 +9,6 @@ const CACHED_PATHS_MAX = 1_000;
 /** The pattern that ignores the path. false: a `!` pattern includes it. null: no pattern matches. */
 export type MatchResult = string | false | null;
 
-/** Matches one list of .gitignore patterns against a path itself, leaving its ancestors to the caller. */
 export class Matcher {
   readonly #patterns: readonly string[];
   readonly #ignoresCase: boolean;

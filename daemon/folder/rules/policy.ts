@@ -33,7 +33,6 @@ export function rulesOf(
   return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, kept, nested, data, isDeep, isStore });
 }
 
-/** Builds the reconciler's policy from a folder's settings, its group's settings, its quota and the locks. */
 export function policyOf(
   settings: FolderSettings,
   group: GroupSettings,
@@ -47,11 +46,13 @@ export function policyOf(
   const isManager = group.owner === userId || group.admin === true;
   const lockedBy = ({ id }: Remote): string | null => (holderOf(id) === userId ? null : (holderOf(id) ?? null));
   const isFree = (remote: Remote): boolean => !isReader && lockedBy(remote) === null;
+
   // A .gitignore is needed wherever a part of its directory is.
   const selects = (path: string): boolean =>
     rules.usesGitignore && leafName(path) === GITIGNORE
       ? path === GITIGNORE || isSelected(parentOf(path), selection)
       : isSelected(path, selection);
+  // It is also needed while a deselected entry in its directory stays on this computer.
   const coversLocalEntry = ({ path }: Row): boolean => {
     if (mode !== 'two-way' || !rules.usesGitignore || leafName(path) !== GITIGNORE) return false;
     for (const row of below(parentOf(path))) if (row.path !== path && staysUnselected(row)) return true;
@@ -59,6 +60,7 @@ export function policyOf(
   };
   const isWanted = (row: Row): boolean =>
     row.marks.deselected === 'stays' || selects(row.path) || coversLocalEntry(row);
+
   return {
     mode,
     ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),

@@ -97,7 +97,7 @@ export class FolderScrub implements ScrubSource {
       for (let page: Row[] = [], after = ''; !folder.signal.aborted; after = page.at(-1)!.path) {
         page = trees.after(after, PAGE_ROWS);
         if (page.length === 0) break;
-        for (const row of page.filter((one) => isIntact(one) || one.marks.corrupt)) {
+        for (const row of page.filter((stored) => isIntact(stored) || stored.marks.corrupt)) {
           const key = keyOf({ folder, row });
           shares.push({
             group_id: folder.record.groupId,
@@ -140,7 +140,9 @@ export class FolderScrub implements ScrubSource {
     const { all } = this.#deps.folders;
     const nowMs = performance.now();
     if (this.#polled?.all === all && nowMs < this.#polled.untilMs) {
-      this.#polled.frequent = this.#polled.frequent.filter((one) => !one.engine.isDormant || this.#asked.has(one));
+      this.#polled.frequent = this.#polled.frequent.filter(
+        (polled) => !polled.engine.isDormant || this.#asked.has(polled),
+      );
     } else this.#polled = { all, frequent: all, untilMs: nowMs + DORMANT_POLL_MS };
     return this.#polled.frequent;
   }
@@ -160,18 +162,22 @@ export class FolderScrub implements ScrubSource {
     const { rows: trees } = folder.view;
     const isReady = (): boolean => !folder.signal.aborted && !folder.view.failure && !folder.engine.isMoving;
     if (!isReady() || folder.view.fullScanCount === 0) return;
+
     const store = (scrub: ScrubCursor): Promise<unknown> => folder.engine.store({ scrub });
     const stored = folder.view.progress.scrub;
     // Every file was hashed when it entered the folder, so the first interval starts now.
     if (!stored) return void (await store({ beganAtMs: Date.now(), previousAtMs: 0, after: null }));
+
     const isAsked = this.#asked.delete(folder);
     const last = { scrubbedAtMs: stored.beganAtMs, scrubNext: 0 };
     const isBegun = stored.after !== null && !isAsked;
     if (!isBegun && !isDue(last, isAsked, settings, Date.now())) return;
+
     const cursor = isBegun ? { ...stored } : nextPass(stored);
     let storedAtMs = performance.now();
     for (let page = trees.after(cursor.after!, PAGE_ROWS); page.length > 0; ) {
       for (const { path } of page) {
+        // A scrub that the user requests meanwhile starts from the beginning.
         if (!isReady() || this.#asked.has(folder)) return;
         const row = trees.get(path);
         if (isIntact(row)) yield this.#dueFile({ folder, row });
@@ -183,6 +189,7 @@ export class FolderScrub implements ScrubSource {
       await folder.view.clock.pause();
       page = trees.after(cursor.after!, PAGE_ROWS);
     }
+
     await store({ beganAtMs: cursor.beganAtMs, previousAtMs: cursor.beganAtMs, after: null });
   }
 

@@ -22,6 +22,7 @@ export async function scrubFile(checker: PieceChecker, file: FolderFile, call: S
   const manifest = share && decodeManifest(share.manifest);
   const opened =
     manifest && (await PieceFile.openShare(share.path, { ...share, manifest }, share, { followsSymlinks: false }));
+
   let damaged = 0;
   try {
     const matches = opened && checker.startPass(hashSourceOf(opened), manifest, call.pace);
@@ -34,8 +35,10 @@ export async function scrubFile(checker: PieceChecker, file: FolderFile, call: S
     await opened?.close();
   }
   if (opened && damaged === 0) return { pieces: manifest.pieceCount, damaged };
+
   const actual = opened && row.local!.kind === 'file' ? await actualManifest(folder, row) : null;
   if (opened && (await folder.engine.markCorrupt(row, actual))) return { pieces: manifest.pieceCount, damaged };
+  // The user has changed the file, so it is scanned like any edit.
   await folder.engine.refresh(row.path);
   return null;
 }

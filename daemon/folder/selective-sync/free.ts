@@ -37,7 +37,6 @@ function keptRow(path: string, reason: Reason): FreeResult['kept'][number] {
   return { path, reason: reason.message, ...pickCause(reason) };
 }
 
-/** Follows one `mt free`, and reports which files the engine has evicted. It deletes nothing itself. */
 export class FreeOperation {
   readonly #engine: Engine;
   readonly #paths: readonly string[];
@@ -79,6 +78,7 @@ export class FreeOperation {
       const reason = this.#whyKept(row);
       if (reason !== null) kept.push(keptRow(row.path, reason));
     }
+
     for (const [path, { size, content }] of this.#before) {
       const { local, remote } = view.rows.get(path);
       if (local) continue;
@@ -89,6 +89,7 @@ export class FreeOperation {
       gone.push(remote);
       freed += size;
     }
+
     const more = kept.length - KEPT_LISTED_MAX;
     const single_copy = await this.#withOneCopy(gone, client);
     return {

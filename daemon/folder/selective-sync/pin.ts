@@ -27,10 +27,12 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
   const { groupId } = engine.record;
   const advice = withCommand("It arrives by itself when it can. See the folder's status: ", `mt sync ${groupId}`);
   const stall = new Stall(waiting);
+
   for (;;) {
     await nextCheck(engine, waiting);
     const dropped = paths.find((path) => path !== '' && !isSelected(path, engine.record.selection));
     if (dropped) throw new MtError('CANCELLED', `${dropped} is no longer being fetched`);
+
     const lacking = lackingRow(engine, paths);
     if (engine.record.isPaused) {
       if (totalsAt(engine, paths).missing === 0) return;
@@ -38,6 +40,7 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
       throw new MtError('NEEDS_ATTENTION', `The folder is paused, so ${paths[0] || groupId} waits`, resume);
     }
     if (lacking === null) return;
+
     const { path, state, problem } = lacking;
     // A round that is under way may still try the row again.
     const isBlocked = problem ? needsPerson(problem) : state === 'deferred' && !engine.isPlanning;
@@ -46,6 +49,8 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
       const why = problem ?? { message: "There is no room for it within the folder's quota" };
       throw new MtError('NEEDS_ATTENTION', prefixReason(`${path}: `, why), advice);
     }
+
+    // A source or a tracker may come back, so only a lasting problem ends the wait.
     if (!stall.hasLasted(problem !== null || trackerError !== null)) continue;
     if (trackerError) throw new MtError(trackerError.code, trackerError.reason, advice);
     throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', prefixReason(`${path}: `, problem!), advice);

@@ -47,12 +47,14 @@ export async function compareFiles(
   const { entries, hasPurges } = await readEntries(request);
   const past = await readPast(request);
   const comparer = new FirstSyncPredictor(entries, past ?? new GroupHistory(), group.reader === true);
+
   const deadline = startDeadline();
   const signal = AbortSignal.any([deadline, ...(wait.signal ? [wait.signal] : [])]);
   const verdicts: FileVerdict[] = [];
   let isExact = past !== null || entries.size === 0;
   let yieldedAtMs = performance.now();
   let reportedAtMs = yieldedAtMs;
+
   // Small files first, so that one video does not use up the time. Among those, the ones that may reveal a renamed
   // directory.
   const rankOf = ({ path, size }: FoundFile): number =>
@@ -63,6 +65,7 @@ export async function compareFiles(
     const verdict = comparer.predict(found, hash);
     verdicts.push(verdict);
     if (needsHash && hash === null && verdict.kind !== 'unchecked') isExact = false;
+
     if (performance.now() - yieldedAtMs < TURN_MS) continue;
     await setImmediate();
     wait.signal?.throwIfAborted();
@@ -101,6 +104,7 @@ async function readEntries({
   const paths = new Set(files.map(({ path }) => path));
   const sizes = new Set(files.map(({ size }) => size));
   const editsAll = group.everyone_edits || group.owner === userId || group.admin === true;
+
   const entries = new Map<string, GroupEntry>();
   let hasPurges = false;
   for await (const page of pagesOf((after) => client.read('changes', { group_id: groupId, since: 0, after }, wait))) {
@@ -108,6 +112,7 @@ async function readEntries({
     for (const { path, kind, size, hash, publisher, locked_by = userId } of page.changes) {
       // A path that changes between two pages comes again.
       entries.delete(path);
+      // An entry at another path matters only if it may have the same content.
       if (kind === 'removed' || !(kind === 'bundle' || paths.has(path) || sizes.has(size))) continue;
       const mayEdit = kind === 'directory' || (locked_by === userId && (editsAll || publisher === userId));
       entries.set(path, {

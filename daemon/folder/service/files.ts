@@ -21,7 +21,6 @@ export interface FolderFile {
   readonly row: Row;
 }
 
-/** Looks up the files of all folders by group and flat file name, for the commands on single files. */
 export class FolderFiles {
   readonly #folders: RunningFolders;
 
@@ -59,7 +58,7 @@ export class FolderFiles {
     const counts = { shared: 0, outdated: 0 };
     for (const [groupId, folders] of Map.groupBy(this.#all(), ({ record }) => record.groupId)) {
       const trees = folders.map(({ view }) => view.rows);
-      const pathsOf = (which: 'all' | 'outdated') => new Set(trees.flatMap((one) => one.sharedPaths(which)));
+      const pathsOf = (which: 'all' | 'outdated') => new Set(trees.flatMap((tree) => tree.sharedPaths(which)));
       counts.shared += trees.length === 1 ? trees[0]!.sharedCount() : pathsOf('all').size;
       for (const path of pathsOf('outdated')) {
         const [best] = this.named({ groupId, fileName: fileNameOfPath(path) });

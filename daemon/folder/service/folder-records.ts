@@ -15,7 +15,6 @@ interface Row {
   settings: string;
 }
 
-/** The table of folder configurations in the daemon's database. */
 export class FolderRecords {
   readonly #of: Statement<[string | null], Row>;
   readonly #roots: Statement<[string], string>;

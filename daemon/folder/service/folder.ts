@@ -59,7 +59,6 @@ export interface RunningFolders {
   of(groupId: string): Folder[];
 }
 
-/** One running folder: its sync engine, connected to the real disk, the trackers and the clock. */
 export class Folder {
   readonly engine: Engine;
   readonly view: FolderView;
@@ -79,6 +78,7 @@ export class Folder {
       officeLocks.onEvent(path);
     });
     const disk = new RealDisk(() => this.record, watcher, hasher);
+
     this.engine = new Engine(settings, {
       ...deps,
       disk,
@@ -89,12 +89,14 @@ export class Folder {
       newToken: () => randomInt(1, 2 ** 20),
       move: { diskAt: (directory) => new RealDisk(() => directory, watcher, hasher), onMoved },
     });
+
     const officeLocks = new OfficeLocks(this.engine, deps);
     this.engine.onRound = () => officeLocks.check();
     this.view = this.engine.view;
     this.disk = disk;
     this.#watcher = watcher;
     this.thinFiles = new UnderReplicatedFiles(client, groupId, this.signal);
+
     this.#tick = new FolderTicker(() => {
       const { engine, record } = this;
       if (!engine.isBusy) officeLocks.check();

@@ -63,7 +63,6 @@ export interface Unstarted {
   readonly records: readonly FolderRecord[];
 }
 
-/** Starts and stops the logged-in user's folders, and stores their settings. */
 export class Folders implements FolderPort {
   readonly files: FolderFiles;
   readonly contents: ServedContents;
@@ -397,6 +396,7 @@ export class Folders implements FolderPort {
             await this.update(folder, { movingFrom: movingFromAll(folder.record.movingFrom.later ?? []) });
         }),
     });
+
     if (this.#isSuperseded) folder.engine.setSuperseded(true);
     return folder;
   }

@@ -61,7 +61,6 @@ interface KeepChange extends KeepOptions {
 
 type Sharing = Partial<FolderRecord> & Pick<FolderRecord, 'groupId' | 'path' | 'mode'>;
 
-/** Implements the commands that start, change and stop two-way, receive-only and send-only folders. */
 export class Modes {
   readonly #folders: Folders;
   readonly #client: TrackerClient;
@@ -90,6 +89,7 @@ export class Modes {
         await this.#folders.update(folder, change);
         return { folder, isNew: false };
       }
+
       const group = await this.#enterGroup(groupId, wait);
       const arrived = await this.#yieldingTo(groupId, typed);
       const known = arrived ? undefined : this.#folders.receiver(groupId);
@@ -104,6 +104,7 @@ export class Modes {
           ),
         );
       }
+
       const isNew = known?.record.mode !== 'two-way';
       const directory = await requireWritableDirectory(typed);
       const place = () =>
@@ -142,13 +143,17 @@ export class Modes {
       const arrived = await this.#yieldingTo(groupId, directory.path);
       const known = arrived ? undefined : this.#folders.receiver(groupId);
       const before = known ?? this.#at(groupId, directory.path) ?? this.#endedMovedTo(groupId, directory.path);
+
       const fromDays = before?.record.keep.undoDays ?? UNDO_DAYS_MIN;
       const toDays = options.undoDays ?? fromDays;
       if (!isConfirmed) requireNotShorter({ fromDays, toDays });
       const keep = { ...options, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
+
+      // Keeping does not end the publishing of a folder that is synced or watched.
       const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
       const staysKeeper = known?.record.mode === 'receive' && known.record.path === directory.path;
       const mode: Mode = isSending && !staysKeeper ? 'two-way' : 'receive';
+
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
       if (known && movingFrom?.path === known.record.path) await requireNoWriters(known, directory.path);
       const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);
@@ -251,7 +256,7 @@ export class Modes {
     return this.#folders.serialized(async () => {
       // The directory may be gone: then the path is what was typed.
       const paths = [typed.replace(/(.)\/+$/, '$1'), await realpath(typed).catch(() => null)];
-      const meant = this.#folders.all.filter(({ record }) => {
+      const watched = this.#folders.all.filter(({ record }) => {
         return (
           record.isActive &&
           record.mode !== 'receive' &&
@@ -259,19 +264,21 @@ export class Modes {
           (groupId ?? record.groupId) === record.groupId
         );
       });
-      if (meant.length === 0)
+      if (watched.length === 0)
         throw new MtError(
           'NO_SUCH_SHARE',
           `${typed} is not watched`,
           withCommand('List the watched directories with: ', 'mt watch'),
         );
-      for (const folder of meant) {
+
+      // A two-way folder goes on receiving.
+      for (const folder of watched) {
         await this.#folders.update(
           folder,
           folder.record.mode === 'two-way' ? { mode: 'receive' } : { isActive: false },
         );
       }
-      return meant;
+      return watched;
     });
   }
 
@@ -383,12 +390,15 @@ export class Modes {
     const there = this.#at(groupId, path);
     const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
+
+    // A folder that moves here replaces the one that this directory had.
     const replaced = moved && there !== moved ? there : undefined;
     const inherited = replaced?.view.contents.hashes() ?? [];
     const inheritance = await this.inheritanceAt(groupId, group, { path, inode }, wait);
     const isStarting = !folder?.record.isActive || folder !== there;
     if (folder && isStarting) await this.#folders.inherit(folder, inheritance);
     if (replaced) await this.#folders.remove(replaced);
+
     const isArrived = !isStarting && folder.record.isArrived === true;
     const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, isArrived, ...change };
     if (folder) {
@@ -399,6 +409,7 @@ export class Modes {
       if (inherited.length > 0) await folder.engine.declare(inherited);
       return folder;
     }
+
     const countMax = this.#folders.isStore ? STORE_FOLDERS_MAX : FOLDERS_MAX;
     if (this.#folders.all.filter((other) => other.record.isActive).length < countMax) {
       const added = await this.#folders.add(record, group, inheritance);

@@ -8,7 +8,6 @@ import type { FolderRecord } from '../rules/settings.ts';
 
 type GroupParams = Pick<FolderRecord, 'userId' | 'groupId'>;
 
-/** Keeps the ignore state of removed folders until a new folder of the same group inherits it. */
 export class RemovedFolders {
   readonly #settings: SettingsTable;
 

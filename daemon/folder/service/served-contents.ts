@@ -11,7 +11,6 @@ import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder, RunningFolders } from './folder.ts';
 
-/** Exposes the folders' files and archives to the data plane, by content hash and by name. */
 export class ServedContents implements Holder, NamedFolderFiles {
   readonly #folders: RunningFolders;
   readonly #files: FolderFiles;
@@ -40,7 +39,7 @@ export class ServedContents implements Holder, NamedFolderFiles {
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[] {
     const files = this.#files;
     const found = which === 'all' ? files.named(file) : [files.intact(file)];
-    return found.flatMap((one) => (one && withManifest(one.folder, versionOf(one))) ?? []);
+    return found.flatMap((match) => (match && withManifest(match.folder, versionOf(match))) ?? []);
   }
 
   isUnpublished(absolute: string): boolean {

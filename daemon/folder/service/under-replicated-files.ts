@@ -12,7 +12,6 @@ const RESPONSE_MS_MAX = 2_000;
 /** Scrapes are regular, so the pause between two listings is this many times a keeper's. */
 const PAUSE_FACTOR = 20;
 
-/** Counts a group's files that have too few copies, on demand, for the metrics. */
 export class UnderReplicatedFiles {
   readonly #client: TrackerClient;
   readonly #groupId: string;

@@ -74,9 +74,11 @@ export function batchJobs<T extends SubtreeEntry>(
       for (const file of content.files) receiver.write(file, bytes, manifest);
       pending.delete(content);
     };
+
     try {
       const empty = new Uint8Array();
       for (const content of pending) if (content.sizeBytes === 0) deliver(content, empty, hashBytes(empty).manifest);
+
       const items = [...pending];
       const errors = await transfers.fetchBatch({
         groupId,
@@ -86,6 +88,7 @@ export function batchJobs<T extends SubtreeEntry>(
         onFetched: (bytes) => progress.addFetched(bytes),
         onContent: (index, bytes, { manifest }) => deliver(items[index]!, bytes, manifest),
       });
+
       for (const [index, error] of errors) {
         if (error.code !== 'NO_SUCH_FILE' || !receiver.onGone) throw error;
         receiver.onGone(items[index]!.files);

@@ -35,6 +35,8 @@ async function walk(
     if (descendants && kind === 'directory' && !entries.has(path)) directories.push(path);
     entries.set(path, { path, kind, size, executable: executable ?? false, target, hash: hash ?? null });
   };
+
+  // The first response fixes the revision, so that all reads see the same tree.
   let revision: number | null = null;
   for (const path of paths) {
     const found: { revision: number; entry: PathRow | null } = await client.read(
@@ -45,6 +47,7 @@ async function walk(
     revision = found.revision;
     if (found.entry?.path === path) add(found.entry);
   }
+
   while (directories.length > 0) {
     await forEachConcurrently(directories.splice(0), READS_AT_ONCE, async (path) => {
       const read = (from: string | null) => client.read('list_directory', { group_id, path, revision, from }, wait);

@@ -31,7 +31,7 @@ export interface ScanOptions {
   stopsAt?(entry: Found): boolean | Promise<boolean>;
 }
 
-type Place = Pick<Found, 'path' | 'diskPath'>;
+type EntryPaths = Pick<Found, 'path' | 'diskPath'>;
 
 interface Scan extends ScanOptions {
   readonly found: Found[];
@@ -77,7 +77,7 @@ export class TreeScanner {
     return alias ? { ...inspected, signature: `bundle ${alias}` } : inspected;
   }
 
-  async #visit(parent: Place, listing: string[], scan: Scan): Promise<void> {
+  async #visit(parent: EntryPaths, listing: string[], scan: Scan): Promise<void> {
     const names = new Set(listing.sort());
     const skipsExtras = scan.skipsExtras && (parent.path === '' || scan.wanted.get(parent.path) === 'directory');
     for (const name of names) {
@@ -97,7 +97,7 @@ export class TreeScanner {
   }
 
   /** Lists a directory. One that the user has added is a change, whether or not it can be read. */
-  #list({ path, diskPath }: Place, { wanted }: Scan): Promise<string[]> {
+  #list({ path, diskPath }: EntryPaths, { wanted }: Scan): Promise<string[]> {
     return readdir(join(this.#root, diskPath)).catch((error: unknown) => {
       if (errnoOf(error) === 'ENOENT' || (errnoOf(error) === 'EACCES' && !wanted.has(path))) return [];
       throw error;
@@ -105,7 +105,7 @@ export class TreeScanner {
   }
 
   /** Returns the path in the group for which a name on the disk stands. */
-  #pathOf(parent: Place, name: string, names: ReadonlySet<string>, scan: Scan): string {
+  #pathOf(parent: EntryPaths, name: string, names: ReadonlySet<string>, scan: Scan): string {
     const literal = joinNames(parent.path, name);
     if (scan.wanted.has(literal)) return literal;
     if (!scan.skipsExtras) return names.has(name.normalize()) ? literal : literal.normalize();
@@ -117,13 +117,13 @@ export class TreeScanner {
     return isSameEntry ? twin : literal;
   }
 
-  async #examine(place: Place, siblings: ReadonlySet<string>, scan: Scan): Promise<Found | null> {
-    const { path, diskPath } = place;
+  async #examine(paths: EntryPaths, siblings: ReadonlySet<string>, scan: Scan): Promise<Found | null> {
+    const { path, diskPath } = paths;
     const absolute = join(this.#root, diskPath);
     const stats = await timeSliced(() => statOrNull(absolute));
     if (!stats) return null;
 
-    const unread: Found = { ...place, ...UNREAD, ignored: null, hasLog: false };
+    const unread: Found = { ...paths, ...UNREAD, ignored: null, hasLog: false };
     const expected = expectedAt(path, scan);
     if (!scan.wanted.has(path) && scan.isExcluded?.(path, stats.isDirectory()))
       return { ...unread, ignored: 'excluded' };

@@ -129,6 +129,7 @@ async function stageLarge(content: Content<SnapshotEntry>, staging: Staging): Pr
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(first.path, bytesDone),
     }));
+
   staging.lock.check();
   // The first file comes last, because it takes the staged content itself.
   for (const file of content.files.toReversed()) {

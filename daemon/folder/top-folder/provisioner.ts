@@ -120,18 +120,21 @@ export class Provisioner {
     });
   }
 
+  /** Gives a group its folder, if it is due one. @returns the group's row if it has to wait. */
   async #consider(group: OwnGroup, isAccepted: boolean): Promise<WaitingGroup | null> {
     const { client, folders, modes } = this.#deps;
     const { isStore } = this.#account;
     const own = folders.of(group.group_id).filter((folder) => !folder.predates(group));
     const receiver = own.find(({ record }) => record.isActive && record.mode !== 'send');
     const folder = receiver ? this.#placeOf(receiver) : own.length > 0 ? 'own' : 'none';
+
     const isMeasured = folder === 'none' && group.team && !isStore && !group.archived;
     const totals =
       isMeasured && (await client.read('directory_totals', { group_id: group.group_id, path: '' }, this.#wait));
     const sizeBytes = totals ? totals.size : 0;
     const directory = isMeasured ? await this.#existingDirectory(group) : null;
     const room = isMeasured ? await availableBytesAt(this.#top.path) : null;
+
     const arrival = decideProvisioning({
       hasDirectory: directory !== null,
       isStore,
@@ -144,12 +147,14 @@ export class Provisioner {
       askAboveBytes: this.#top.askAboveBytes,
       roomBytes: room === null ? null : Math.max(0, room - this.#claimedBytes),
     });
+
     if (arrival === 'leave') return null;
     if (arrival === 'follow') await modes.follow(receiver!, this.#pathInTop(receiver!), this.#wait);
     else if (arrival !== 'place')
       return { ...waitingRow(group, arrival, sizeBytes, null), ...(directory && { directory }) };
     else if (isStore) await this.#store(group, receiver);
     else await this.#sync(group);
+    // The files arrive later, so the next group must not count on this space.
     this.#claimedBytes += sizeBytes;
     return null;
   }
@@ -220,7 +225,7 @@ export class Provisioner {
   #directoriesOf(group: OwnGroup): TaggedDirectory[] {
     this.#tagged ??= taggedDirectories(this.#top.path);
     return this.#tagged
-      .filter((one) => isOf(group, one))
+      .filter((tagged) => isOf(group, tagged))
       .flatMap(({ path }) => {
         const tag = storedTagOf(path);
         return tag && isOf(group, { ...tag, path }) ? { ...tag, path } : [];
@@ -230,10 +235,10 @@ export class Provisioner {
   #leftovers(): ProvisioningResult['leftovers'] {
     const { folders } = this.#deps;
     const running = new Set(folders.all.map(({ record }) => record.path));
-    const isAwaited = (one: TaggedDirectory): boolean =>
-      !folders.receiver(one.group_id) && this.#account.groups.some((group) => isOf(group, one));
+    const isAwaited = (tagged: TaggedDirectory): boolean =>
+      !folders.receiver(tagged.group_id) && this.#account.groups.some((group) => isOf(group, tagged));
     const stopped = folders.records.map(({ groupId, path }) => ({ group_id: groupId, path }));
-    const all = [...stopped, ...taggedDirectories(this.#top.path).filter((one) => !isAwaited(one))];
+    const all = [...stopped, ...taggedDirectories(this.#top.path).filter((tagged) => !isAwaited(tagged))];
     const byPath = new Map(all.map(({ group_id, path }) => [path, { group_id, path }]));
     return [...byPath.values()].filter(({ path }) => !running.has(path) && existsSync(path));
   }

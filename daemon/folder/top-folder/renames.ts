@@ -9,7 +9,6 @@ import type { ProvisionerDeps } from './provisioner.ts';
 
 type Rename = NonNullable<TopFolderStatus['renamed']>[number];
 
-/** Detects folders whose directories the user has renamed in the top folder, and follows them. */
 export class Renames {
   readonly #deps: ProvisionerDeps;
   readonly #latest = new WeakMap<Folder, Rename>();

@@ -129,6 +129,7 @@ export class TopFolder {
           'This computer has no top folder',
           withCommand('Name one: ', 'mt top_folder <directory>'),
         );
+
       // Trackers of an older release refuse this, before anything is created.
       const account = await this.#readAccount(wait);
       await this.followRenames(wait);
@@ -137,6 +138,7 @@ export class TopFolder {
         ...(path === undefined ? before! : await this.#choose(path, account, isMove)),
         askAboveBytes: limit === undefined ? ASK_ABOVE_DEFAULT : limit,
       });
+
       if (isMove && !account.isStore) sources = await startMoves(this.#deps, this.setting!.path, wait);
       await this.#arrive(account, wait, null);
     });
@@ -245,7 +247,7 @@ export class TopFolder {
    */
   #store(setting: TopSetting | null): void {
     const userId = this.#deps.folders.userId!;
-    const others = this.#all().filter((one) => one.userId !== userId);
+    const others = this.#all().filter((stored) => stored.userId !== userId);
     const all = setting === null ? others : [...others, { ...setting, userId }];
     this.#deps.settings.set('top_folders', all);
     this.#outcome = null;

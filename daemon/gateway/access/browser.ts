@@ -10,7 +10,6 @@ import { makePathPort } from '../../transfers/reader/path-port.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { Fetcher, PeerPort } from '../peers/peer-port.ts';
 
-/** An active browser or WebDAV session at the gateway, with its own key and tracker connection. */
 export class Browser {
   readonly userId: string;
   readonly client: TrackerClient;

@@ -61,7 +61,6 @@ function generateNonce(isShort: boolean): string {
   return isShort ? SHORT_MARK + digits.slice(1) : digits;
 }
 
-/** Logs members in at the gateway, and turns their cookies into active sessions. It stores no session. */
 export class Browsers {
   /** The cached password checks of WebDAV clients. */
   readonly passwords = new PasswordCheckCache<Credential>();
@@ -90,6 +89,7 @@ export class Browsers {
     if (!v.is(idSchema, userId) || !v.is(passwordSchema, password)) {
       throw new MtError('BAD_CREDENTIALS', 'The user name or the password is wrong');
     }
+
     const nonce = kind === 'browser' ? generateNonce(isShort) : `webdav ${userId}`;
     const browser = {
       kind,
@@ -99,6 +99,7 @@ export class Browsers {
       ...(isShort && { is_short: isShort }),
     };
     const login = { user_id: userId, password, otp, address: peers.addresses.main, browser };
+
     try {
       const { session } = await (code === undefined
         ? client.command('browser_login', login)

@@ -97,6 +97,7 @@ export class Links {
     });
     const locateFile: TrackerPort['locateFile'] = (file, wait) =>
       client.read('link_locate_file', contentOf(file), wait);
+
     return {
       ...peers.trackers,
       locateFile,
@@ -111,6 +112,7 @@ export class Links {
         return await client.read('link_locate_batch', { pass, items }, wait);
       },
       getManifest: async (file, wait) => (await client.read('link_get_manifest', contentOf(file), wait)).manifest,
+
       callPeer: async (file, { fingerprint, ticket, call }, wait) => {
         const params = {
           ...contentOf(file),
@@ -124,6 +126,8 @@ export class Links {
           ? { ...fromNewPort.answer, from: fromNewPort.local }
           : client.read('link_call_peer', params, wait);
       },
+
+      // A link has no event stream, so the holders are polled.
       watchFile: async (file, onEvent, signal) => {
         let before = '';
         while (await sleep(HOLDERS_MS, true, { signal }).catch(() => false)) {

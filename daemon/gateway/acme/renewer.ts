@@ -49,7 +49,6 @@ export interface Listener extends ListenResult {
   setChallenge(pem: string | null): void;
 }
 
-/** Obtains the gateway's certificate by ACME and renews it, within the CA's rate limits. */
 export class Renewer {
   readonly #args: AcmeArguments;
   readonly #dataDir: string;
@@ -184,26 +183,33 @@ export class Renewer {
       const message = `None is ordered until the gateway may listen on port 443. If this computer passes that port on to ${listener.port}, add --listen 0.0.0.0:${listener.port}`;
       throw new MtError('PERMISSION', message);
     }
+
     const replaces = this.#issued && (await certificateIdOf(this.#issued).catch(() => null));
     const client = await AcmeClient.logIn(this.#args, this.#accountKey(), signal);
     const { key, request } = await makeCertificateRequest(domain);
+
+    // The order is stored as failed until it succeeds, so that a crash cannot hide it from the limit.
     const before = limitsAt(this.#limits, Date.now());
     this.#limits = { ...before, failed_orders: [...before.failed_orders, Date.now()] };
     this.#writeStatus();
+
     const present = async (digest: Uint8Array) =>
       listener.setChallenge(await makeChallengeCertificate(domain, digest, Date.now()));
     const pem = `${this.#heading}${key}${await client.issue({ domain, request, replaces, present })}`;
     const certificate = this.#usable(pem);
     if (!certificate) throw new AcmeError('foreign', `its certificate is not for ${domain} and the gateway's key`);
+
     this.#certificate = certificate;
     listener.setCertificate(certificate);
     const { validFromDate, validToDate } = certificate.parsed;
     this.#log.info({ domain, valid_until: validToDate.toISOString() }, 'a certificate was issued');
+
     // With a clock that is far ahead, every new certificate would be due at once.
     const soonestMs = Date.now() + Math.max(1_000, Math.round((validToDate.getTime() - validFromDate.getTime()) / 3));
     this.#renewAtMs = Math.max(renewalTimeOf(certificate.parsed), soonestMs);
     if (this.#info.renewAtMs <= Date.now()) this.#followed = { count: this.#followed.count + 1, atMs: Date.now() };
     this.#info = { renewAtMs: Infinity, pollAtMs: 0, backoff: new Backoff() };
+
     this.#write(CERTIFICATE_FILES.issued, pem);
     this.#endRequest();
     this.#limits = before;

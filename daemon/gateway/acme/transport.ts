@@ -81,12 +81,14 @@ export function refusalError({ type, detail }: v.InferOutput<typeof problemSchem
 
 async function exchange(method: string, url: string, body: string | null, signal: AbortSignal): Promise<AcmeResponse> {
   if (URL.parse(url)?.protocol !== 'https:') throw new AcmeError('foreign', `${url} is no HTTPS address`);
+
   const headers = {
     'user-agent': `mini-torrent/${packageJson.version}`,
     ...(body !== null && { 'content-type': 'application/jose+json' }),
   };
   const timeout = AbortSignal.timeout(RESPONSE_MS_MAX);
   const sent = request(url, { method, headers, agent: false, signal: AbortSignal.any([signal, timeout]) });
+
   try {
     const [response] = (await once(sent.on('error', () => {}).end(body ?? undefined), 'response')) as [IncomingMessage];
     let text = '';
@@ -94,6 +96,7 @@ async function exchange(method: string, url: string, body: string | null, signal
       text += chunk;
       if (text.length > RESPONSE_BYTES_MAX) throw new AcmeError('foreign', 'an answer is too large');
     }
+
     const header = (name: string) => response.headersDistinct[name]?.[0] ?? null;
     return {
       status: response.statusCode!,

@@ -77,7 +77,7 @@ export class AppAccess {
 
   /** Makes a group path relative to the password's directory. @returns null if the path is outside that directory. */
   pathOf(groupPath: string): string | null {
-    const root = this.roots.find((one) => one === groupPath || isBelow(groupPath, one));
+    const root = this.roots.find((candidate) => candidate === groupPath || isBelow(groupPath, candidate));
     return root === undefined ? null : groupPath.slice(root === '' ? 0 : root.length + 1);
   }
 

@@ -14,7 +14,6 @@ import type { FileContent } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';
 import { etagOfHash, type WriteRequest } from './write-request.ts';
 
-/** Handles WebDAV's PUT. It responds once the file is durable and, unless its name is temporary, published. */
 export async function put(request: WriteRequest): Promise<void> {
   const { exchange } = request;
   requireWholeBody(exchange);
@@ -92,17 +91,18 @@ export async function makeDirectory(request: WriteRequest, path: string): Promis
 /** Publishes a file, or stages it if it has a temporary name. @returns its entity tag. */
 export async function storeFile(
   { app, files }: WriteRequest,
-  place: DavResource,
+  resource: DavResource,
   content: FileContent,
   expect: PathPrecondition,
 ): Promise<string> {
-  const { path } = place;
+  const { path } = resource;
   // A file manager sends an empty file before the content. Under a taken name, each of the two would get a number.
-  const isTaken = (exists(place) || place.similar !== null) && place.entry?.own !== 'empty';
+  const isTaken = (exists(resource) || resource.similar !== null) && resource.entry?.own !== 'empty';
   const isPlaceholder = app.view.add && content.sizeBytes === 0 && isTaken;
-  const directory = requireParent(place);
+  const directory = requireParent(resource);
   const kind = files.kindOf(path) ?? (isPlaceholder ? 'disposable' : null);
   if (kind) return etagOfHash((await files.put({ path, directory, kind }, content)).id);
+
   const { context, view, owner, signal } = app;
   let hash = '';
   await context.spool.accept({
@@ -118,8 +118,9 @@ export async function storeFile(
       return app.publish({ directory, name: leafName(path), expect, mtime_ms: content.mtimeMs }, manifest);
     },
   });
+
   // The staged file is a placeholder, or the group's rules have changed since it was staged.
-  if (place.staged) await files.remove(place.staged);
+  if (resource.staged) await files.remove(resource.staged);
   return etagOfHash(hash);
 }
 

@@ -6,7 +6,6 @@ import { DavRefusal } from './refusals.ts';
 
 const REMEMBERED_MAX = 10_000;
 
-/** Remembers rclone's failed PUTs, to refuse the cleanup DELETE that would remove the last good version. */
 export class FailedPuts {
   /** Hashes of a credential and an address, the oldest first. */
   readonly #keys = new Set<string>();

@@ -49,6 +49,6 @@ export function isSatisfied(
 /** Reports whether an If header names a condition of this kind and, if given, this value. */
 export function hasCondition(lists: readonly IfList[], kind: Condition['kind'], value?: string): boolean {
   return lists.some(({ conditions }) =>
-    conditions.some((one) => one.kind === kind && one.value === (value ?? one.value)),
+    conditions.some((condition) => condition.kind === kind && condition.value === (value ?? condition.value)),
   );
 }

@@ -16,7 +16,6 @@ export interface DavLock {
   readonly is_vacated: number;
 }
 
-/** Persists the tokens of WebDAV locks. A token is valid only while the group's lock lasts. */
 export class LockTable {
   readonly #db: Sqlite;
 

@@ -74,27 +74,33 @@ async function take(request: WriteRequest, first: DavResource, holder: string, t
   const { path } = first;
   // File managers lock a new file before they fill it.
   if (app.view.add && first.entry && first.entry.own !== 'empty') throw addOnlyError();
+
   const isFree = (held: DavLock | undefined) => !held || (held.owner === app.owner && held.is_vacated === 1);
   const before = request.lockOf(first);
-  const group = first.entry?.lock;
+  const groupLock = first.entry?.lock;
   // An automatic lock without a token belongs to a document that is open in a folder. Refuse even if it is this user's,
   // since UNLOCK would release it.
-  if (!isFree(before) || (!before && group?.automatic)) throw lockedError(group?.user_id ?? app.view.user_id, first);
+  if (!isFree(before) || (!before && groupLock?.automatic))
+    throw lockedError(groupLock?.user_id ?? app.view.user_id, first);
+
   if (!exists(first)) {
     // Locking an unmapped URL creates an empty file (RFC 4918 §7.3).
     await requireUsableName(request, first, 'file');
     await storeFile(request, first, emptyContent(), 'nothing');
   }
+  // The lock of a staged file, or of a password that only adds, exists only at this gateway.
   const isInGroup = !app.view.add && (first.entry !== null || !(first.staged || request.files.kindOf(path)));
   if (isInGroup) await app.edit({ op: 'lock', path, life_ms: ttlMs });
-  const place = await request.resourceAt(path);
+
+  const resource = await request.resourceAt(path);
   // The trackers grant a user's lock to each of two requests that overlap.
-  if (!isFree(request.lockOf(place))) throw lockedError(app.view.user_id, place);
-  const since = request.lockableAt(place)?.lock?.since ?? null;
-  if (isInGroup ? place.entry?.lock?.user_id !== app.view.user_id : !exists(place))
+  if (!isFree(request.lockOf(resource))) throw lockedError(app.view.user_id, resource);
+  const since = request.lockableAt(resource)?.lock?.since ?? null;
+  if (isInGroup ? resource.entry?.lock?.user_id !== app.view.user_id : !exists(resource))
     throw new DavRefusal(409, `"${path}" changed while it was being locked`);
+
   const taken = {
-    resource: request.lockKeyOf(place),
+    resource: request.lockKeyOf(resource),
     owner: app.owner,
     token: newToken(),
     holder,

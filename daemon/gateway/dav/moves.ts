@@ -66,11 +66,13 @@ export async function copy(request: WriteRequest): Promise<void> {
   const depth = request.header('depth')?.toLowerCase() ?? 'infinity';
   if (depth !== '0' && depth !== 'infinity') throw new DavRefusal(400, 'Depth must be 0 or infinity');
   if (from.below.size > 0) throw new MtError('FORBIDDEN', 'A temporary directory cannot be copied', 'Copy its files.');
+
   // A symlink may lead into the destination, and the copy must not meet itself.
   const tree = await app.frozenTree();
   const top = from.staged ? stagedNodeOf(from.staged, from.path) : await tree.find(from.entryPath, app.signal);
   await requireUsableName(request, to, top.kind);
   const expect = await admitted(request, from, to);
+
   if (top.kind === 'file') {
     const content = contentOf(from.staged ? files : tree, top, app.signal);
     if (to.entry && to.entry.kind !== 'file') requireAvailable([top]);
@@ -82,12 +84,15 @@ export async function copy(request: WriteRequest): Promise<void> {
     );
     return request.respond(exists(to) ? 204 : 201);
   }
+
   const below = depth === '0' ? [] : await nodesBelow(tree, top, app.signal);
   const copies = below.map((node) => ({ node, path: to.path + node.path.slice(from.path.length) }));
+  // Check the whole tree first, so that a refusal leaves the destination as it was.
   for (const { node, path } of copies) {
     if (!isStaged(request, path, node.kind)) await app.requireNotIgnored(path, node.kind === 'directory');
   }
   requireAvailable(exists(to) ? below : []);
+
   if (exists(to)) await removeResource(request, to, expect);
   for (const { node, path } of [{ node: top, path: to.path }, ...copies]) {
     app.signal.throwIfAborted();
@@ -168,10 +173,12 @@ async function moveStagedDirectory(
     if (!isStaged(request, parentOf(path), 'directory')) await app.requireNotIgnored(parentOf(path), true);
     if (leafName(path) !== '' && !isStaged(request, path, 'file')) await app.requireNotIgnored(path, false);
   }
+
   if (from.entry) await moveEntry(request, from, to, expect);
   else if (exists(to)) await removeResource(request, to, expect);
   for (const { path, staged } of moves) {
     const parent = parentOf(path);
+    // A staged file without a name stands for its directory.
     const isMarker = leafName(path) === '';
     if (!isStaged(request, parent, 'directory')) await ensureDirectory(request, parent);
     else if (isMarker) await makeDirectory(request, parent);
@@ -179,6 +186,7 @@ async function moveStagedDirectory(
       await files.remove(staged);
       continue;
     }
+
     const directory = requireParent(await request.resourceAt(path));
     const kind = files.kindOf(path);
     if (kind) await files.rename(staged, { path, directory, kind });

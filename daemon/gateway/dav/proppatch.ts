@@ -23,32 +23,36 @@ import type { WriteRequest } from './write-request.ts';
  */
 const MICROSOFT = 'urn:schemas-microsoft-com:';
 
-/** Handles WebDAV's PROPPATCH. Only a file's modification time is stored. */
 export async function proppatch(request: WriteRequest): Promise<void> {
   const { exchange, app, files } = request;
   exchange.sendContinue();
   const changes = parseXml(await readBody(exchange.request), 'propertyupdate')?.children ?? [];
   const properties = changes.flatMap((change) => childOf(change, 'prop')?.children ?? []);
   if (properties.length === 0) throw malformedXmlError('propertyupdate');
-  const place = await request.resource();
-  const { entryPath: path, entry, staged } = place;
-  if (!exists(place)) throw notFoundError();
-  await request.requireConditions(place);
-  request.requireUnlocked(place);
-  const checksum = properties.some(isChecksum) ? await checksumAt(app, place) : null;
+
+  const resource = await request.resource();
+  const { entryPath: path, entry, staged } = resource;
+  if (!exists(resource)) throw notFoundError();
+  await request.requireConditions(resource);
+  request.requireUnlocked(resource);
+
+  const checksum = properties.some(isChecksum) ? await checksumAt(app, resource) : null;
   const mayDate = !app.view.add || entry?.kind !== 'file' || entry.own !== undefined;
-  const isAccepted = (one: XmlElement): boolean => {
+  const isAccepted = (property: XmlElement): boolean => {
     // rclone repeats the checksum with a new time, because Nextcloud would forget it.
-    if (isChecksum(one)) return one.children.every(({ text }) => text.trim().toLowerCase() === checksum);
-    return mtimeOf(one) === null ? one.uri === MICROSOFT : mayDate || mtimeOf(one) === entry?.changed_at;
+    if (isChecksum(property)) return property.children.every(({ text }) => text.trim().toLowerCase() === checksum);
+    return mtimeOf(property) === null ? property.uri === MICROSOFT : mayDate || mtimeOf(property) === entry?.changed_at;
   };
-  const refused = properties.filter((one) => !isAccepted(one));
+  const refused = properties.filter((property) => !isAccepted(property));
+
+  // PROPPATCH is all or nothing (RFC 4918 §9.2).
   const mtime_ms = refused.length > 0 ? null : (properties.map(mtimeOf).findLast((ms) => ms !== null) ?? null);
   if (mtime_ms !== null && staged) await files.touch(staged, mtime_ms);
   if (mtime_ms !== null && entry?.kind === 'file' && entry.changed_at !== mtime_ms)
-    await app.edit({ op: 'touch', path, expect: request.expectedAt(place, 'own'), mtime_ms });
-  const statusOf = (one: XmlElement) =>
-    refused.length === 0 ? '200 OK' : refused.includes(one) ? '403 Forbidden' : '424 Failed Dependency';
+    await app.edit({ op: 'touch', path, expect: request.expectedAt(resource, 'own'), mtime_ms });
+
+  const statusOf = (property: XmlElement) =>
+    refused.length === 0 ? '200 OK' : refused.includes(property) ? '403 Forbidden' : '424 Failed Dependency';
   const results = [...Map.groupBy(properties, statusOf)].map(([status, some]) =>
     propstat(some.map(emptyElement).join(''), status),
   );

@@ -2,7 +2,6 @@
 import { MtError } from '../../../codec/errors.ts';
 import { httpStatusOf } from '../http/errors.ts';
 
-/** An error with the exact HTTP status that WebDAV prescribes for it. */
 export class DavRefusal extends MtError {
   readonly status: number;
 

@@ -82,7 +82,7 @@ export class DavRoutes {
       logFailure(this.#context.log, thrown);
       if (!response.headersSent && status === 401) setBasicChallenge(exchange);
       if (!response.headersSent && status === 405)
-        response.setHeader('allow', ALL_METHODS.filter((one) => one !== request.method).join(', '));
+        response.setHeader('allow', ALL_METHODS.filter((allowed) => allowed !== request.method).join(', '));
       sendError(exchange, error, () => sendText(response, status, plainMessageOf(error)));
     }
   }
@@ -145,10 +145,12 @@ export class DavRoutes {
       if (write && !view.may_write) throw new MtError('FORBIDDEN', 'This app password only reads');
       return view;
     };
+
     if (!links.isActive(pass)) await guard.chargeStranger(exchange);
     this.#failedPuts.watch(exchange);
     const view = await open(exchange.signal, TIMEOUTS.trackersMs);
     exchange.markAuthenticated();
+
     await links.use(pass, (access) =>
       whileAllowed(exchange, open, async (signal) => {
         const app = new AppAccess({ context, db: this.#db, secret, view, access, signal });

@@ -55,7 +55,6 @@ export const DAV_UPLOAD_FORMAT = storedFormat<Details>({
   sentTo: ['sentTo', storedFormat({ directory: 'directory', name: 'name', expect: 'expect', mtime_ms: 'mtime_ms' })],
 });
 
-/** One app password's temporary WebDAV files, which stay in the spool and are visible to nobody else. */
 export class StagedFiles {
   readonly #app: AppAccess;
   readonly #staging: Staging;
@@ -82,8 +81,8 @@ export class StagedFiles {
   /** Returns the files staged below a directory. @param key the directory's entry id, or its staging key. */
   below(key: number | string): StagedDescendants {
     const prefix = `${key}/`;
-    const found = this.all().filter((one) => one.key!.startsWith(prefix));
-    return new Map(found.map((one) => [one.key!.slice(prefix.length), one]));
+    const found = this.all().filter((file) => file.key!.startsWith(prefix));
+    return new Map(found.map((file) => [file.key!.slice(prefix.length), file]));
   }
 
   at(directory: number | null, path: string): StagedFile | undefined {
@@ -123,6 +122,7 @@ export class StagedFiles {
       user_id: view.user_id,
       group_id: view.group_id,
     } as const;
+
     const staged = await this.#staging.receive(
       { ...file, path: this.#app.groupPathOf(slot.path) },
       { ...content, signal },

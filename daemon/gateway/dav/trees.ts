@@ -17,36 +17,47 @@ import { isBackupName } from './staged-names.ts';
 export function treeOfApp(app: AppAccess, files: StagedFiles): FileTree {
   const group = app.tree();
   const childAbove = (groupPath: string): string => {
-    const root = app.roots.find((one) => isBelow(one, groupPath));
+    const root = app.roots.find((candidate) => isBelow(candidate, groupPath));
     if (root === undefined) throw notFoundError();
     return join(groupPath, root.split('/')[groupPath === '' ? 0 : groupPath.split('/').length]!);
   };
+
   let aliased: AliasedListing | undefined;
   return {
     async find(groupPath, signal) {
       const path = app.pathOf(groupPath);
       if (path === null) return directoryAt(parentOf(childAbove(groupPath)));
-      const place =
+
+      // Only these cases can involve a staged file or an alias, so the others skip the lookup.
+      const resource =
         path !== '' && (app.view.add || files.kindOf(path) || isBackupName(path))
           ? await findResource(app, files, path)
           : null;
-      if (place?.staged) return stagedNodeOf(place.staged, groupPath);
-      if (place?.below.size) return directoryAt(groupPath);
-      return { ...(await group.find(place?.entryPath ?? path, signal)), path: groupPath };
+      if (resource?.staged) return stagedNodeOf(resource.staged, groupPath);
+      if (resource?.below.size) return directoryAt(groupPath);
+      return { ...(await group.find(resource?.entryPath ?? path, signal)), path: groupPath };
     },
+
     async list(groupPath, cursor, signal) {
       const path = app.pathOf(groupPath);
       if (path === null) return { nodes: [directoryAt(childAbove(groupPath))], next: null };
-      const place = app.view.add || files.all().length > 0 ? await findResource(app, files, path) : null;
-      const id = place?.entry?.id;
-      const staged = childrenAmong([...(place?.below ?? []), ...(id === undefined ? [] : files.below(id))], groupPath);
-      if (place?.below.size && id === undefined) return { nodes: [...staged.values()], next: null };
+
+      const resource = app.view.add || files.all().length > 0 ? await findResource(app, files, path) : null;
+      const id = resource?.entry?.id;
+      const staged = childrenAmong(
+        [...(resource?.below ?? []), ...(id === undefined ? [] : files.below(id))],
+        groupPath,
+      );
+      // The directory exists only in the paths of staged files.
+      if (resource?.below.size && id === undefined) return { nodes: [...staged.values()], next: null };
+
       const { nodes, next } = await group.list(path, cursor, signal);
       aliased ??= new AliasedListing(id === undefined ? [] : app.aliases.listIn(id));
       const published = aliased
         .page(nodes, next === null)
         .filter((node) => !staged.has(leafName(node.path)))
         .map((node) => ({ ...node, path: join(groupPath, leafName(node.path)) }));
+      // A staged file hides the published one of its name, and is listed on the last page.
       return { nodes: [...published, ...(next === null ? staged.values() : [])], next };
     },
     read: (file, ...rest) => (isStagedNode(file) ? files : group).read(file, ...rest),

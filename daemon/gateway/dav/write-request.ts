@@ -16,7 +16,6 @@ import { DavRefusal } from './refusals.ts';
 import { type DavResource, exists, findResource } from './resources.ts';
 import { type StagedFiles, stagedNodeOf } from './staged-files.ts';
 
-/** One WebDAV request that changes something. It resolves paths, and checks preconditions and locks. */
 export class WriteRequest {
   readonly exchange: Exchange;
   readonly app: AppAccess;
@@ -143,7 +142,11 @@ export class WriteRequest {
     for (const list of this.#lists) {
       const named =
         list.address === null ? [resource, destination ?? resource] : [await this.#resourceOrNull(list.address)];
-      if (named.some((one) => isSatisfied(list, { etag: one && etagOf(one), token: one && this.lockOf(one)?.token })))
+      if (
+        named.some((resource) =>
+          isSatisfied(list, { etag: resource && etagOf(resource), token: resource && this.lockOf(resource)?.token }),
+        )
+      )
         return;
     }
     if (this.#lists.length > 0) throw unmet();

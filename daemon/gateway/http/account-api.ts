@@ -59,5 +59,6 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
       }
     },
   };
+
   return Object.fromEntries(METHODS.map((name) => [name, all[name]])) as AccountHandlers;
 }

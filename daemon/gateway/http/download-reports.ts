@@ -25,7 +25,6 @@ const VIEW_MS = 60_000;
 /** Beyond this many, the oldest view is forgotten, and may count again. */
 const VIEWS_MAX = 1_024;
 
-/** Batches a gateway's downloads, and reports them to the trackers periodically for the audit trail. */
 export class DownloadReports {
   readonly #client: Pick<TrackerClient, 'command'>;
   readonly #log: Logger;
@@ -97,7 +96,8 @@ export class DownloadReports {
       this.#loggedCode = code;
       // Requeue the downloads. After an unknown outcome they may be counted twice, which is better than not at all. A
       // malformed report is dropped, since it would block the others.
-      if (!isMtError(error, 'PROTOCOL', 'INVALID_ARGUMENT', 'INVALID_NAME')) for (const one of downloads) this.add(one);
+      if (!isMtError(error, 'PROTOCOL', 'INVALID_ARGUMENT', 'INVALID_NAME'))
+        for (const download of downloads) this.add(download);
     }
   }
 }

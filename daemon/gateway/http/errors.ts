@@ -90,6 +90,7 @@ export function errorForVisitor(thrown: unknown): MtError {
   const { code } = error;
   if (NO_TRACKERS.has(code))
     return new MtError(code, withCause('The servers behind this link do not answer', 'other'), 'Try again later.');
+
   switch (code) {
     case 'NO_SEEDERS':
     case 'INTEGRITY':

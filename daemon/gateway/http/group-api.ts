@@ -13,7 +13,6 @@ import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
 type GroupMethod = 'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'preview_purge';
 
-/** Returns the gateway's handlers for the page's calls on a group's ignore rules, locks, links and purges. */
 export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, GroupMethod> {
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
@@ -25,6 +24,7 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
       }
       return ruleListingOf(await readRules());
     },
+
     explain_ignore: async ({ group_id, path, ...rest }, { signal }) => {
       if (pathProblem(path) !== null) throw new MtError('INVALID_NAME', 'This is not a path in a group');
       const rule = ignoreRulesOf(await readGroupSettings(client, group_id, callOptions(rest, signal))).ignoredBy(
@@ -33,6 +33,7 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
       );
       return { path, ignored: rule !== null, rule };
     },
+
     lock: async ({ timeout_ms, ...terms }) => ({
       ...(await client.command('lock', { ...terms, automatic: false }, callOptions({ timeout_ms }))),
       group_id: terms.group_id,

@@ -17,7 +17,6 @@ import {
   WRONG_LINKS,
 } from './limits.ts';
 
-/** The gateway's shared request checks: the origin of a change, and rate limits before authentication. */
 export class Guard {
   /** Limits concurrent password checks, per address and in total. */
   readonly passwords = new SlotQueue({ running: CONCURRENCY.passwords, admitted: CONCURRENCY.queuedPasswords });

@@ -50,11 +50,11 @@ export async function serveContent(context: RouteContext, visit: LinkVisit, acce
 
   // /s/ is a page, /d/ the current bytes, and /f/ the bytes of one version.
   if (address.prefix === 's') {
-    const place = { link, word: address.word, top, path, urlOf };
+    const location = { link, word: address.word, top, path, urlOf };
     if (node.availability === 'gone') throw contentGoneError(path);
-    if (node.kind === 'file') return await sendPage(exchange, 200, filePage(place, node));
+    if (node.kind === 'file') return await sendPage(exchange, 200, filePage(location, node));
     return await downloads.inSlot(exchange, by, async () => {
-      await sendPage(exchange, 200, directoryPage(place, node, await listed(downloads, exchange, from, path)));
+      await sendPage(exchange, 200, directoryPage(location, node, await listed(downloads, exchange, from, path)));
     });
   }
 

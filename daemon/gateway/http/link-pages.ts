@@ -13,7 +13,7 @@ import type { Exchange } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
 
 /** A location in a link's content. */
-interface Place {
+interface LinkLocation {
   readonly link: LinkView;
   /** The secret, as written in the URL. */
   readonly word: string;
@@ -59,40 +59,42 @@ export function passwordPage(problem: string | null, firm: string | null): Marku
 }
 
 /** Renders a public link's download page for one file. */
-export function filePage(place: Place, file: FileNode): Markup {
-  const name = posix.basename(place.path) || place.top;
+export function filePage(location: LinkLocation, file: FileNode): Markup {
+  const name = posix.basename(location.path) || location.top;
   return page(
     name,
-    html`<h1>${iconOf(name, false)}${name}</h1><p>${formatSize(file.size)}, changed ${timeOf(file.changed_at)}</p>${about(place.link)}
-<a class="button" href="${place.urlOf(file)}">Download</a>
-${isViewable(name) && html`<a hidden data-view="${name}" data-size="${file.size}" href="${place.urlOf(file)}">View</a>`}`,
-    place.link.names?.server,
+    html`<h1>${iconOf(name, false)}${name}</h1><p>${formatSize(file.size)}, changed ${timeOf(file.changed_at)}</p>${about(location.link)}
+<a class="button" href="${location.urlOf(file)}">Download</a>
+${isViewable(name) && html`<a hidden data-view="${name}" data-size="${file.size}" href="${location.urlOf(file)}">View</a>`}`,
+    location.link.names?.server,
   );
 }
 
 /** Renders a public link's listing of a directory, as a grid if it has mostly pictures. */
 export function directoryPage(
-  place: Place,
+  location: LinkLocation,
   directory: TreeNode,
   { nodes, next }: { nodes: readonly TreeNode[]; next: string | null },
 ): Markup {
-  const { link, path } = place;
-  const top = link.names?.group ?? place.top;
+  const { link, path } = location;
+  const top = link.names?.group ?? location.top;
   const names = path === '' ? [] : path.split('/');
   const above = [top, ...names]
     .slice(0, -1)
-    .map((name, depth) => html`<a href="${hrefOf(place, names.slice(0, depth).join('/'))}">${name}</a>`);
+    .map((name, depth) => html`<a href="${hrefOf(location, names.slice(0, depth).join('/'))}">${name}</a>`);
+
   const isGrid = isMostlyPictures(nodes);
   const rows = nodes
     .toSorted((a, b) => Number(a.kind === 'file') - Number(b.kind === 'file'))
-    .map((node) => (isGrid ? tileOf(place, node) : rowOf(place, node)));
+    .map((node) => (isGrid ? tileOf(location, node) : rowOf(location, node)));
+
   return page(
     names.at(-1) ?? top,
     html`${above.length > 0 && html`<nav class="breadcrumb" aria-label="Path">${above}</nav>`}<h1>${names.at(-1) ?? top}</h1>${about(link)}
 ${link.is_partial && html`<p class="problem">${OLD_LINK_MESSAGE}.</p>`}
-<a class="button" href="${place.urlOf(directory)}">Download all as ZIP</a>
+<a class="button" href="${location.urlOf(directory)}">Download all as ZIP</a>
 ${rows.length > 0 ? html`<ul class="${isGrid ? 'grid' : 'files'}">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
-${next !== null && html`<a href="${hrefOf(place, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
+${next !== null && html`<a href="${hrefOf(location, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
     link.names?.server,
   );
 }
@@ -108,6 +110,7 @@ export function uploadPage(
     ({ name, problem }) =>
       html`<li><span>${name}</span> <span class="${problem ? 'problem' : 'quiet'}">${problem ?? 'has arrived'}</span></li>`,
   );
+
   const title = `Upload files for ${makerOf(link)}`;
   if (link.is_closed && sent === null)
     return page(
@@ -115,6 +118,7 @@ export function uploadPage(
       html`<h1>${title}</h1><p>This link takes no files at present. Ask its sender.</p>`,
       link.names?.server,
     );
+
   const room = html`<p class="quiet" id="room">There is room for ${files} ${files === 1 ? 'file' : 'files'} and ${formatSize(bytes)}.</p>`;
   return page(
     title,
@@ -127,12 +131,12 @@ ${sent?.problem ? html`<p class="problem" role="alert">${sent.problem} Only the 
   );
 }
 
-function rowOf(place: Place, node: TreeNode): Markup {
+function rowOf(location: LinkLocation, node: TreeNode): Markup {
   const name = posix.basename(node.path);
   const facts =
     node.kind === 'file' &&
     html` <span class="quiet">${timeOf(node.changed_at)}</span> <span class="quiet size">${formatSize(node.size)}</span>`;
-  return html`<li>${anchorTo(place, node, html`${iconOf(name, node.kind !== 'file')}${name}`)}${facts}</li>`;
+  return html`<li>${anchorTo(location, node, html`${iconOf(name, node.kind !== 'file')}${name}`)}${facts}</li>`;
 }
 
 /** Renders an entry's icon, as on the members' page (cli/page/widgets/file-icon.tsx). */
@@ -142,18 +146,19 @@ function iconOf(name: string, isDirectory: boolean): Markup {
 }
 
 /** Renders a grid tile, as on the members' page (cli/page/files/grid.tsx). */
-function tileOf(place: Place, node: TreeNode): Markup {
+function tileOf(location: LinkLocation, node: TreeNode): Markup {
   const hasImage = node.kind === 'file' && mayHaveThumbnail(node) && node.availability !== 'gone';
-  const image = hasImage && html`<img src="${place.urlOf(node)}?thumbnail" alt="" loading="lazy" fetchpriority="low">`;
+  const image =
+    hasImage && html`<img src="${location.urlOf(node)}?thumbnail" alt="" loading="lazy" fetchpriority="low">`;
   const face = html`<span class="thumbnail">${iconOf(node.path, node.kind !== 'file')}${image}</span><span class="name">${posix.basename(node.path)}</span>`;
-  return html`<li class="tile">${anchorTo(place, node, face)}</li>`;
+  return html`<li class="tile">${anchorTo(location, node, face)}</li>`;
 }
 
 /** Renders a node's anchor. Without scripts it downloads a file, and with them it opens the viewer. */
-function anchorTo(place: Place, node: TreeNode, content: Markup): Markup {
+function anchorTo(location: LinkLocation, node: TreeNode, content: Markup): Markup {
   return node.kind === 'file'
-    ? html`<a data-view="${posix.basename(node.path)}" data-size="${node.size}" href="${place.urlOf(node)}">${content}</a>`
-    : html`<a href="${hrefOf(place, node.path)}">${content}</a>`;
+    ? html`<a data-view="${posix.basename(node.path)}" data-size="${node.size}" href="${location.urlOf(node)}">${content}</a>`
+    : html`<a href="${hrefOf(location, node.path)}">${content}</a>`;
 }
 
 function about(link: LinkView): Markup {
@@ -172,6 +177,6 @@ function timeOf(unixMs: number): Markup {
   return html`<time datetime="${minute}Z">${minute.replace('T', ' ')} UTC</time>`;
 }
 
-function hrefOf({ word }: Place, path: string): string {
+function hrefOf({ word }: LinkLocation, path: string): string {
   return [`/s/${word}`, ...(path === '' ? [] : path.split('/').map(encodeURIComponent))].join('/');
 }

@@ -33,7 +33,6 @@ const COOKIE = '__Secure-link';
 
 type Secret = LinkPass['secret'];
 
-/** Serves the URLs of public links, checking the link with the trackers at every request. */
 export class LinkRoutes {
   readonly #context: RouteContext;
   readonly #uploads: LinkUploads;
@@ -73,20 +72,26 @@ export class LinkRoutes {
     const secret = parseLinkSecret(address.word);
     const cookie = /^[0-9a-f]{64}$/.exec(cookieOf(exchange, COOKIE) ?? '')?.[0];
     let pass = secret && { secret, proof: cookie ? Uint8Array.from(Buffer.from(cookie, 'hex')) : null };
+    // A program such as curl sends the link's password by basic authentication, and has no cookie.
     const credentials = basicCredentialsOf(exchange);
     if (secret && credentials && !cookie)
       pass = { secret, proof: await this.#unlock(exchange, secret, credentials.password) };
+
+    // Guessing is limited before the trackers are queried.
     if (!pass || !links.isActive(pass)) await guard.chargeStranger(exchange);
     if (!pass) throw new MtError('NO_SUCH_LINK', 'This is no link');
     const link = await links.open(pass, { signal, timeoutMs: TIMEOUTS.trackersMs });
+
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       try {
         guard.requireOwnOrigin(exchange, { mayBeAbsent: true });
       } catch (error) {
+        // Only a PublicError keeps its message for a visitor.
         throw new PublicError('FORBIDDEN', toMtError(error).message);
       }
     }
     if (link === null) return await this.#servePasswordForm(exchange, pass.secret, address);
+
     exchange.markAuthenticated();
     const visit = { exchange, address, pass, link };
     await links.use(pass, async (access) => {
@@ -118,7 +123,7 @@ export class LinkRoutes {
     const password = new URLSearchParams(await readBody(exchange)).get('password') ?? '';
     try {
       const cookie = `${COOKIE}=${hexOf(await this.#unlock(exchange, secret, password))}`;
-      for (const one of LINK_PREFIXES) setCookie(exchange, cookie, `/${one}/${word}`, null);
+      for (const prefix of LINK_PREFIXES) setCookie(exchange, cookie, `/${prefix}/${word}`, null);
       const query = /\?.*/.exec(request.url!)?.[0] ?? '';
       response.writeHead(303, { location: `/s/${word}${rest && `/${rest}`}${query}` }).end();
     } catch (error) {

@@ -51,7 +51,6 @@ interface IncomingFile extends Details {
   readonly signal: AbortSignal;
 }
 
-/** Receives files from the visitors of an upload link, by tus, PUT or an HTML form. */
 export class LinkUploads {
   readonly #context: RouteContext;
   readonly #slots = new Slots(CONCURRENCY.linkUploads);
@@ -114,8 +113,10 @@ export class LinkUploads {
       if (sizeBytes === null) throw notForm();
       if (sizeBytes > link.room!.bytes + FORM_BYTES_MAX) throw quotaError();
       this.#context.spool.requireSpace(sizeBytes, senderOf(visit));
+
       await this.#inSlot(visit, (signal) =>
         readForm(visit, async (name, body) => {
+          // Open the link again for each file, since the earlier files have used some of its quota.
           const now = { ...visit, link: (await this.#context.links.open(visit.pass, { signal }))! };
           try {
             await this.#receive(now, { name, sizeBytes: null, body: () => body, signal });
@@ -141,6 +142,7 @@ export class LinkUploads {
     const { link_id, user_id: userId, group_id: groupId } = visit.link;
     const { sizeBytes, signal } = file;
     const path = pathFor(visit, file.name);
+
     let claimedBytes = 0;
     const count = (bytes: number): void => {
       const all = (this.#claimed.get(link_id) ?? 0) + bytes;
@@ -158,6 +160,7 @@ export class LinkUploads {
         yield chunk;
       }
     }
+
     const publish = this.#publisher(visit, file);
     claim(sizeBytes ?? 0);
     await this.#context.spool
@@ -240,6 +243,7 @@ async function readForm(
   } catch {
     throw notForm();
   }
+
   let current: Readable | undefined;
   let isOver = false;
   let files = Promise.resolve();
@@ -257,6 +261,7 @@ async function readForm(
     });
     files.catch(failed.reject);
   });
+
   const feed = async (): Promise<void> => {
     for await (const chunk of bodyOf(exchange)) {
       await write(parser, chunk);

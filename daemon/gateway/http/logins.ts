@@ -22,7 +22,6 @@ import { TIMEOUTS } from './limits.ts';
 const COOKIE = '__Host-session';
 const WAIT = { timeoutMs: TIMEOUTS.trackersMs } as const;
 
-/** Handles the page's requests that carry a password or an invitation code, and the session cookie. */
 export class Logins {
   readonly #context: RouteContext;
   #common: string | undefined;
@@ -95,6 +94,7 @@ export class Logins {
       password: new_password,
       isShort: isShortSession(this.credentialOf(exchange)!),
     };
+
     const renew = () =>
       this.#begin(exchange, { ...login, code: generated.format(null).code })
         .catch((error: unknown) => {
@@ -105,6 +105,7 @@ export class Logins {
           () => true,
           () => false,
         );
+
     await this.#context.guard.passwords.use(exchange.visitor, async () => {
       try {
         await browser.client.command('change_password', { old_password, new_password, login_code });

@@ -33,7 +33,6 @@ type MemberMethod =
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
   | `${`${'create' | 'revoke' | 'preview' | 'resume'}_link` | 'allow_links'}`;
 
-/** Returns the gateway's handlers for the page's calls on files and links, under a browser's session. */
 export function memberHandlers(client: TrackerClient, userId: string): Pick<Handlers<ControlApi>, MemberMethod> {
   const { list_groups, list_members } = groupHandlers({ client });
   const { restore_file, resume_link, allow_links, remove_snapshot } = commandHandlers({ client });
@@ -45,6 +44,7 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
     if (rule !== null) throw ignoredPathError(to ?? path, rule);
     return await client.command('edit_tree', { group_id, path, to }, wait);
   };
+
   return {
     list_groups,
     list_members,
@@ -68,6 +68,7 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
         isCut ||= range.has_more;
         from = range.resume;
       } while (from !== null);
+
       const { items, lastKey, hasMore } = selector.page();
       const entries = items.map(
         ({ revision: _revision, ...entry }): EntryRow => ({

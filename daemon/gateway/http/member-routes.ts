@@ -40,7 +40,6 @@ const contentSchema = v.object({ ...ofEntry, tag: v.string() });
 /** A route's handler. @returns the result of an API call, or nothing if it has sent the response itself. */
 type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefined>;
 
-/** Serves /api/ for the members' page at the gateway. */
 export class MemberRoutes {
   readonly #context: RouteContext;
   readonly #apiCalls = new Slots(CONCURRENCY.apiCalls);
@@ -94,26 +93,31 @@ export class MemberRoutes {
     const method = exchange.request.method === 'HEAD' ? 'GET' : exchange.request.method;
     const name = `${method} ${pathOf(exchange)}`;
     const credential = this.#logins.credentialOf(exchange);
-    const open = this.#withoutSession.get(name);
-    if (!credential || !browsers.isActive(credential) || open) await guard.chargeStranger(exchange);
+
+    const publicRoute = this.#withoutSession.get(name);
+    if (!credential || !browsers.isActive(credential) || publicRoute) await guard.chargeStranger(exchange);
     if (method !== 'GET') guard.requireOwnOrigin(exchange);
+
     const isTus = isTusPath(pathOf(exchange));
     const route = isTus ? this.#tus : (this.#routes.get(name) ?? this.#callMethod);
     try {
-      if (open) return respond(exchange, 200, { result: await open(exchange) });
+      if (publicRoute) return respond(exchange, 200, { result: await publicRoute(exchange) });
       if (!credential) throw notLoggedIn();
       const result = await browsers.use(credential, (browser) => route(exchange, browser));
       exchange.markAuthenticated();
       if (result) respond(exchange, 200, { result });
     } catch (thrown) {
       const isLoggedOut = isMtError(thrown, 'NOT_LOGGED_IN');
+      // A credential that the trackers refuse counts against the same rate limit as none.
       if (isLoggedOut && credential) await guard.chargeStranger(exchange);
       if (isLoggedOut && name === 'GET /api/session') return respond(exchange, 200, { result: this.#sessionOf(null) });
+
       if (thrown instanceof IncompleteArchive) {
         return sendError(exchange, thrown, (status) =>
           sendText(exchange.response, status, plainMessageOf(thrown) + thrown.detailsAt(url)),
         );
       }
+
       if (method === 'GET' || isTus || isMtError(thrown, 'USAGE')) throw thrown;
       logFailure(log, thrown);
       // A failed POST gets status 200, because a browser logs every error status on its console.
@@ -138,7 +142,7 @@ export class MemberRoutes {
       const routes = [
         ...this.#routes.keys(),
         ...this.#withoutSession.keys(),
-        ...Object.keys(handlers).map((one) => `POST /api/ask/${one}`),
+        ...Object.keys(handlers).map((method) => `POST /api/ask/${method}`),
       ];
       const methods = routes.flatMap((route) => (route.split(' ')[1] === pathOf(exchange) ? route.split(' ')[0]! : []));
       exchange.response.setHeader('allow', methods.join(', ').replace('GET', 'GET, HEAD'));
@@ -221,6 +225,7 @@ export class MemberRoutes {
     const { group_id, path, version } = wanted;
     const { from, node } = await this.#find(exchange, browser, wanted);
     if (version !== undefined && node.kind !== 'file') throw new MtError('NO_SUCH_FILE', 'This version is not a file');
+
     const row: DownloadRow = {
       group_id,
       file_name: fileNameOfPath(path),
@@ -233,6 +238,7 @@ export class MemberRoutes {
       reason: null,
       reason_code: null,
     };
+
     const beganMs = performance.now();
     let firstBytes: number | undefined;
     const onProgress = (sentBytes: number, size: number): void => {
@@ -244,6 +250,7 @@ export class MemberRoutes {
       });
       browser.downloads.add(row);
     };
+
     try {
       await this.#context.downloads.send(exchange, {
         by: memberDownloaderOf(browser),

@@ -71,7 +71,6 @@ export function isTusPath(path: string): boolean {
   return path === TUS_PATH || path.startsWith(`${TUS_PATH}/`);
 }
 
-/** Receives files from the members' page by tus or PUT, checking rights before it reads a body. */
 export class MemberUploads {
   readonly #context: RouteContext;
   readonly #slots = new Slots(CONCURRENCY.memberUploads);
@@ -132,6 +131,7 @@ export class MemberUploads {
         return { client, publish: this.#publisher(browser, staged, details) };
       },
     };
+
     await serveTus(exchange, spool, endpoint, pathOf(exchange).slice(TUS_PATH.length + 1));
   }
 
@@ -206,6 +206,7 @@ export class MemberUploads {
       editor: entry.editor,
       changed_at: entry.changed_at,
     };
+
     const rules = ignoreRulesOf(settings);
     const tree = downloads.treeOf({ access, groupId: group_id, revision: null });
     const gitignores = rules.usesGitignore ? await gitignoresAbove(tree, path, signal) : null;
@@ -283,6 +284,7 @@ export async function gitignoresAbove(
       if (!isMtError(error, 'NO_SUCH_FILE', 'NO_SEEDERS', 'PATH_NOT_FOUND')) throw error;
     }
   }
+
   const [flawed] = [...patterns].flatMap(([directory, lines]) => {
     const flaw = flawOf(lines);
     return flaw ? describeFlaw(directory, flaw) : [];

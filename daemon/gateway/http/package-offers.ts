@@ -59,7 +59,7 @@ const ON_PHONE = {
 /** Returns the installers to offer to a browser. @param url the gateway's URL. */
 export function packageOffersFor(index: PackageIndex, userAgent: string, url: string): PackageOffers {
   const all = FILES.flatMap(([system, platform, title, instructions]): [Platform, PackageOffer][] => {
-    const file = index.files.find((one) => one.system === system);
+    const file = index.files.find((offered) => offered.system === system);
     return file ? [[platform, { title, instructions, url: `/get/${file.name}`, size: file.size }]] : [];
   });
   const command = macInstallLine(index, `${url}/get/`);

@@ -33,7 +33,7 @@ export class PackageRoutes {
     const index = await this.#index();
     if (!index) throw new MtError('NO_SUCH_FILE', 'This server has no downloads', this.#whyNone.for_operator);
     if (name === PACKAGE_INDEX_NAME) return sendBody(response, 200, 'application/json', `${JSON.stringify(index)}\n`);
-    const file = index.files.find((one) => one.name === name);
+    const file = index.files.find((offered) => offered.name === name);
     if (!file) throw noSuchDownload();
     try {
       await packages!.use(file, (content) => downloads.sendPackage(exchange, name, content));

@@ -16,7 +16,6 @@ import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 
 const purgeSchema = v.strictObject({ ...pathFields, password: passwordSchema });
 
-/** Handles a permanent deletion from the page, which needs the account's password again. */
 export class PurgeRoute {
   readonly #context: RouteContext;
   readonly #running = new Slots(CONCURRENCY.purges);

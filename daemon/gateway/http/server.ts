@@ -59,7 +59,6 @@ interface Watched {
   respondedAtMs: number;
 }
 
-/** The gateway's HTTP(S) listener, which limits connections, header sizes and stalled transfers. */
 export class HttpServer {
   readonly statusCounts = new Map<number, number>();
   readonly #server: Server;
@@ -177,6 +176,7 @@ export class HttpServer {
       },
     });
     server.on('secureConnection', (socket) => socket.alpnProtocol === ACME_PROTOCOL && socket.destroySoon());
+
     // Node's own listener begins the handshake. It is called only once the first byte has shown that this is no plain
     // HTTP.
     const [startTls] = server.listeners('connection') as [(socket: Socket) => void];
@@ -201,16 +201,19 @@ export class HttpServer {
     const remote = socket.remoteAddress ?? '';
     const isProxy = this.#isProxy(canonical(remote));
     const address = addressGroup(remote);
+
     const strangers = isProxy ? null : (this.#strangers.get(address) ?? new Set<Connection>());
     if (strangers && strangers.size >= STRANGERS_PER_ADDRESS_MAX) {
       const [oldest] = strangers;
       strangers.delete(oldest!);
       oldest!.socket.destroy();
     }
+
     // A proxy's connections are those of many addresses.
     if (!this.#admission.enter(name, isProxy ? `proxy ${socket.remotePort}` : remote, () => socket.destroy())) {
       return void socket.destroy();
     }
+
     const connection = { name, socket, strangers, requestCount: 0 };
     this.#connections.set(name, connection);
     if (strangers) this.#strangers.set(address, strangers.add(connection));
@@ -242,6 +245,7 @@ export class HttpServer {
       writtenSinceMs: nowMs,
     };
     this.#watched.add(watched);
+
     // If a client requests `Connection: close`, as nginx does, Node closes the socket once the response is written.
     // Further bytes of a refused body would then cause a reset, which overtakes the response. So only half-close, until
     // `#cutStalled` has lingered (RFC 9112 §9.6).
@@ -254,6 +258,7 @@ export class HttpServer {
       if (response.headersSent)
         this.statusCounts.set(response.statusCode, (this.statusCounts.get(response.statusCode) ?? 0) + 1);
     });
+
     const isProxied = this.#isProxy(canonical(socket.remoteAddress ?? ''));
     return {
       request,

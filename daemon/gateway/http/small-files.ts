@@ -19,7 +19,6 @@ interface SmallFilesDeps {
   readonly isSpooled: (hash: string) => boolean;
 }
 
-/** Fetches the small files of a ZIP download in batches, to avoid a ticket and a connection for each. */
 export class SmallFilePrefetcher {
   readonly #deps: SmallFilesDeps;
   readonly #connections: BatchConnectionPool;

@@ -68,6 +68,7 @@ export class Tunnel {
     const server = await this.#server;
     const tracker = await connectToTunnel(this.#directory, visitor);
     const trackerGone = closeOf(tracker);
+
     let isOpen = false;
     // This call is synchronous, and rejects an invalid handshake itself.
     server.handleUpgrade(request, socket, head, (webSocket) => {
@@ -79,6 +80,7 @@ export class Tunnel {
       tracker.once('close', () => stream.end().resume());
     });
     if (!isOpen) tracker.destroy();
+
     const cut = (): void => {
       socket.destroy();
       tracker.destroy();

@@ -48,7 +48,6 @@ export interface Fetcher {
   close(): void;
 }
 
-/** The gateway's peer endpoint: it serves the spool, and fetches under each session's or link's key. */
 export class PeerPort {
   /** The gateway's own tracker calls. It has no session, so calls that need a session are refused. */
   readonly trackers: TrackerPort;
@@ -75,8 +74,10 @@ export class PeerPort {
         (await client.read('spool_check_holders', bearerParamsOf(bearers), wait)).standings,
     };
     this.#serving = new PeerServer(this.#portsOf(client.identity, this.trackers), this.#resources, log);
+
     const tls = peerTlsOptions(client.identity);
-    const requesterOf = (call: string) => [...this.#requesters.keys()].find((one) => one.isWaitingFor(call));
+    const requesterOf = (call: string) =>
+      [...this.#requesters.keys()].find((requester) => requester.isWaitingFor(call));
     this.#listener = new PeerListener(
       { ...tls, SNICallback: (call, use) => use(null, this.#requesters.get(requesterOf(call)!)) },
       { admit: (hello, fingerprint) => this.#admit(hello, fingerprint) },
@@ -90,6 +91,7 @@ export class PeerPort {
       check: (call) => this.#serving.checkCall(call),
       accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
     });
+
     this.#listenPort = new ListenPort(this.#listener, listen, keptPort);
     this.addresses = new LocalAddresses({
       listen,

@@ -20,7 +20,6 @@ interface PresenceDeps {
   readonly log: Logger;
 }
 
-/** Sends the gateway's heartbeats, which keep its spools online and show whether there is a quorum. */
 export class Presence {
   /** Why the last heartbeat failed; null if it did not. */
   problem: MtError | null = new MtError('TRACKER_UNREACHABLE', 'No tracker has answered yet');

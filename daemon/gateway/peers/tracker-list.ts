@@ -8,7 +8,6 @@ import type { Setting, SettingsTable } from '../../storage/database/settings-tab
 /** The maximum number of addresses kept from earlier clusters: enough for a few. */
 const EARLIER_MAX = 16;
 
-/** Stores the tracker addresses that a gateway learns. A new cluster id adds addresses, and removes none. */
 export class TrackerList {
   readonly #client: TrackerClient;
   readonly #settings: SettingsTable;

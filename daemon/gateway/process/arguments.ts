@@ -190,6 +190,7 @@ function parse(argv: readonly string[]): Record<string, string | boolean | undef
     'input',
   ].map((name) => [name, { type: 'boolean' }]);
   const repeated = { type: 'string', multiple: true } as const;
+
   try {
     const { values } = parseArgs({
       args: joinUnits(argv, (option) => /(cache|spool)$/.test(option)),

@@ -37,7 +37,6 @@ interface DrainDeps {
   readonly onStranded: (uploads: readonly Upload[]) => void;
 }
 
-/** Deletes uploads from the spool in the background, once another computer has confirmed its copy. */
 export class Drain {
   readonly #deps: DrainDeps;
   readonly #closing = new AbortController();

@@ -30,7 +30,6 @@ interface HashState {
   hasFailed: boolean;
 }
 
-/** Hashes uploads while they arrive, across requests, so that the last request waits only for the rest. */
 export class IncrementalHasher {
   readonly #hasher: FileHasher;
   /** By id, the longest idle first. */

@@ -95,7 +95,6 @@ interface Active {
   writtenBytes: number;
 }
 
-/** Holds a gateway's uploads on its disk, and serves them to peers until another computer has them. */
 export class Spool implements Holder {
   readonly sizeBytesMax: number;
   readonly staging: Staging;
@@ -199,7 +198,10 @@ export class Spool implements Holder {
   #lacking(sizeBytes: number): { onDisk: number; inSpool: number; inShare: number } {
     const disk = statfsSync(this.#directory);
     const free = (freeBytes(disk) ?? Infinity) - diskReserveOf(disk.blocks * (disk.frsize || disk.bsize));
-    const promised = [...this.#active.values()].reduce((sum, one) => sum + one.reservedBytes - one.writtenBytes, 0);
+    const promised = [...this.#active.values()].reduce(
+      (sum, upload) => sum + upload.reservedBytes - upload.writtenBytes,
+      0,
+    );
     const spare = free - promised - this.staging.totals().unwrittenBytes;
     const { usedBytes, unsyncedBytes } = this.#usage();
     const counted = Math.max(sizeBytes, FILE_BYTES_MIN);
@@ -230,10 +232,12 @@ export class Spool implements Holder {
     const { userId, groupId, path, sizeBytes, signal, sender } = incoming;
     await this.refreshSyncedGroups(groupId, sizeBytes ?? 0);
     this.#ensureSpace(sizeBytes ?? 0, sender, groupId);
+
     const id = randomBytes(12).toString('hex');
     const temporary = join(this.#directory, 'incoming', id);
     const active = { userId, groupId, reservedBytes: Math.max(sizeBytes ?? 0, FILE_BYTES_MIN), writtenBytes: 0 };
     this.#active.set(id, active);
+
     let upload: Upload | undefined;
     let mayBePublished = false;
     try {
@@ -244,6 +248,8 @@ export class Spool implements Holder {
       active.reservedBytes = active.writtenBytes = 0;
       await rename(temporary, join(this.#directory, id));
       await syncDirectory(this.#directory);
+
+      // A drain under way may be releasing the same content at the trackers, which must come first.
       await this.#draining;
       signal.throwIfAborted();
       mayBePublished = true;
@@ -256,6 +262,7 @@ export class Spool implements Holder {
     } catch (error) {
       this.#hasher.forget(id);
       await rm(temporary, { force: true });
+      // If the outcome is unknown, this may be the only copy of a published file. The drain finds out.
       if (upload && !mayBePublished) await this.destroy(upload, 'refused');
       throw isDiskFull(error) ? diskFullError() : error;
     } finally {
@@ -278,6 +285,7 @@ export class Spool implements Holder {
       isFirst = false;
     };
     await using writer = new UploadWriter({ file, io: await this.#io, offsetBytes: 0, flushTo });
+
     for await (const chunk of incoming.body()) {
       const lacking = active.writtenBytes + chunk.length - active.reservedBytes;
       if (lacking > 0) {
@@ -288,6 +296,7 @@ export class Spool implements Holder {
       active.writtenBytes += chunk.length;
       this.receivedBytes += chunk.length;
     }
+
     await writer.flush();
     return await this.#manifestOf(id, file, active.writtenBytes, signal);
   }
@@ -312,6 +321,7 @@ export class Spool implements Holder {
     const { id, user_id, group_id, size_bytes } = staged;
     const manifest = await this.#stagedManifestOf(staged, signal);
     const { request, release, keep } = await allocateRequestId(client);
+
     let upload: Upload | undefined;
     let mayBePublished = false;
     try {
@@ -321,6 +331,7 @@ export class Spool implements Holder {
       });
       this.#count(upload, 1);
       await syncDatabase(this.#db);
+
       await this.#draining;
       signal.throwIfAborted();
       mayBePublished = true;
@@ -377,7 +388,7 @@ export class Spool implements Holder {
   async expireStaged(nowMs: number, signal: AbortSignal): Promise<void> {
     const isAcknowledged = ({ kind, state }: StagedFile) => kind === 'dav' && state === 'open';
     const expired = this.staging.expired(nowMs);
-    for (const staged of expired.filter((one) => !isAcknowledged(one))) {
+    for (const staged of expired.filter((file) => !isAcknowledged(file))) {
       if (staged.kind === 'dav') this.markPublished(staged);
       this.staging.discard(staged);
     }
@@ -421,7 +432,7 @@ export class Spool implements Holder {
   }
 
   hasAnyOf(userId: string): boolean {
-    const isActive = [...this.#active.values()].some((one) => one.userId === userId);
+    const isActive = [...this.#active.values()].some((upload) => upload.userId === userId);
     return (
       isActive || this.#statements.get('SELECT 1 FROM uploads WHERE user_id = ? LIMIT 1').get(userId) !== undefined
     );

@@ -77,7 +77,6 @@ interface StagingDeps {
   readonly onReceived: (bytes: number) => void;
 }
 
-/** The spool's durable but unpublished files: partial uploads, and WebDAV's temporary files. */
 export class Staging {
   readonly #deps: StagingDeps;
   readonly #db: Sqlite;
@@ -232,13 +231,16 @@ export class Staging {
     let { size_bytes: sizeBytes } = staged;
     /** null: the file's name may not be durable. */
     let flushedBytes = offsetBytes > 0 ? offsetBytes : null;
+
     try {
       // The row comes first, since a file without a row is never deleted.
       if (flushedBytes === null) await syncDatabase(this.#db);
       await using file = await open(this.fileOf(staged), constants.O_RDWR | constants.O_CREAT, 0o600);
       const { size } = await file.stat();
+      // Bytes before the offset were acknowledged, so the upload is lost without them. Later ones may not be durable.
       if (size < offsetBytes) throw this.discardLost(staged);
       if (size > offsetBytes) await file.truncate(offsetBytes);
+
       const flushTo = async (offset_bytes: number): Promise<void> => {
         if (offset_bytes === flushedBytes) return;
         await Promise.all([file.sync(), flushedBytes === null && syncDirectory(this.#deps.directory)]);
@@ -250,6 +252,7 @@ export class Staging {
       };
       const writer = new UploadWriter({ file, io: await this.#deps.io, offsetBytes, flushTo });
       held.flush = () => writer.flush();
+
       const chunks = body[Symbol.asyncIterator]();
       try {
         for (;;) {

@@ -12,7 +12,6 @@ import type { Spool } from './spool.ts';
 /** The trackers' error codes once a spool was retired, or its user has left the group. */
 export const SPOOL_REFUSAL_CODES = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
 
-/** Releases the contents that the trackers list for this gateway although its spool no longer has them. */
 export class StaleClaims {
   readonly #spool: Spool;
   readonly #client: TrackerClient;

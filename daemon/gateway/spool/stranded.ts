@@ -53,7 +53,7 @@ export function listStranded(dataDir: string): StrandedUpload[] {
   const file = gatewayFiles(dataDir).stranded;
   try {
     const rows = v.parse(v.array(strandedSchema), JSON.parse(readFileSync(file, 'utf8')));
-    return rows.filter((one) => existsSync(fileOf(dataDir, one))).sort((a, b) => a.stored_at - b.stored_at);
+    return rows.filter((row) => existsSync(fileOf(dataDir, row))).sort((a, b) => a.stored_at - b.stored_at);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') throw fileError(cause, `${file} cannot be read`);
     throw new MtError(
@@ -102,14 +102,18 @@ export async function copyStranded(dataDir: string, upload: StrandedUpload, dire
   const wanted = resolve(directory, upload.group_id, upload.path);
   const { dir, name, ext } = parse(wanted);
   const temporary = join(dir, TEMPORARY_PREFIX + upload.id);
+
   try {
     const firstMade = await mkdir(dir, { recursive: true });
     for (const path of [wanted, join(dir, `${[...name].slice(0, 50).join('')} (${upload.id})${ext.slice(0, 9)}`)]) {
       const there = await lstat(path).catch(() => null);
+      // A file with the same content counts as the copy, so that the command can be repeated.
       if (there && !(there.isFile() && (await sha256Of(path)) === (await sha256Of(source)))) continue;
+
       if (!there) await copyFile(source, temporary);
       syncFileSync(there ? path : temporary);
       if (!there) await rename(temporary, path);
+      // Flush the name of the file, and of each directory that was created for it.
       for (let made = path; made.length >= (firstMade ?? path).length; made = dirname(made))
         syncDirectorySync(dirname(made));
       return path;
@@ -118,6 +122,7 @@ export async function copyStranded(dataDir: string, upload: StrandedUpload, dire
     await rm(temporary, { force: true }).catch(() => {});
     throw fileError(cause, `The upload ${upload.id} cannot be copied to ${wanted}`);
   }
+
   throw new MtError(
     'FILE_EXISTS',
     `Other files have the names for the upload ${upload.id} in ${dir}`,

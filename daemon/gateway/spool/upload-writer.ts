@@ -17,7 +17,6 @@ interface WriterDeps {
   readonly flushTo: (offsetBytes: number) => Promise<void>;
 }
 
-/** Writes a request's body to a spool file, and flushes it in the background. */
 export class UploadWriter {
   /** The end of what is written. */
   offsetBytes: number;

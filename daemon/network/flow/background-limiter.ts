@@ -7,7 +7,6 @@ const PART = 1 / 10;
 /** A floor that keeps background connections alive, and leaves bandwidth for a foreground download's first bytes. */
 const BYTES_PER_S_MIN = 64 * 1024;
 
-/** Limits background downloads to a fraction of the rate of a user's downloads while any are running. */
 export class BackgroundLimiter implements Pick<Limiter, 'rate' | 'take'> {
   readonly #line: Limiter;
   readonly #own = new Limiter();

@@ -24,7 +24,6 @@ export const PIECE_BUFFERS: PoolSize = { contentBytes: RUN_PIECE_SIZE_MAX, count
 /** One user's share of a pool. */
 const USER_PART = 1 / 4;
 
-/** A bounded pool of buffers for outgoing blocks, with a quota for each user. */
 export class BufferPool {
   readonly #free: Buffer[] = [];
   readonly #waiting: { readonly userId: string; readonly wake: () => void }[] = [];
@@ -60,7 +59,7 @@ export class BufferPool {
     else this.#held.delete(userId);
     if (this.#free.length < this.#size.keptMax || this.#waiting.length > 0) this.#free.push(buffer);
     else this.#count--;
-    const next = this.#waiting.findIndex((one) => this.#mayHold(one.userId));
+    const next = this.#waiting.findIndex((waiter) => this.#mayHold(waiter.userId));
     if (next >= 0) this.#waiting.splice(next, 1)[0]!.wake();
   }
 

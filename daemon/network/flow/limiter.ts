@@ -14,7 +14,6 @@ interface Request {
   readonly grant: () => void;
 }
 
-/** A token-bucket bandwidth limiter that serves waiting callers round-robin. */
 export class Limiter {
   #bytesPerS = 0;
   #bucket = new TokenBucket({ perSecond: 0, burst: 0 }, performance.now());

@@ -83,7 +83,6 @@ export interface TrackerClientOptions {
   readonly onConnection?: (connection: TrackerConnection | null) => void;
 }
 
-/** Calls the tracker cluster with retries and failover. Commands apply exactly once, and streams reconnect. */
 export class TrackerClient {
   readonly clock = new ClusterClock();
   /** Further addresses to try, since an invitation may have newer ones than this daemon. */

@@ -57,7 +57,6 @@ interface Waiter {
   reject(error: MtError): void;
 }
 
-/** Keeps a connection to one working tracker, with failover and backoff. */
 export class TrackerConnector {
   readonly #options: ConnectorOptions;
   readonly #closing = new AbortController();
@@ -139,6 +138,7 @@ export class TrackerConnector {
   connection(signal: AbortSignal, { isUrgent = true } = {}): Promise<TrackerConnection> {
     if (this.#connection?.rpc.isOpen) return Promise.resolve(this.#connection);
     if (signal.aborted || this.#closing.signal.aborted) return Promise.reject(cancelled());
+
     this.#wake?.abort();
     if (isUrgent) this.#hurry?.abort();
     return new Promise((resolve, reject) => {

@@ -39,12 +39,15 @@ export async function dialFirst({
       return route.tunnel && isMtError(error, 'UNTRUSTED_CLUSTER') ? [] : [toMtError(error)];
     }
   };
+
   const attempts: Promise<MtError[]>[] = [];
   for (const address of addresses) {
     attempts.push(attempt(address));
     await Promise.race([won.promise, attempts.at(-1), sleep(hedgeMs, null, { ref: false })]);
     if (signal.aborted) break;
   }
+
+  // Tunnels are a fallback, so the direct routes get a head start.
   if (tunnels.length > 0)
     await Promise.race([won.promise, Promise.all(attempts), sleep(TUNNEL_AFTER_MS, null, { ref: false })]);
   if (!signal.aborted) attempts.push(...tunnels.map(attempt));

@@ -49,6 +49,7 @@ export async function openTunnel(
       withCause(`The proxy setting ${proxy.why}, so it cannot be used`, 'proxy_unusable', { why: proxy.why }),
       PROXY_ADVICE,
     );
+
   const gateway = new URL(url);
   const tcp = await connectTcp(addressOf(proxy ?? gateway), signal).catch((error: NodeJS.ErrnoException) => {
     if (!proxy || signal.aborted) throw error;
@@ -56,6 +57,7 @@ export async function openTunnel(
     throw new TunnelRefused(withCause(message, 'proxy_unreachable', { proxy: proxy.host }), PROXY_ADVICE);
   });
   tcp.on('error', () => {});
+
   const connecting = proxy ? connectThroughProxy(tcp, proxy, setting, addressOf(gateway)) : Promise.resolve(tcp);
   try {
     const socket = await unlessAborted(connecting, signal);
@@ -83,6 +85,7 @@ async function connectThroughProxy(tcp: Socket, proxy: URL, setting: StoredProxy
     return { status: statusCode!, scheme: unsupportedSchemeOf(received['proxy-authenticate']) };
   });
   if (status === 200) return socket;
+
   const isLogin = status === LOGIN_REFUSED;
   if (isLogin && scheme !== undefined) {
     const message = `The proxy at ${proxy.host} demands a login by ${scheme}, which is not supported`;

@@ -73,7 +73,6 @@ export interface OutboxDeps {
   readonly log: Logger;
 }
 
-/** A durable queue of tracker commands, which are delivered exactly once even after a crash. */
 export class Outbox {
   readonly #deps: OutboxDeps;
   /**
@@ -251,6 +250,7 @@ export class Outbox {
     const leftMs = (this.#waiters.get(row.seq)?.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
     const settings = { timeoutMs: Math.max(1, Math.min(ATTEMPT_MS_MAX, leftMs)), signal: this.#closing.signal };
     const wasSent = this.#sent.has(row.seq);
+
     try {
       return { result: await this.#send(row, acked, settings) };
     } catch (caught) {
@@ -262,12 +262,14 @@ export class Outbox {
         this.#deps.settings.delete('outbox_client');
         return null;
       }
+
       // Trackers without this command list no earlier versions or removed files, so it is unnecessary there.
       const isNeedless = row.method === 'drop_copy' && isMtError(error, 'PROTOCOL_VERSION') && this.#sent.has(row.seq);
       // If the trackers' disks are full, a new share is withdrawn. Other commands have already taken effect here, and
       // are retried.
       const isLater = isMtError(error, 'DISK_FULL') && row.method !== 'share_file';
       if (isNeedless || !(isLater || isUndelivered(error))) return { error };
+
       this.#lastError = isMtError(error, 'OUTCOME_UNKNOWN', 'CLOSED', 'CANCELLED') ? null : error;
       // These errors mean that no tracker accepted this attempt, though an earlier one may have succeeded.
       if (isMtError(error, 'NO_QUORUM', 'TRACKER_UNREACHABLE', 'DISK_FULL') && !wasSent) this.#sent.delete(row.seq);
@@ -284,6 +286,7 @@ export class Outbox {
       session: row.session,
       onSend: () => this.#sent.add(row.seq),
     };
+
     if (row.method === 'logout' || row.file === null) return client.command('logout', {}, full);
     const ofFile = { group_id: row.file.groupId, file_name: row.file.fileName };
     if (row.method === 'stop_share') return client.command('stop_share', ofFile, full);
@@ -291,10 +294,12 @@ export class Outbox {
       const manifest_hash = row.manifestHash as Uint8Array<ArrayBuffer>;
       return client.command(row.method as 'drop_copy' | 'record_share', { ...ofFile, manifest_hash }, full);
     }
+
     const payload = this.#owner!.payload(row);
     if (!payload) return {};
     const { manifest, manifestHash: manifest_hash, ...made } = payload;
     if (row.method !== 'share_file') return client.command('record_share', { ...ofFile, manifest_hash }, full);
+    // No command waits for this row, so it may be old enough for the group's name to have been reused.
     const isLate = !this.#waiters.has(row.seq);
     if (isLate && (await wasGroupRecreated(client, { ...row.file, ...made }, { ...settings, session: row.session })))
       throw groupRecreatedError(row.file.groupId, 'The file was meant for the first one.');

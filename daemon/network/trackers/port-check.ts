@@ -11,7 +11,6 @@ const AGAIN_MS = 10 * 60_000;
 const RETRY_MS = 30_000;
 const PROBE_MS_MAX = 6_000;
 
-/** Has a tracker dial the peer port periodically, to learn whether it is reachable from outside. */
 export class PortCheck {
   readonly #client: TrackerClient;
   /** Returns the address that peers would dial. */

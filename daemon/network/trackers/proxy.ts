@@ -45,7 +45,6 @@ export function parseProxy(typed: string): URL | UnusableProxy | null {
   return /\.(pac|dat)$/i.test(url.pathname) ? { why: 'is the address of a PAC file' } : url;
 }
 
-/** The HTTP proxy setting, persisted because a daemon that starts at login lacks the shell's variables. */
 export class StoredProxy {
   readonly #settings: SettingsTable;
   #stored: Setting<'proxy'>;

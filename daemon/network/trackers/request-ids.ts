@@ -3,7 +3,6 @@
 import assert from 'node:assert';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 
-/** Allocates one client's sequence numbers for exactly-once commands, and tracks which are acknowledged. */
 export class RequestIds {
   readonly #clientId: string;
   #nextSeq = 1;

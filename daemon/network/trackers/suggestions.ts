@@ -8,7 +8,6 @@ import { fileArgument } from '../../../codec/system/base/shell-word.ts';
 
 const FORGOTTEN = 'If you forgot the password, ask an operator of the server for a new one.';
 
-/** Adapts the advice in a tracker's error to this computer, such as its shell's quoting of file names. */
 export function withLocalSuggestion(error: unknown, system = SYSTEM): unknown {
   if (!isMtError(error) || error.suggestion === undefined) return error;
   const { code, reason, suggestion, command } = error;

@@ -38,6 +38,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
     },
     checkBearers: async (bearers, options) =>
       (await client.read('check_holders', bearerParamsOf(bearers), options)).standings,
+
     callPeer: async (file, { fingerprint, ticket, call }, options) => {
       const params = { ...versionParamsOf(file), fingerprint, call, ticket: Uint8Array.from(ticket) };
       // A pair of ports carries only one TCP connection. Each call therefore punches from a port of its own, or it
@@ -53,6 +54,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
         log.debug({ code: toMtError(error).code, user: userId }, 'a banned source could not be reported');
       });
     },
+
     watchFile: async (file, onEvent, signal) => {
       while (!signal.aborted) {
         try {
@@ -69,6 +71,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
         await sleep(AGAIN_MS, null, { signal, ref: false }).catch(() => {});
       }
     },
+
     connectionError: () => {
       const error = client.connectionError;
       return error && { code: error.code, message: error.message };

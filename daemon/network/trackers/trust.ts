@@ -10,7 +10,6 @@ import { type Address, formatAddress } from '../../../codec/ids.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import type { Route } from './routes.ts';
 
-/** Pins the cluster's public keys, from the tracker info file or on first use, and follows their rotation. */
 export class ClusterTrust {
   readonly #settings: SettingsTable;
   /** Keys from the tracker info file. If there are any, only they and their successors are trusted. */

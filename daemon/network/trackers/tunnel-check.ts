@@ -27,7 +27,7 @@ export async function checkTunnel({
     });
     return { url, problem: null };
   } catch (error) {
-    const refused = (error as AggregateError).errors.find((one) => one instanceof TunnelRefused);
+    const refused = (error as AggregateError).errors.find((failure) => failure instanceof TunnelRefused);
     return refused ? { url, problem: `${refused.message}. ${refused.suggestion}` } : null;
   }
 }

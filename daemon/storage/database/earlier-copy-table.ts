@@ -33,7 +33,6 @@ const COLUMNS =
 const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ? AND manifest_hash = ?';
 type Key = [string, string, string, Uint8Array];
 
-/** The table of single shares' local copies of superseded versions and removed files. */
 export class EarlierCopyTable {
   readonly #db: Sqlite;
   readonly #insert: Statement<unknown[]>;

@@ -29,7 +29,6 @@ interface Row {
   manifest_hash: Buffer | null;
 }
 
-/** The table of commands that must reach the trackers even if this daemon is killed first. */
 export class OutboxTable {
   readonly #insert: Statement<unknown[]>;
   readonly #oldest: Statement<[number], Row>;

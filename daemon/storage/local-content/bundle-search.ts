@@ -26,7 +26,6 @@ interface Member extends HashedFile {
   readonly file: IndexedFile;
 }
 
-/** Finds a file's content inside the bundles on this computer, by size and then by hash. */
 export class BundleSearch {
   readonly #holders: readonly Holder[];
   /** Cached indexes, by the bundle's path. */

@@ -13,7 +13,6 @@ import type { ContentKey, CopyClaim, CopyPurpose, HashedFile, Holder, LocalCopy 
 /** Copies that one read or download tries. Each holds a descriptor, and a content may have thousands. */
 const TRIED_MAX = 8;
 
-/** Looks up copies of a content by hash, across every holder on this computer. */
 export class LocalCopies {
   /** Searches inside bundles, for this user only and never for peers. */
   readonly inBundles: BundleSearch;

@@ -33,6 +33,7 @@ export async function chooseVersion(
   // Requested in parallel even if it turns out unneeded, to save a round trip.
   const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), callOptions(timeout_ms));
   wasVersion?.catch(() => {});
+
   // The local copy may be an earlier version. Only the trackers know.
   const locating = copy || requested !== null ? locate(trackers, file, timeout_ms) : null;
   // A removed file may still be fetched by version.
@@ -41,6 +42,7 @@ export async function chooseVersion(
   const isEarlier =
     isRemoved || (newest !== null && requested !== null && requested !== (newest.located.file.version ?? 1));
   const wanted = isEarlier ? await locate(trackers, { ...file, version: requested }, timeout_ms) : newest;
+
   const isHere = !wanted || shares.find(file, wanted.located.file.manifest_hash) !== null;
   const isUpdate = copy !== null && !isEarlier && (await isVersionOf(copy, newest!.located, wasVersion!));
   const isEdited =

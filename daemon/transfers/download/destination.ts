@@ -49,6 +49,7 @@ export async function resolveDestination(
     isExact ||
     (earlier !== null && earlier !== 'examined' && found !== null && (await realpath(typed)) === earlier.path);
   const path = found?.isDirectory() && !isNamed ? join(typed, lastNameOf(fileName)) : typed;
+
   const directory = await DirectoryHandle.openUserPath(dirname(path)).catch(rethrowAsFileError(path));
   const destination = { directory, name: basename(path), path: join(directory.path, basename(path)) };
   try {

@@ -32,7 +32,6 @@ import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
 import { DownloadState } from './state.ts';
 
-/** The state machine of one download that a user has requested. It resumes after a crash. */
 export class Download {
   readonly #context: DownloadContext;
   readonly #state: DownloadState;
@@ -234,6 +233,7 @@ export class Download {
       onReplaced: (located: LocatedFile) => this.#then(() => this.#follow(located)),
       onRefused: (error: MtError) => this.withdraw(error),
     };
+
     const open = await OpenDownload.open(
       this.#context,
       swarmRequestOf(this.record, mapPath(this.record)),

@@ -88,12 +88,14 @@ export async function recheckAndFlush(
     if (!(await exists(record.destination))) return 'unsure';
     // The user has replaced it since, so there is nothing to flush.
     if (!(await isInPlace(record))) return 'safe';
-    const places = { mapPath: mapPath(record), log };
+
+    const flushing = { mapPath: mapPath(record), log };
     // Only a power loss or a failed flush drops written data, and later edits are not damage.
     if (record.bootId === bootId().toString('hex') || (await isEdited(record, ports.shares))) {
-      await flushAsIs(record, places);
+      await flushAsIs(record, flushing);
       return 'safe';
     }
+
     if (state.hasFailedFlush && isDirectory(record)) {
       // Each attempt leaves a directory behind, so a disk that keeps failing gets one for each run of the daemon.
       if (state.wasSetAside) return 'unsure';
@@ -101,16 +103,17 @@ export async function recheckAndFlush(
       state.wasSetAside = true;
     } else {
       if (state.hasFailedFlush) {
-        await using map = await open(places.mapPath, 'r+');
+        await using map = await open(flushing.mapPath, 'r+');
         await dropUnflushed(map, manifest.pieceCount);
       }
-      if (await recheckFinished(record, content, resources.disk, places)) return 'safe';
+      if (await recheckFinished(record, content, resources.disk, flushing)) return 'safe';
     }
   } catch (error) {
     log.warn({ err: error, file: record.destination }, 'a finished file could not be checked');
     if (isFailedFlush(error)) state.noteFailedFlush();
     return 'unsure';
   }
+
   log.warn({ file: record.destination }, 'a finished file lost pieces before it was durable; they are fetched again');
   ports.shares.reportChanged(record, 'missing');
   return 'damaged';

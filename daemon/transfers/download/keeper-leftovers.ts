@@ -16,7 +16,6 @@ import { removeOldVersion, restoreOldVersion } from './replace.ts';
 
 type Context = Pick<DownloadContext, 'table' | 'mapPath' | 'log'>;
 
-/** Deletes the unfinished downloads and part files that the keepers of release 0.2.0 left behind. */
 export async function removeKeeperLeftovers(context: Context): Promise<void> {
   const { table: store, mapPath, log } = context;
   for (const record of store.ofKeepers()) {

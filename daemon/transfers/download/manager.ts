@@ -245,6 +245,7 @@ export class DownloadManager implements Managed {
       destination.name,
       ...this.#namesBeside(destination.path),
     ]);
+
     const partPath = await createPartFile(destination, request.umask);
     if (existing) await this.#remove(existing);
     // Another download to the same path may have started since the check.
@@ -252,6 +253,7 @@ export class DownloadManager implements Managed {
       await unlink(destination.directory.at(basename(partPath)));
       throw destinationBusyError(destination.path);
     }
+
     const record = this.#context.table.add({
       ...file,
       destination: destination.path,
@@ -267,6 +269,7 @@ export class DownloadManager implements Managed {
       isKept: false,
       createdAt: Date.now(),
     });
+
     const download = new Download(this.#context, record, 0, located);
     this.#downloads.set(userFileKey(record.userId, record), download);
     // Ids are never reused, but a crash may have left a map under this one.
@@ -348,6 +351,7 @@ export class DownloadManager implements Managed {
       const onAbort = (): void =>
         settle({ error: new MtError('CANCELLED', 'The command was cancelled, but the download continues') });
       const stopWaiting = download.waiters.add(settle);
+
       const timer = setInterval(() => {
         onProgress(download.row());
         const sinceMs = download.sourcelessSinceMs;
@@ -355,9 +359,11 @@ export class DownloadManager implements Managed {
         if (performance.now() - Math.max(sinceMs, beganMs) < SOURCELESS_MS_MAX) return;
         settle({ error: noSourceError(download.record.fileName, download.reason()) });
       }, PROGRESS_MS);
+
       signal.addEventListener('abort', onAbort, { once: true });
       if (signal.aborted) return onAbort();
       onProgress(download.row());
+      // The download may have ended before this caller began to wait.
       const { phase, reasonCode, reason } = download.record;
       if (phase === 'complete') settle({ warning: null });
       else if (phase === 'failed') settle({ error: storedError(reasonCode, reason) });

@@ -49,21 +49,27 @@ export async function replaceDestination(
   move: () => Promise<void>,
 ): Promise<string | null> {
   if (!mayReplace(record, earlier)) return await move().then(() => null);
-  const asidePath = await withDownloadDirectory(record, async (place) => {
-    const name = place.at(basename(record.destination));
-    const made = place.at(madeAs);
+
+  const asidePath = await withDownloadDirectory(record, async (directory) => {
+    const name = directory.at(basename(record.destination));
+    const made = directory.at(madeAs);
     const found = await lstat(made, { bigint: true }).catch(() => null);
-    if (found?.ino !== record.inode) throw replacedError(join(place.path, madeAs));
-    const aside = earlier === 'untouched' ? place.at(replacedName(record)) : await freeName(name);
+    if (found?.ino !== record.inode) throw replacedError(join(directory.path, madeAs));
+
+    // An untouched version gets a temporary name and is deleted later. An edited one gets a name for the user.
+    const aside = earlier === 'untouched' ? directory.at(replacedName(record)) : await freeName(name);
     await using old =
-      earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
+      earlier === 'untouched' ? await directory.enter(basename(record.destination)).catch(() => null) : null;
+    // A database's log must follow it: SQLite would apply it to the new version.
     const sidecars = earlier === 'differing' && hasDatabaseLog(name) ? SIDECAR_ENDINGS : [];
     if (!swap({ name, aside, made }, record)) return null;
     for (const ending of sidecars) if (existsSync(name + ending)) renameSync(name + ending, aside + ending);
+
     // Some file systems have no modes; discardOld also checks who may write there.
     if (old) await chmod(old.root, DELETION_MODE).catch(() => {});
-    return join(place.path, basename(aside));
+    return join(directory.path, basename(aside));
   });
+
   if (asidePath === null) await move(); // the user removed it, so the name is free
   return earlier === 'untouched' ? null : asidePath;
 }

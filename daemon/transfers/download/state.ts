@@ -21,7 +21,6 @@ export const WITHDRAWN_CODES = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER'] a
 /** Stored in place of a boot id: as after a reboot, what was not durable may be lost. */
 const FAILED_FLUSH = 'failed flush';
 
-/** Holds one download's record, and persists its changes of phase. */
 export class DownloadState {
   /** This run has set the finished directory aside after a failed flush. */
   wasSetAside = false;

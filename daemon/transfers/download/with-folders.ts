@@ -3,7 +3,6 @@
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DataPlanePorts, SharePort } from '../../network/flow/ports.ts';
 
-/** Returns a view of the shares that includes synced folders' files, so that downloads can reuse them. */
 export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
   return {
     find: (file, hash) => {

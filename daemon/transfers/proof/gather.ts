@@ -55,6 +55,7 @@ const PROOF_MS_MAX = 60_000;
 export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequirement[]): Promise<Proof> {
   const located = await ports.locate(needs.map(({ hash }) => hash));
   if (!located) return refusalOfOlderTrackers(needs);
+
   const tallies = needs.map((need) => ({
     ...need,
     counts: need.paths.map(() => 0),
@@ -63,30 +64,36 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
   }));
   const confirmers: string[] = [];
   let oldestMs: number | undefined;
+
   for (const holder of located.holders) {
     const archivedItems = holder.archived_items ?? [];
     const archived = new Set(archivedItems.map((item) => tallies[item]));
-    const open = [...holder.items, ...archivedItems]
+    // Request only the paths that still lack confirmations.
+    const claims = [...holder.items, ...archivedItems]
       .flatMap((item) => tallies[item] ?? [])
       .flatMap((tally) =>
         tally.paths.flatMap((path, at) => (tally.counts[at]! < tally.others ? { tally, path, at } : [])),
       );
-    if (open.length === 0) continue;
+    if (claims.length === 0) continue;
+
     const requestedAtMs = ports.nowMs();
     // No folder has a file at NO_PATH, so a daemon of any release checks only its archive.
     const answer = await ports.confirm(
       holder,
-      open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),
+      claims.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),
     );
-    if (answer === 'older') for (const tally of new Set(open.map((one) => one.tally))) tally.olderCount++;
+    if (answer === 'older') for (const tally of new Set(claims.map((claim) => claim.tally))) tally.olderCount++;
     if (answer === 'older' || !answer.includes(true)) continue;
-    for (const { tally, at } of open.filter((_, index) => answer[index])) {
+
+    for (const { tally, at } of claims.filter((_, index) => answer[index])) {
       tally.counts[at]!++;
       tally.by.add(confirmers.length);
     }
+    // The proof is as old as the first request that was confirmed.
     oldestMs ??= requestedAtMs;
     confirmers.push(holder.peer.fingerprint);
   }
+
   const verdictOf = (
     { counts, others, by, olderCount }: (typeof tallies)[number],
     index: number,
@@ -101,6 +108,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
     snapshots: new Map(
       needs.flatMap(({ hash }, index) => (located.snapshots?.[index] ? [[hash, located.snapshots[index]]] : [])),
     ),
+    // The absolute value makes a clock that was set back expire the proof too.
     isFresh: () => oldestMs === undefined || Math.abs(ports.nowMs() - oldestMs) <= PROOF_MS_MAX,
   };
 }

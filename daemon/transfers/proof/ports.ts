@@ -8,7 +8,6 @@ import type { ProofPorts } from './gather.ts';
 
 const LOCATE_MS_MAX = 10_000;
 
-/** Returns the tracker and peer calls that gather fresh proof for one group. */
 export function proofPortsOf(
   client: TrackerClient,
   transfers: ProofTransfers,

@@ -79,6 +79,7 @@ class ProofSession implements ConnectionOwner {
   ): Promise<boolean> {
     const opener = { groupId, fileName: file_name, manifestHash: manifest_hash };
     const ticket = given ?? (await ports.trackers.locateFile(opener, { signal: this.#signal })).ticket;
+
     const opened = this.#next();
     const onConnected = (connection: PeerConnection): void => {
       connection.owner = this;
@@ -93,6 +94,7 @@ class ProofSession implements ConnectionOwner {
       isForGroup: true,
       isByContent: true,
     };
+
     this.#stopDialling = dial(options, onConnected, (error) => this.#pending?.reject(error));
     await opened;
     return this.#connection!.welcome.confirms === true;

@@ -68,6 +68,7 @@ export async function forgetRemovedShares(deps: AnnouncerDeps, signal: AbortSign
   // A snapshot: a file shared while the listing is in flight may be missing from it.
   const announced = announcedOf(shares);
   let isComplete = true;
+
   for (const groupId of new Set([...announced.map((record) => record.groupId), ...shares.versions.groups()])) {
     const unlisted = new Set(announced.filter((record) => record.groupId === groupId));
     const copies = Map.groupBy(shares.versions.of(groupId), ({ fileName }) => fileName);
@@ -83,6 +84,7 @@ export async function forgetRemovedShares(deps: AnnouncerDeps, signal: AbortSign
           if ((await compareVersions(deps, here, file, signal)) && record) unlisted.delete(record);
         }
       }
+
       for (const record of unlisted) if (shares.record(record) === record) shares.drop(record);
     } catch (error) {
       if (signal.aborted) return;
@@ -93,6 +95,7 @@ export async function forgetRemovedShares(deps: AnnouncerDeps, signal: AbortSign
       }
     }
   }
+
   shares.versions.isCompared = isComplete;
 }
 
@@ -120,6 +123,7 @@ async function compareVersions(
     const manifest = read();
     return Boolean(manifest && isContent(decodeManifest(manifest), listed));
   };
+
   if (share && isNewest(share, () => shares.manifestOf(share))) {
     shares.versions.forget(share.userId, share);
     return true;
@@ -129,6 +133,7 @@ async function compareVersions(
     shares.versions.note(copy, version, copy.manifestHash);
     return true;
   }
+
   // Otherwise it is a different file: the earlier one was removed, or the group's name was reused.
   const manifest = version > 1 && share && shares.manifestOf(share);
   if (!manifest || !(await hasVersion(client, share, decodeManifest(manifest), { signal }))) return false;
@@ -153,6 +158,7 @@ async function announce(
   if (signal.aborted) return true;
   const ofFile = { group_id: record.groupId, file_name: record.fileName };
   const settings = { session: session.token, signal };
+
   try {
     if (record.published) {
       const manifest_hash = record.manifestHash as Uint8Array<ArrayBuffer>;
@@ -177,6 +183,7 @@ async function announce(
       shares.markAnnounced(record, session.token);
       return true;
     }
+
     const isGroupGone = code === 'NO_SUCH_GROUP' || code === 'NOT_MEMBER';
     if (isGroupGone || code === 'NO_SUCH_FILE' || code === 'FILE_EXISTS') {
       log.warn({ group: record.groupId, file: record.fileName, code }, 'a share of an earlier session has ended');
@@ -186,6 +193,7 @@ async function announce(
     }
     if (!signal.aborted)
       log.info({ group: record.groupId, file: record.fileName, code, message }, 'share not announced');
+    // After a logout, the next session announces the share.
     return signal.aborted || code === 'NOT_LOGGED_IN';
   }
 }

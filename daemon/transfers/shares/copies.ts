@@ -34,11 +34,13 @@ export async function waitForCopies(
   const content = { group_id: file.groupId, file_name: file.fileName, manifest_hash };
   const isEnough = ({ copies, keepers, kept }: Copies) =>
     wait.copies === WITH_KEEPERS ? kept === keepers : copies >= wait.copies;
+
   const done = new AbortController();
   const over = AbortSignal.any([wait.signal, done.signal, AbortSignal.timeout(wait.timeoutMs)]);
   const wakeup = new Wakeup();
   over.addEventListener('abort', () => wakeup.notify(), { once: true });
   let isWatching = false;
+
   try {
     let found = await client.read('count_copies', content, wait);
     for (;;) {
@@ -54,6 +56,7 @@ export async function waitForCopies(
         throw error;
       });
     }
+
     wait.signal.throwIfAborted();
     if (wait.copies === WITH_KEEPERS) return found;
     throw tooFew(file, found.copies, wait.copies);

@@ -15,7 +15,6 @@ import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.
  */
 export type CopyState = 'intact' | 'changed' | 'renumbered' | 'absent' | 'away';
 
-/** Classifies an earlier version's copy by its metadata, distinguishing a deletion from an unmounted disk. */
 export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
   const found = await compareShare(copy);
   if (found === 'intact') return found;

@@ -17,7 +17,6 @@ export type FileProblem = 'missing' | 'changed';
 /** A missing file is usually found again within this time, and is not reported to the trackers before that. */
 const REPORT_DELAY_MS = 2_000;
 
-/** Tracks whether each single share's file is intact, missing, changed or corrupt. It reads only metadata. */
 export class ShareFiles {
   readonly #problems = new Map<string, FileProblem>();
   /** When files were first missed, on the clock of performance.now(). */

@@ -39,7 +39,6 @@ export interface LostVersionsDeps {
   readonly log: Logger;
 }
 
-/** Republishes the single shares' versions that a cluster lost when it was restored from a backup. */
 export class LostVersions {
   readonly #deps: LostVersionsDeps;
   /** The cluster that the shares were last reconciled with; null if none. */
@@ -88,6 +87,7 @@ export class LostVersions {
     const own = shares.records().filter((record) => record.groupId === groupId && record.published);
     /** Shares published from here that the trackers no longer list. */
     const unlisted = new Map(own.filter(({ groupMadeAt }) => groupMadeAt).map((record) => [record.fileName, record]));
+
     try {
       const lost: FileRef[] = [];
       const others: FileRef[] = [];
@@ -100,9 +100,11 @@ export class LostVersions {
           else if (this.#isOtherThan(file, manifest_hash)) others.push(file);
         }
       }
+
       // Files that the trackers list as removed were deleted on purpose, not lost.
       const removed = unlisted.size > 0 ? client.pages('list_removed', ofGroup) : [];
       for await (const page of removed) for (const { file_name } of rowsIn(page)) unlisted.delete(file_name);
+
       for (const { fileName } of [...lost, ...unlisted.values()])
         if (await this.#publishOne({ groupId, fileName }))
           log.warn(

@@ -8,7 +8,6 @@ import type { ServableShare, ShareChange, ShareRecord } from '../../storage/data
 
 type Files = Map<string, ShareRecord>;
 
-/** The in-memory index of all users' single shares. */
 export class ShareRecords {
   /** By user, then group, then file name. */
   readonly #users = new Map<string, Map<string, Files>>();

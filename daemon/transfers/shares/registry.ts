@@ -83,7 +83,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   /** Returns the group's directories among the shares and earlier copies. */
   bundles(groupId: string): LocalVersion[] {
     const own = [...this.#records.bundles].filter(({ userId }) => userId === this.session?.userId);
-    return [...own, ...this.versions.of(groupId)].filter((one) => one.tree && one.groupId === groupId);
+    return [...own, ...this.versions.of(groupId)].filter((copy) => copy.tree && copy.groupId === groupId);
   }
 
   copiesAt(file: FileRef, path: string): ServableShare[] {
@@ -221,16 +221,20 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.folders.onShared(share.groupId, share.path);
       return null;
     }
+
+    // An earlier version is recorded beside the current share, and does not replace it.
     const isBeside = isEarlierCopy(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
     if (isBeside) this.versions.add(share);
     // It may have overwritten the newest version on disk.
     if (isBeside && known?.path === share.path) await this.checkFile(known);
+
     const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
     const row = isBeside
       ? this.notifyTrackers('record_share', share, share.manifestHash)
       : this.#add(share, 'record_share');
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
+
     try {
       await this.#deps.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
       return null;

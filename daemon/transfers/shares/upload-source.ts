@@ -51,14 +51,17 @@ export async function openUpload(
   skips: Skips = (_, name) => name === SET_ASIDE_DIRECTORY,
 ): Promise<UploadSource> {
   if (isRefusedName(basename(typed))) throw noFilesName(typed);
+
   let handle: FileHandle | undefined;
   try {
     const path = (await realpath(typed)) === typed ? typed : await followOwnSymlinks(typed);
-    const shared = HAS_PROC_FD ? null : await findInsecureAncestor(path);
-    if (shared !== null) throw writableByOthersError(shared);
+    // Without /proc, the opened path cannot be verified below, so no other user may be able to change it.
+    const insecure = HAS_PROC_FD ? null : await findInsecureAncestor(path);
+    if (insecure !== null) throw writableByOthersError(insecure);
     handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     // An ancestor may have become a symlink meanwhile. A case-insensitive file system may report either spelling.
     if (HAS_PROC_FD && (await currentPathOfFd(handle.fd)).toLowerCase() !== path.toLowerCase()) throw changed(typed);
+
     const stats = await handle.stat({ bigint: true });
     if (!stats.isFile() && !stats.isDirectory()) {
       throw neitherFileNorDirectory(typed);
@@ -69,6 +72,7 @@ export async function openUpload(
       if (isKeyBackup(head.buffer)) throw containsKey(path);
       return openedFile(path, handle, identityOf(stats));
     }
+
     const directory = await DirectoryHandle.reopen({ path, inode: stats.ino });
     await handle.close();
     return await openedDirectory(typed, directory, signal, skips);
@@ -122,6 +126,7 @@ async function openedDirectory(
     await directory.close();
     throw error;
   }
+
   const index = readTreeIndex(tree);
   const content = new TreeSource(directory, index);
   return {

@@ -24,7 +24,6 @@ export interface VersionsOwner {
 /** No running fetch can be unaware of a replacement that is older than this. */
 const FETCH_MS_MAX = 60 * 60_000;
 
-/** Tracks which single shares are outdated, and the local copies of earlier versions and removed files. */
 export class ShareVersions {
   readonly #owner: VersionsOwner;
   readonly #table: EarlierCopyTable;

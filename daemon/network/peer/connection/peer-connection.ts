@@ -165,6 +165,7 @@ export class PeerConnection {
   onFrame(type: string, payload: Buffer): void {
     if (this.#over) return;
     if (!isPeerFrameType(type)) throw new MtError('PROTOCOL', `unexpected frame type "${type}"`);
+
     switch (type) {
       case 'ping': {
         const [id] = decodePeerFrame(type, payload);

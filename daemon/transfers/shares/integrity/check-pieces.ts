@@ -15,7 +15,6 @@ const PART_SIZE = 256 * 1024;
 /** Called before this many bytes are read. It may wait, and throws to abort the check. */
 export type Throttle = (bytes: number) => Promise<void> | void;
 
-/** Verifies pieces on disk against their manifest, in a hashing thread and at the caller's pace. */
 export class PieceChecker {
   readonly #pool: HashPool;
 
@@ -53,6 +52,7 @@ export class PieceChecker {
   startPass(source: HashSource, manifest: Manifest, pace: Throttle): (piece: number) => Promise<boolean> {
     const hasher = suitsMultiBuffer(manifest) && loadMultiBuffer();
     if (!hasher) return (piece) => this.matches(source, manifest, piece, pace);
+
     const { size, pieceSize, pieceCount } = manifest;
     const memory = Buffer.allocUnsafeSlow(LANE_COUNT * pieceSize);
     const results = new Map<number, boolean>();
@@ -68,6 +68,7 @@ export class PieceChecker {
       const digests = await hasher.hashInPool('sha256', [...readable.values()].map(wholeMessage));
       for (const piece of readable.keys()) results.set(piece, digests.shift()!.equals(pieceSha256(manifest, piece)));
     };
+
     return async (piece) => {
       if (piece >= next) await checkFrom(piece);
       const result = results.get(piece);

@@ -16,13 +16,13 @@ import { saveDamagedCopy } from './damaged-copy.ts';
 
 const REPAIR_FLAGS = constants.O_RDWR | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-interface Place {
+interface FileExtent {
   readonly path: string;
   readonly position: number;
   readonly sizeBytes: number;
 }
 
-interface OpenPlace {
+interface OpenFile {
   readonly number: number;
   readonly path: string;
   readonly handle: FileHandle;
@@ -31,7 +31,6 @@ interface OpenPlace {
   isWritten: boolean;
 }
 
-/** Overwrites a share's corrupt bytes with verified ones after saving a copy. It never writes an edited file. */
 export class InPlaceWriter {
   /** Paths of the copies that hold what was overwritten. */
   readonly copies = new Set<string>();
@@ -39,7 +38,7 @@ export class InPlaceWriter {
   writesAll = false;
   readonly #record: ShareRecord;
   /** The share's files by ascending position, without gaps. */
-  readonly #places: readonly Place[];
+  readonly #extents: readonly FileExtent[];
   /** For a directory: the size of the tree document, which precedes the files and is in none of them. */
   readonly #listSize: number;
   /**
@@ -49,7 +48,7 @@ export class InPlaceWriter {
   readonly #onWritten: (change: ShareChange) => void;
   #tree: Uint8Array | null;
   /** Pieces are written in ascending order, so one open file is enough. */
-  #open: OpenPlace | null = null;
+  #open: OpenFile | null = null;
 
   constructor(record: ShareRecord, onWritten: (change: ShareChange) => void) {
     this.#record = record;
@@ -57,7 +56,7 @@ export class InPlaceWriter {
     this.#onWritten = onWritten;
     const index = record.tree && readTreeIndex(record.tree);
     this.#listSize = index?.document.length ?? 0;
-    this.#places = index
+    this.#extents = index
       ? index.files.map((file) => ({ ...file, path: join(record.path, file.path) }))
       : [{ path: record.path, position: 0, sizeBytes: record.sizeBytes }];
   }
@@ -68,10 +67,10 @@ export class InPlaceWriter {
    */
   async write(bytes: Buffer, position: number): Promise<void> {
     let done = Math.min(bytes.length, Math.max(0, this.#listSize - position));
-    for (let number = fileAt(this.#places, position + done); done < bytes.length; number++) {
-      const place = this.#places[number]!;
-      const within = position + done - place.position;
-      const part = bytes.subarray(done, done + place.sizeBytes - within);
+    for (let number = fileAt(this.#extents, position + done); done < bytes.length; number++) {
+      const extent = this.#extents[number]!;
+      const within = position + done - extent.position;
+      const part = bytes.subarray(done, done + extent.sizeBytes - within);
       if (part.length > 0) await this.#writeFile(number, part, within);
       done += part.length;
     }
@@ -113,16 +112,16 @@ export class InPlaceWriter {
     }
   }
 
-  #changeOf({ number, identity }: OpenPlace): ShareChange {
+  #changeOf({ number, identity }: OpenFile): ShareChange {
     if (!this.#tree) return identity;
     this.#tree = withIdentity(this.#tree, number, identity);
     return { tree: this.#tree };
   }
 
-  async #openFile(number: number): Promise<OpenPlace> {
+  async #openFile(number: number): Promise<OpenFile> {
     await this.sync();
     await this.close();
-    const { path } = this.#places[number]!;
+    const { path } = this.#extents[number]!;
     const file = this.#tree ? readTreeIndex(this.#tree).files[number]! : null;
     try {
       const handle = await (file ? this.#openInTree(file.path) : open(path, REPAIR_FLAGS));
@@ -143,7 +142,7 @@ export class InPlaceWriter {
  * Checks that the file is unchanged and still at its path. Another user with write access to the directory could swap
  * it at any time.
  */
-async function requireSame({ handle, path, identity }: OpenPlace): Promise<void> {
+async function requireSame({ handle, path, identity }: OpenFile): Promise<void> {
   const opened = await handle.stat({ bigint: true });
   const atPath = await lstat(path, { bigint: true }).catch(() => null);
   const isSame = (stats: typeof opened) => stats.isFile() && sameFile(identityOf(stats), identity);

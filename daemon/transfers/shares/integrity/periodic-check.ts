@@ -26,7 +26,6 @@ export interface PeriodicCheckDeps {
   readonly log: Logger;
 }
 
-/** Stats the single shares a few at a time, to notice missing and changed files. */
 export class PeriodicCheck {
   readonly #deps: PeriodicCheckDeps;
   readonly #timer: Ticker;
@@ -60,6 +59,7 @@ export class PeriodicCheck {
       for (const copy of await shares.versions.check(nowMs())) void finder.recheckCopy(copy);
       this.#copiesAtMs = beganMs + Math.max(COPIES_MS, (performance.now() - beganMs) / CHECK_TIME_FRACTION);
     }
+
     const records = shares.records();
     const count = Math.min(STATS_PER_TICK_MAX, Math.ceil(records.length / ROUND_TICKS));
     const due: ShareRecord[] = [];
@@ -67,12 +67,14 @@ export class PeriodicCheck {
       if (this.#next >= records.length) this.#next = 0;
       due.push(records[this.#next++]!);
     }
+
     const intact = await statUnchanged(due.filter((record) => shares.files.problemOf(record) === null));
     for (const record of due) {
       if (intact.has(record)) continue;
       const beganMs = performance.now();
       if (beganMs < (this.#restUntilMs.get(record) ?? 0)) continue;
       const problem = await shares.checkFile(record);
+      // A directory takes a stat for each file, so its next check waits in proportion to this one's duration.
       if (record.tree) this.#restUntilMs.set(record, beganMs + (performance.now() - beganMs) / CHECK_TIME_FRACTION);
       if (problem) void finder.searchIfDue(record, problem, performance.now());
       else finder.forget(record);

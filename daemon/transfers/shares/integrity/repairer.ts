@@ -44,7 +44,6 @@ interface Attempts {
   nextAtMs: number;
 }
 
-/** Fetches the corrupt pieces of single shares from peers, and writes them back into the files. */
 export class Repairer {
   readonly #deps: RepairerDeps;
   readonly #closing = new AbortController();
@@ -130,11 +129,13 @@ export class Repairer {
     const encoded = shares.manifestOf(record);
     if (!corrupt || !encoded) throw notSharedHere(record);
     const manifest = decodeManifest(encoded);
+
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    const place = join(await realpath(directory), `repair-${++this.#number}`);
-    const paths = { partPath: `${place}.part`, mapPath: `${place}.map` };
+    const stem = join(await realpath(directory), `repair-${++this.#number}`);
+    const paths = { partPath: `${stem}.part`, mapPath: `${stem}.map` };
     const remove = () => Promise.all(Object.values(paths).map((path) => rm(path, { force: true })));
     await remove(); // left by a run that was killed
+
     try {
       const pieces = [...corrupt.pieces()];
       await using fetched = await dataPlane.fetchPieces({
@@ -158,6 +159,7 @@ export class Repairer {
     const { shares } = this.#deps;
     const record = shares.record(opened);
     if (record?.userId !== opened.userId || (await shares.checkFile(record))) throw editedMeanwhile(opened.path);
+
     const release = shares.hold(record);
     try {
       const inPlace = new InPlaceWriter(record, (change) => shares.change(record, change));
@@ -181,6 +183,7 @@ export class Repairer {
         copies.push(...inPlace.copies);
         await inPlace.close();
       }
+
       if (copies.length > 0) shares.files.noteRepair(record, `It was repaired. ${keptAs(copies)}`);
       return await this.#noteRepaired(record, fetched.content.manifest, pieces);
     } finally {

@@ -23,7 +23,6 @@ export interface ShareMaintenanceDeps {
   readonly log: Logger;
 }
 
-/** Runs the background work on single shares: checks, searches for moved files, scrubs and repairs. */
 export class ShareMaintenance {
   /** The scrubber's source for single shares. */
   readonly scrub: ShareScrub;

@@ -49,7 +49,6 @@ interface RoundOptions extends ScrubCall {
   readonly onCorrupt: () => void;
 }
 
-/** Verifies single shares against their manifests, and queues corrupt pieces for repair. */
 export class ShareScrub implements ScrubSource {
   readonly #deps: ShareScrubDeps;
   readonly #requested = new Set<string>();
@@ -165,6 +164,7 @@ export class ShareScrub implements ScrubSource {
     const content = { manifest, manifestHash: record.manifestHash };
     await using file = await PieceFile.openShare(record.path, content, record);
     if (!file) return from;
+
     const matches = checker.startPass(hashSourceOf(file), manifest, pace);
     let savedAtMs = performance.now();
     for (let piece = from; piece < manifest.pieceCount; piece++) {
@@ -179,6 +179,7 @@ export class ShareScrub implements ScrubSource {
       savedAtMs = performance.now();
       shares.change(record, { scrubNext: piece + 1 });
     }
+
     // A write after the last piece was read is detected next time.
     shares.change(record, { scrubbedAtMs: Date.now(), scrubNext: 0 });
     return null;
@@ -211,6 +212,7 @@ export class ShareScrub implements ScrubSource {
     const record = shares.record(opened);
     if (!record || !isSameShare(record, opened)) return false;
     if (isNoted(shares, record, piece, isRight)) return true;
+
     // A changed mtime means an edit, not corruption.
     if (await shares.checkFile(record)) return false;
     const edit = isRight ? null : await findHiddenEdit(record, file.locate(piece));
@@ -222,11 +224,13 @@ export class ShareScrub implements ScrubSource {
       await shares.checkFile(shares.change(now, edit) ?? now);
       return false;
     }
+
     const corrupt = shares.files.corruptPiecesOf(now) ?? new Bitfield(shares.files.pieceCount(now));
     if (isRight) corrupt.clear(piece);
     else corrupt.set(piece);
     shares.change(now, { corrupt: corrupt.count > 0 ? corrupt.toBytes() : null });
     if (isRight) return true;
+
     this.#piecesCorrupt++;
     log.warn(
       { group: record.groupId, file: record.fileName, piece },
