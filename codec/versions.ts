@@ -24,8 +24,28 @@ export const RULES_VERSION = 9;
 export const RULES_SINCE = {
   /** Versions of a file. */
   fileVersions: 2,
+  /** Invitations, and registration only by invitation. */
+  invitations: 2,
+  /** `keep_group` and `give_up_copy`. */
+  keepers: 2,
+  /** `allow_edits` and `change_publisher`. */
+  editRights: 2,
+  /** The cluster admin resets passwords, and removes accounts and groups. */
+  clusterAdmin: 2,
+  /** The limits on a user's metadata and on the number of accounts. */
+  quotas: 2,
+  /** Failed logins are counted separately for each computer that has logged in before. */
+  knownDevices: 2,
+  /** `State.elapsed` runs apart from the wall clock. */
+  logClock: 2,
+  /** When a user was last online. */
+  seenAt: 2,
   /** Groups as trees, team groups and roles. */
   trees: 3,
+  /** Snapshots of a tree, and `revert`. */
+  rewind: 3,
+  locks: 3,
+  ignoreRules: 3,
   /** History by age, directory moves in one row, and work in bounded steps. */
   boundedWork: 4,
   /** Admins, removals that hold against earlier invitations, retired computers and purges. */
@@ -34,6 +54,10 @@ export const RULES_SINCE = {
   freshProof: 4,
   /** Links, spools and logins through a gateway. */
   gateway: 4,
+  /** A step's `parent`. */
+  stepParent: 4,
+  /** Modification times before 1970. */
+  negativeMtimes: 4,
   /** `expire` carries the time of each daemon's last heartbeat. */
   lastSeen: 5,
   /** Only a receiving folder confirms a copy, and the history names the files that are lost with a member. */
@@ -57,6 +81,8 @@ export const RULES_SINCE = {
   pacedHeartbeats: 5,
   /** A step's `publisher`, `former`, `edited`, `fallback` and `contents`. */
   stepPublisher: 5,
+  /** `retire_key`. */
+  retiredKeys: 5,
   /**
    * Dated invitations, accounts added with the cluster key, and removals that report whether the group was the last.
    */
@@ -75,6 +101,8 @@ export const RULES_SINCE = {
   /** Display names, adding a member directly, and invitations to several groups. */
   displayNames: 7,
   store: 7,
+  /** `extend_link`. */
+  linkExtension: 7,
   /** Who has used an invitation is recorded and audited, and that person's suspension or removal revokes it. */
   redemptions: 8,
   /** The copies of a retired computer are remembered, and count when its user leaves the group. */

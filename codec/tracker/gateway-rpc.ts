@@ -131,13 +131,13 @@ const spoolFields = { user_id: idSchema, group_id: idSchema };
 /** The spool commands that are logged unchanged. */
 export const spoolPayloads = {
   /** Marks all spools of the caller's key online. */
-  resume_spools: since(4, v.strictObject({ address: addressSchema })),
+  resume_spools: since(RULES_SINCE.gateway, v.strictObject({ address: addressSchema })),
   /**
    * Updates which contents a spool holds, as in a commit. `release`: the gateway no longer has these. `hold` counts
    * only for current files that nobody has.
    */
   release_spooled: since(
-    4,
+    RULES_SINCE.gateway,
     v.strictObject({
       ...spoolFields,
       release: hashesSchema,
@@ -147,7 +147,7 @@ export const spoolPayloads = {
     }),
   ),
   /** Removes a spool. Has no effect while the spool holds content. */
-  end_spool: since(4, v.strictObject({ user_id: idSchema })),
+  end_spool: since(RULES_SINCE.gateway, v.strictObject({ user_id: idSchema })),
 };
 
 /** The manifest hash in a ticket that allows a connection for fresh proof, and grants no content. */

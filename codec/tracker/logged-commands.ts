@@ -48,13 +48,16 @@ export const RECORDED_SHARES_MAX = 250;
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
-export const fileFields = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
+export const fileFields = {
+  group_id: idSchema,
+  file_name: since(RULES_SINCE.trees, fileNameSchema, (name) => !isValidFileName(name)),
+};
 const contentFields = { ...fileFields, manifest_hash: sha256Schema };
 
 /** A release's version, such as 0.7.0 or 0.8.0-rc.1. */
 const releaseSchema = v.pipe(v.string(), v.regex(/^\d[\w.+-]{0,31}$/));
 
-const lastCopies = { last_copies: since(5, v.optional(lastCopiesSchema)) };
+const lastCopies = { last_copies: since(RULES_SINCE.confirmers, v.optional(lastCopiesSchema)) };
 
 /** Since rules 6: the removed member's account is in no group now. */
 const lastGroup = { was_last_group: v.optional(v.boolean()) };
@@ -115,7 +118,7 @@ const invitationEntries = {
   uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_TTL_MS_MAX)),
   /** The invitation grants the reader role. */
-  reader: since(3, v.optional(v.literal(true))),
+  reader: since(RULES_SINCE.trees, v.optional(v.literal(true))),
   further_groups: since(RULES_SINCE.displayNames, v.optional(furtherGroupsSchema)),
 };
 const invitedSchema = v.strictObject({ expires_at: countSchema });
@@ -127,11 +130,11 @@ const guestInvitation = command(
 
 /** The commands that users issue with `mt`. */
 export const userCommands = {
-  remove_snapshot: command({ ...groupFields, name: idSchema }, { since: 3 }),
+  remove_snapshot: command({ ...groupFields, name: idSchema }, { since: RULES_SINCE.rewind }),
   /** `team`: a group for a shared folder, in which every member may edit. `store`: its creator declines the store. */
   create_group: command({
     ...groupFields,
-    team: since(3, v.optional(v.boolean())),
+    team: since(RULES_SINCE.trees, v.optional(v.boolean())),
     display_name: since(RULES_SINCE.displayNames, v.optional(displayNameSchema)),
     store: since(RULES_SINCE.store, v.optional(v.literal(false))),
   }),
@@ -156,30 +159,30 @@ export const userCommands = {
   /**
    * Sets whether every member may replace, restore and remove the group's files, or only their publisher and the owner.
    */
-  allow_edits: command({ ...groupFields, everyone: v.boolean() }, { since: 2 }),
-  change_role: command({ ...memberFields, role: roleSchema }, { since: 3 }),
+  allow_edits: command({ ...groupFields, everyone: v.boolean() }, { since: RULES_SINCE.editRights }),
+  change_role: command({ ...memberFields, role: roleSchema }, { since: RULES_SINCE.trees }),
   /**
    * Makes a member an admin. It is separate from `change_role`, because an older tracker would forward an unknown role
    * to the leader and then halt at its entry.
    */
-  make_admin: command(memberFields, { since: 4 }),
+  make_admin: command(memberFields, { since: RULES_SINCE.admins }),
   remove_file: command(fileFields),
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
-  change_publisher: command({ ...fileFields, user_id: idSchema }, { since: 2 }),
-  revoke_link: command({ ...groupFields, link_id: linkIdSchema }, { since: 4 }),
+  change_publisher: command({ ...fileFields, user_id: idSchema }, { since: RULES_SINCE.editRights }),
+  revoke_link: command({ ...groupFields, link_id: linkIdSchema }, { since: RULES_SINCE.gateway }),
   /** Resumes a suspended link. `entry` is the id of what the user saw at its path; 0 for the root. */
-  resume_link: command({ ...groupFields, link_id: linkIdSchema, entry: countSchema }, { since: 5 }),
+  resume_link: command({ ...groupFields, link_id: linkIdSchema, entry: countSchema }, { since: RULES_SINCE.liveLinks }),
   /** Postpones a link's expiry. `life_ms` counts from now, as for a new link. */
   extend_link: command(
     { ...groupFields, link_id: linkIdSchema, life_ms: newLinkEntries.life_ms },
-    { since: 7, result: v.strictObject({ expires_at: countSchema }) },
+    { since: RULES_SINCE.linkExtension, result: v.strictObject({ expires_at: countSchema }) },
   ),
-  allow_links: command({ ...groupFields, allow: linkMakersSchema }, { since: 4 }),
-  revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
+  allow_links: command({ ...groupFields, allow: linkMakersSchema }, { since: RULES_SINCE.gateway }),
+  revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: RULES_SINCE.invitations }),
   /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */
   restore_file: command(
     { ...fileFields, version: v.nullable(countSchema) },
-    { result: v.strictObject({ version: countSchema }), since: 2 },
+    { result: v.strictObject({ version: countSchema }), since: RULES_SINCE.fileVersions },
   ),
 };
 
@@ -187,17 +190,20 @@ export const userCommands = {
 const daemonCommands = {
   leave_group: command({ ...groupFields, ...lastCopies }),
   remove_member: command({ ...memberFields, ...lastCopies }, { result: v.strictObject(removedEntries) }),
-  create_snapshot: command({ ...groupFields, name: idSchema }, { since: 3 }),
+  create_snapshot: command({ ...groupFields, name: idSchema }, { since: RULES_SINCE.rewind }),
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
-  edit_tree: command({ ...groupFields, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
+  edit_tree: command(
+    { ...groupFields, path: groupPathSchema, to: v.nullable(groupPathSchema) },
+    { since: RULES_SINCE.gateway },
+  ),
   /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */
   remove_directory: command(pathFields, {
-    since: 4,
+    since: RULES_SINCE.boundedWork,
     result: v.strictObject({ files: countSchema, done: v.boolean() }),
   }),
-  purge: command(purgeEntries, { since: 4, result: purgeResultSchema }),
+  purge: command(purgeEntries, { since: RULES_SINCE.admins, result: purgeResultSchema }),
   /** One batch of a rewind. */
-  revert: command(revertEntries, { since: 3, result: revertResultSchema }),
+  revert: command(revertEntries, { since: RULES_SINCE.rewind, result: revertResultSchema }),
   /**
    * Marks the daemon online after a restart, an expired lease or an address change. The result is the presence epoch
    * for heartbeats.
@@ -212,7 +218,7 @@ const daemonCommands = {
    */
   retire_computer: command(
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
-    { since: 4, result: retiredSchema },
+    { since: RULES_SINCE.admins, result: retiredSchema },
   ),
   /**
    * Retires one of the user's own computers, and ends what a thief could use. It is a command of its own, because an
@@ -224,10 +230,10 @@ const daemonCommands = {
   ),
   name_computer: command(
     { name: v.pipe(v.string(), v.maxLength(64)), version: since(RULES_SINCE.operators, v.optional(releaseSchema)) },
-    { since: 4 },
+    { since: RULES_SINCE.admins },
   ),
   /** Creates an invitation. The daemon generates the secret, so that no tracker sees it before it is used. */
-  invite: command(invitationEntries, { since: 2, result: invitedSchema }),
+  invite: command(invitationEntries, { since: RULES_SINCE.invitations, result: invitedSchema }),
   invite_guest: guestInvitation,
   /** Creates a login code for the caller's account. The daemon generates the secret, as for an invitation. */
   create_login_code: command(hashedCodeSchema.entries, {
@@ -252,22 +258,28 @@ const daemonCommands = {
   /** Removes this daemon's share of a file, or its cancelled download. */
   stop_share: command(fileFields),
   /** Removes this daemon's share of one content of a file, and keeps its other versions. */
-  drop_copy: command(contentFields, { since: 2 }),
+  drop_copy: command(contentFields, { since: RULES_SINCE.fileVersions }),
   /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
-  remove_version: command(contentFields, { since: 2 }),
+  remove_version: command(contentFields, { since: RULES_SINCE.fileVersions }),
   /** Makes this daemon a keeper of the group, until it unregisters or its user leaves the group. */
-  keep_group: command(groupFields, { since: 2 }),
-  unkeep_group: command(groupFields, { since: 2 }),
+  keep_group: command(groupFields, { since: RULES_SINCE.keepers }),
+  unkeep_group: command(groupFields, { since: RULES_SINCE.keepers }),
   /**
    * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
    * is refused. Since rules 5, only daemons that sync or keep the group count.
    */
-  give_up_copy: command({ ...contentFields, others: countSchema }, { since: 2 }),
+  give_up_copy: command({ ...contentFields, others: countSchema }, { since: RULES_SINCE.keepers }),
   /** Removes and then appends ignore rules; for the owner or an admin. An existing pattern moves to the end. */
-  change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
+  change_ignore_rules: command(ignoreChangeEntries, { since: RULES_SINCE.ignoreRules }),
   /** Takes or renews a file's lock. */
-  lock: command({ ...pathFields, life_ms: lockTtlSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
-  unlock: command({ ...pathFields, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
+  lock: command(
+    { ...pathFields, life_ms: lockTtlSchema, automatic: v.boolean() },
+    { result: lockRowSchema, since: RULES_SINCE.locks },
+  ),
+  unlock: command(
+    { ...pathFields, force: v.boolean(), automatic: v.boolean() },
+    { result: unlockedSchema, since: RULES_SINCE.locks },
+  ),
 };
 
 export const grantedRoleSchema = v.picklist(['reader', 'member', 'admin', 'owner']);

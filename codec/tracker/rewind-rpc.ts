@@ -3,6 +3,7 @@
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { since } from './since.ts';
 import { historySinceSchema, mtimeSchema } from './tree-rpc.ts';
@@ -32,7 +33,7 @@ export const revertSchema = v.strictObject({
    * `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be
    * that directory.
    */
-  entry: since(4, v.optional(countSchema)),
+  entry: since(RULES_SINCE.boundedWork, v.optional(countSchema)),
 });
 /** One path's step in a rewind. */
 export type Revert = v.InferOutput<typeof revertSchema>;

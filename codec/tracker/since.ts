@@ -28,9 +28,9 @@ interface SchemaNode {
 /**
  * Returns the schema, annotated with the log rules that introduced it.
  *
- *   a command   since(5, v.strictObject({ … }))
- *   a field     live: since(5, v.optional(v.boolean()))
- *   a value     mode: since(5, modeSchema, (mode) => mode === 'live')
+ *   a command   since(RULES_SINCE.liveLinks, v.strictObject({ … }))
+ *   a field     live: since(RULES_SINCE.liveLinks, v.optional(v.boolean()))
+ *   a value     mode: since(RULES_SINCE.liveLinks, modeSchema, (mode) => mode === 'live')
  */
 export function since<S extends Schema>(
   rules: number,

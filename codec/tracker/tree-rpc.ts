@@ -36,12 +36,15 @@ const manifestSchema = v.pipe(
  */
 const at = { path: groupPathSchema, expect: countSchema };
 /** The revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
-const into = { parent: since(4, v.optional(countSchema)) };
+const into = { parent: since(RULES_SINCE.stepParent, v.optional(countSchema)) };
 /**
  * A modification time in Unix ms. It may be negative since rules 4, for which a daemon before protocol 5 receives 0.
  */
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
-const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
+const attributes = {
+  mtime_ms: since(RULES_SINCE.negativeMtimes, mtimeSchema, (ms) => ms < 0),
+  executable: v.boolean(),
+};
 
 /**
  * A former member of a bundle. `hash` is the bundle's own for a file deleted before it was hashed, and null for a
@@ -182,16 +185,16 @@ export const folderReportSchema = v.strictObject({
   next: countSchema,
   /** The folder has every change up to this revision, as far as it selects them. */
   applied: countSchema,
-  state: since(4, v.optional(folderStateSchema)),
+  state: since(RULES_SINCE.freshProof, v.optional(folderStateSchema)),
   /** The folder keeps this many earlier versions of each file (`mt keep --versions`), so they must not expire. */
-  versions: since(4, v.optional(countSchema)),
+  versions: since(RULES_SINCE.boundedWork, v.optional(countSchema)),
 });
 
 const evictionSchema = v.strictObject({
   hash: sha256Schema,
   others: countSchema,
   /** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */
-  by: since(4, v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX)))),
+  by: since(RULES_SINCE.freshProof, v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX)))),
 });
 
 /** The parameters of `commit`, besides request id and session. */
@@ -226,7 +229,7 @@ export const commitEntries = {
    * confirmation.
    */
   proof: since(
-    4,
+    RULES_SINCE.freshProof,
     v.optional(
       v.strictObject({
         asked_at: countSchema,
@@ -235,12 +238,12 @@ export const commitEntries = {
     ),
   ),
   /** The feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
-  cursor: since(4, v.optional(cursorSchema)),
+  cursor: since(RULES_SINCE.freshProof, v.optional(cursorSchema)),
   /**
    * The ids of entries whose names other files or directories have taken on disk. This disables the links at and below
    * them that show later content or take uploads.
    */
-  replaced: since(5, v.optional(batchOf(countSchema))),
+  replaced: since(RULES_SINCE.liveLinks, v.optional(batchOf(countSchema))),
 };
 /** A folder's atomic request to the trackers: its status report, its changes to the tree, and what it holds. */
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;

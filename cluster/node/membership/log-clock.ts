@@ -1,6 +1,8 @@
 // The log's clock between two commands: its value at the last one (cluster/state/model/clock.ts), plus the time since
 // by this tracker's monotonic clock. The wall clock is used only while nothing can be logged, so a wrong one has no
 // lasting effect.
+
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { elapsedAfter } from '../../state/lookups.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { MedianClock } from './median-clock.ts';
@@ -40,7 +42,7 @@ export class LogClock {
    */
   get isDue(): boolean {
     const { state } = this.#engine;
-    if (state.version < 2) return false; // its clock would not follow
+    if (state.version < RULES_SINCE.logClock) return false; // its clock would not follow
     const jumpMs = this.#medianClock.nowMs() - (state.now + this.#quietMs);
     return this.#quietMs > QUIET_MS_MAX || Math.abs(jumpMs) > JUMP_MS_MAX;
   }

@@ -177,7 +177,7 @@ export async function setRegistration(context: Log, registration: Registration, 
   await context.engine.readBarrier(timeoutMs);
   // The upgrade of a new cluster sets its default quotas, which the command would otherwise replace with those of rules
   // 1.
-  await requireRules(context, 2, '--registration', timeoutMs);
+  await requireRules(context, RULES_SINCE.invitations, '--registration', timeoutMs);
   const now = limitsNow(context);
   if (now.registration !== registration)
     await setLimits(context, { groups_per_user: null, files_per_user: null, registration }, now, timeoutMs);

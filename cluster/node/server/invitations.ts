@@ -4,6 +4,7 @@ import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
 import { similarUserError } from '../../../codec/ids.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { groupFieldsOf, isInvitationExhausted } from '../../state/access/open-invitations.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -20,7 +21,7 @@ import { addServerTime, adviseOldCaller, codeVerdictField } from './one-time-cod
 
 const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;
-  await requireRules(context, 2, 'join', timeoutMs);
+  await requireRules(context, RULES_SINCE.invitations, 'join', timeoutMs);
   const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
@@ -85,7 +86,7 @@ function explain(userId: string): (error: unknown) => never {
 
 const accept: Handler<'accept_invitation'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, invitation_id } = params;
-  await requireRules(context, 2, 'accept_invitation', timeoutMs);
+  await requireRules(context, RULES_SINCE.invitations, 'accept_invitation', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
   const loginCode = loginCodeIn(context, params);

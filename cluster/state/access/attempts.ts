@@ -13,6 +13,7 @@
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import {
   FAILURE_ENTRIES_MAX,
   FAILURES_TTL_MS,
@@ -120,8 +121,7 @@ export function resetFailures(state: State, attempt: LoginAttempt): void {
 /** Returns the counters that apply to this attempt, with the account's counter first. */
 function countsOf(state: State, attempt: LoginAttempt): readonly [Count, ...Count[]] {
   const { userId, fingerprint, remote, visitor } = attempt;
-  // Log rules 1 have no per-device counters.
-  if (state.version < 2)
+  if (state.version < RULES_SINCE.knownDevices)
     return [
       ['user', userId],
       ['address', remote],
@@ -157,7 +157,7 @@ function addTo(state: State, [kind, key]: Count): void {
 
 /** Reports whether a table of counters is at its limit. Accounts and devices are bounded already, and need none. */
 function isFull(state: State, kind: Kind): boolean {
-  const hasLimit = state.version < 2 || kind === 'nobody' || kind === 'address';
+  const hasLimit = state.version < RULES_SINCE.knownDevices || kind === 'nobody' || kind === 'address';
   return hasLimit && state.failures[kind].size >= FAILURE_ENTRIES_MAX;
 }
 

@@ -119,7 +119,7 @@ export const payloads = {
     address: addressSchema,
     remote: remoteSchema,
     /** Set for a login through a gateway. */
-    browser: since(4, v.optional(browserSchema)),
+    browser: since(RULES_SINCE.gateway, v.optional(browserSchema)),
     ...withCode,
     ...withLoginCode,
     ...withRehash,
@@ -129,16 +129,16 @@ export const payloads = {
     user_id: idSchema,
     remote: remoteSchema,
     /** The invitation or login code whose secret the caller presented. */
-    invitation_id: since(2, v.optional(invitationIdSchema)),
+    invitation_id: since(RULES_SINCE.invitations, v.optional(invitationIdSchema)),
     /** Set for an attempt through a gateway. */
-    visitor: since(4, v.optional(visitorSchema)),
+    visitor: since(RULES_SINCE.gateway, v.optional(visitorSchema)),
   }),
   /**
    * Logs in and accepts an invitation. The receiving tracker hashed the secret. `password` is set only for a new
    * account.
    */
   join: since(
-    2,
+    RULES_SINCE.invitations,
     v.strictObject({
       invitation_id: invitationIdSchema,
       secret_hash: sha256Schema,
@@ -149,12 +149,15 @@ export const payloads = {
       address: addressSchema,
       remote: remoteSchema,
       /** Set for a login through a gateway. */
-      browser: since(4, v.optional(browserSchema)),
+      browser: since(RULES_SINCE.gateway, v.optional(browserSchema)),
       ...withCode,
       ...withRehash,
     }),
   ),
-  accept_invitation: since(2, v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema })),
+  accept_invitation: since(
+    RULES_SINCE.invitations,
+    v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema }),
+  ),
   /**
    * From the leader: these daemons were reported by no tracker for a lease's length. `seen_at`: Unix ms of their last
    * heartbeat, if not now.
@@ -198,9 +201,9 @@ export const payloads = {
 
   share_file: v.strictObject(ofManifest),
   /** `replaces`: the content expected at the path, or null to replace any. */
-  replace_file: since(2, v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) })),
+  replace_file: since(RULES_SINCE.fileVersions, v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) })),
   /** See commit-payload.ts. */
-  commit: since(3, commitSchema),
+  commit: since(RULES_SINCE.trees, commitSchema),
   /** From the leader: the commits of many folders (cluster/node/replication/report-batches.ts). */
   reports: since(
     RULES_SINCE.batchedReports,
@@ -209,7 +212,7 @@ export const payloads = {
 
   // Gateway commands: codec/tracker/gateway-rpc.ts.
   create_link: since(
-    4,
+    RULES_SINCE.gateway,
     v.strictObject({
       ...newLinkEntries,
       secret_hash: sha256Schema,
@@ -217,33 +220,39 @@ export const payloads = {
       password: v.nullable(passwordHashSchema),
     }),
   ),
-  unlock_failed: since(4, v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema })),
-  upload: since(4, v.strictObject({ ...uploadEntries, ...contentFields })),
+  unlock_failed: since(
+    RULES_SINCE.gateway,
+    v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema }),
+  ),
+  upload: since(RULES_SINCE.gateway, v.strictObject({ ...uploadEntries, ...contentFields })),
   /** The receiving tracker has checked the proof of the link's password. */
   link_upload: since(
-    4,
+    RULES_SINCE.gateway,
     v.strictObject({
       secret_hash: sha256Schema,
       name: fileNameSchema,
       address: addressSchema,
-      mtime_ms: since(5, v.optional(countSchema)),
+      mtime_ms: since(RULES_SINCE.uploadNames, v.optional(countSchema)),
       ...contentFields,
     }),
   ),
   ...spoolPayloads,
   // App passwords: codec/tracker/app-rpc.ts.
-  create_app_password: since(5, v.strictObject(createAppPasswordEntries)),
-  app_edit: since(5, v.strictObject({ secret_hash: sha256Schema, edit: appEditSchema })),
-  app_upload: since(5, v.strictObject({ secret_hash: sha256Schema, ...appUploadEntries, ...contentFields })),
+  create_app_password: since(RULES_SINCE.appPasswords, v.strictObject(createAppPasswordEntries)),
+  app_edit: since(RULES_SINCE.appPasswords, v.strictObject({ secret_hash: sha256Schema, edit: appEditSchema })),
+  app_upload: since(
+    RULES_SINCE.appPasswords,
+    v.strictObject({ secret_hash: sha256Schema, ...appUploadEntries, ...contentFields }),
+  ),
   /** A recovery puts it into the new cluster's log (cluster/persistence/recover.ts). */
-  suspend_links: since(5, v.strictObject({})),
+  suspend_links: since(RULES_SINCE.liveLinks, v.strictObject({})),
   /** Likewise, for the audit trail. `restored_at` is in Unix ms. */
   record_restore: since(RULES_SINCE.auditedRestores, v.strictObject({ restored_at: countSchema })),
   /** Also logged by a recovery, for the daemon and the gateway of a replaced server. */
-  retire_key: since(5, v.strictObject({ fingerprint: fingerprintSchema })),
+  retire_key: since(RULES_SINCE.retiredKeys, v.strictObject({ fingerprint: fingerprintSchema })),
   /** From the cluster admin. */
   set_gateway_url: since(
-    4,
+    RULES_SINCE.gateway,
     v.strictObject({
       url: v.nullable(gatewayUrlSchema),
       key: since(RULES_SINCE.gatewayKeys, v.optional(fingerprintSchema)),
@@ -254,19 +263,19 @@ export const payloads = {
   set_limits: v.strictObject({
     groups_per_user: countSchema,
     files_per_user: countSchema,
-    metadata_per_user: since(2, v.optional(countSchema)),
-    by_invitation: since(2, v.optional(v.boolean())),
-    entries_total: since(3, v.optional(countSchema)),
-    history_per_group: since(4, v.optional(countSchema)),
+    metadata_per_user: since(RULES_SINCE.quotas, v.optional(countSchema)),
+    by_invitation: since(RULES_SINCE.invitations, v.optional(v.boolean())),
+    entries_total: since(RULES_SINCE.trees, v.optional(countSchema)),
+    history_per_group: since(RULES_SINCE.boundedWork, v.optional(countSchema)),
     requires_second_factor: since(RULES_SINCE.secondFactor, v.optional(v.boolean())),
     audit_days: since(RULES_SINCE.audit, v.optional(auditDaysSchema)),
   }),
   /** From a gateway, under its own key. */
   report_downloads: since(RULES_SINCE.audit, v.strictObject(downloadReportEntries)),
   /** From the cluster admin. */
-  add_user: since(6, assignedPasswordSchema),
+  add_user: since(RULES_SINCE.closedRegistration, assignedPasswordSchema),
   remove_user: since(
-    2,
+    RULES_SINCE.clusterAdmin,
     v.strictObject({
       user_id: idSchema,
       successor: since(RULES_SINCE.operators, v.optional(idSchema)),
@@ -278,10 +287,10 @@ export const payloads = {
   set_guest: since(RULES_SINCE.guests, v.strictObject({ user_id: idSchema, on: v.boolean() })),
   suspend_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
   resume_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
-  reset_password: since(2, assignedPasswordSchema),
+  reset_password: since(RULES_SINCE.clusterAdmin, assignedPasswordSchema),
   reset_second_factor: since(RULES_SINCE.secondFactor, v.strictObject(ofIssuedCode)),
   issue_login_code: since(RULES_SINCE.secondFactor, v.strictObject(ofIssuedCode)),
-  remove_group: since(2, v.strictObject({ group_id: idSchema })),
+  remove_group: since(RULES_SINCE.clusterAdmin, v.strictObject({ group_id: idSchema })),
   /** As `add_member` and `set_display_name`, for any group and account. */
   grant_membership: since(RULES_SINCE.displayNames, v.strictObject(addingEntries)),
   assign_display_name: since(RULES_SINCE.displayNames, v.strictObject(namingEntries)),

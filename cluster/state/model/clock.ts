@@ -7,6 +7,7 @@
 // works again once it is set right.
 
 import { HOUR_MS } from '../../../codec/time.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { State } from './state.ts';
 
 /**
@@ -16,7 +17,7 @@ const STEP_MS_MAX = HOUR_MS;
 
 /** Advances both clocks before a command stamped with `atMs` is applied. */
 export function advanceClocks(state: State, atMs: number): void {
-  if (state.version < 2) {
+  if (state.version < RULES_SINCE.logClock) {
     if (atMs > state.now) state.now = atMs;
     state.elapsed = state.now;
     return;

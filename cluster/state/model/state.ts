@@ -451,7 +451,7 @@ export class State extends Callers {
     const latest = (known: number): number =>
       seenAt === undefined ? this.now : Math.max(known, Math.min(seenAt, this.now));
     user.onlineCount--;
-    if (this.version < 2) return;
+    if (this.version < RULES_SINCE.seenAt) return;
     this.records.update(user);
     user.seenAt = latest(user.seenAt);
     for (const folder of folders) {

@@ -2,6 +2,7 @@
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { metadataSizeOf } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
 import type { Content, User } from '../model/records.ts';
@@ -10,7 +11,9 @@ import type { State } from '../model/state.ts';
 /** Reports whether a content fits in the user's metadata quota. @param instead the listed file that it replaces. */
 export function hasMetadataQuota({ policy, version }: State, user: User, content: Content, instead?: File): boolean {
   const more = metadataSizeOf(content) - (instead ? metadataSizeOf(instead.content) : 0);
-  return version < 2 || more <= 0 || user.metadataBytes - user.retiredBytes + more <= policy.metadataPerUser;
+  return (
+    version < RULES_SINCE.quotas || more <= 0 || user.metadataBytes - user.retiredBytes + more <= policy.metadataPerUser
+  );
 }
 
 /** Throws FORBIDDEN unless the content fits in the user's metadata quota. */

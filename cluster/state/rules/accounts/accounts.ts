@@ -150,7 +150,7 @@ export function logIn(
   state.addSession(session);
   spendProof?.(session);
   replaceHash(state, user, payload.rehash);
-  if (state.version >= 2) rememberDevice(state, session.daemon);
+  if (state.version >= RULES_SINCE.knownDevices) rememberDevice(state, session.daemon);
   tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
   tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address: { host, port } });
   return { session: session.id, epoch: session.epoch };
@@ -191,7 +191,7 @@ export function addUser(tx: Transaction, userId: string, password: PasswordHash)
 
 /** Throws FORBIDDEN if the cluster has USERS_MAX accounts. */
 export function requireUserCapacity({ users, version }: State): void {
-  if (users.size < USERS_MAX || version < 2) return;
+  if (users.size < USERS_MAX || version < RULES_SINCE.quotas) return;
   throw new MtError(
     'FORBIDDEN',
     withCause(`No more accounts can be created: there are ${users.size}`, 'raisable'),

@@ -64,19 +64,18 @@ export const clusterRules = {
    */
   upgrade(tx, { version }) {
     if (version > RULES_VERSION) throw new UnknownCommandError(`Version ${version} of the log's rules`);
-    if (version > tx.state.version) {
-      const before = tx.state.version;
-      tx.state.version = version;
-      if (before < 2) beginRules2(tx.state);
-      if (before < 3 && version >= 3) beginRules3(tx.state, before);
-      if (before < RULES_SINCE.boundedWork && version >= RULES_SINCE.boundedWork)
-        addDay(tx.state, new DailyCheckpoint(tx.index, tx.elapsed));
-      if (before < RULES_SINCE.liveLinks && version >= RULES_SINCE.liveLinks) adoptEarlierLosses(tx.state);
-      if (before < RULES_SINCE.closedRegistration && version >= RULES_SINCE.closedRegistration)
-        backfillInvitationExpiry(tx.state);
-      if (before < 8 && version >= 8) beginRules8(tx.state);
-      tx.emit({ type: 'upgraded', version });
-    }
+    const before = tx.state.version;
+    if (version <= before) return {};
+
+    tx.state.version = version;
+    const enables = (rules: number): boolean => before < rules && version >= rules;
+    if (enables(RULES_SINCE.knownDevices)) beginRules2(tx.state);
+    if (enables(RULES_SINCE.trees)) beginRules3(tx.state, before);
+    if (enables(RULES_SINCE.boundedWork)) addDay(tx.state, new DailyCheckpoint(tx.index, tx.elapsed));
+    if (enables(RULES_SINCE.liveLinks)) adoptEarlierLosses(tx.state);
+    if (enables(RULES_SINCE.closedRegistration)) backfillInvitationExpiry(tx.state);
+    if (enables(RULES_SINCE.redemptions)) beginRules8(tx.state);
+    tx.emit({ type: 'upgraded', version });
     return {};
   },
 } satisfies Partial<Rules>;
