@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 export type Layers = Record<string, string>;
 
-/** Frozen, since released logs are replayed through it. It is exempt as importer and as imported. */
+/** Frozen, since released logs are replayed through it. It has no layer, as importer or as imported. */
 export const isExempt = (file: string): boolean => file.startsWith('cluster/state/old-rules/');
 
 export interface Import {

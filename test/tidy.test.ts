@@ -104,8 +104,9 @@ test('pure folders know no clock, randomness, process, socket or Buffer', () => 
   assert.equal(found, []);
 });
 
-const layered = all.filter((file) => /^(cli|daemon|cluster|codec)\/.*\.(tsx?|cjs)$/.test(file) && !isExempt(file));
-const imports = new Map(layered.map((file) => [file, importsIn(file, read(file))]));
+const modules = all.filter((file) => /^(cli|daemon|cluster|codec)\/.*\.(tsx?|cjs)$/.test(file));
+const layered = modules.filter((file) => !isExempt(file));
+const imports = new Map(modules.map((file) => [file, importsIn(file, read(file))]));
 const importsOf = (file: string): string[] => imports.get(file)?.map(({ target }) => target) ?? [];
 const wrongImports = (isWrong: (file: string, target: string) => boolean): string[] =>
   layered.flatMap((file) =>
@@ -140,7 +141,7 @@ test('imports go only to lower layers', () => {
 
 test('no files import values from each other in a cycle', () => {
   const valuesOf = (file: string) => imports.get(file)!.flatMap(({ target, isTypeOnly }) => (isTypeOnly ? [] : target));
-  assert.equal(findCycle(layered, valuesOf), null);
+  assert.equal(findCycle(modules, valuesOf), null);
 });
 
 test("nothing outside a folder's engine imports its internals, and the engine imports none of its callers", () => {

@@ -11,6 +11,7 @@ import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-storage.ts';
 import type { Stamp } from './entry.ts';
 import { type Daemon, type Group, TABLE, type User } from './records.ts';
+import type { State } from './state.ts';
 
 /** A group's tree metadata, created by the group's first change under rules 3. */
 export class Tree extends StateRecord {
@@ -179,4 +180,17 @@ export class DailyCheckpoint extends StateRecord {
   row(): Row {
     return [TABLE.day, this.index, this.elapsed];
   }
+}
+
+/** Updates the fields of a tree's record, and records the time of a new revision. */
+export function changeTree(
+  state: State,
+  tree: Tree,
+  change: Partial<
+    Pick<Tree, 'revision' | 'horizon' | 'lastId' | 'team' | 'start' | 'startAt' | 'purged' | 'archivedAt' | 'reopened'>
+  >,
+): void {
+  state.records.update(tree);
+  Object.assign(tree, change);
+  if (change.revision !== undefined) state.revisions.add(tree.group, change.revision, state.now);
 }

@@ -7,7 +7,7 @@ import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { dropFile, endShare, setPublisher } from '../rules/files/files.ts';
-import { enforceMetadataQuota } from './count-limits.ts';
+import { enforceMetadataQuota } from './version-counts.ts';
 
 /** Removes a departing member's shares one file at a time, as log rules 1 to 3 require. */
 export function endSharesSingly(tx: Transaction, group: Group, user: User): void {

@@ -18,10 +18,9 @@ import type { File } from '../model/entry.ts';
 import { type Job, startJob } from '../model/jobs.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { DailyCheckpoint } from '../model/tree-records.ts';
+import { changeTree, DailyCheckpoint } from '../model/tree-records.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { noteForgotten } from './link-losses.ts';
-import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
 
 /** Trimming deletes whole log entries, so a full history may be this far below its quota. */

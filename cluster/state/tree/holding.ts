@@ -15,13 +15,8 @@ import { filesWith, samplesWith } from '../model/state.ts';
 import { countsForEviction, countsWithoutProof, receiversOf } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
 import { isReleasing, versionsOrStartJob } from './holding-jobs.ts';
-import {
-  enforceVersionLimit,
-  eventFileFields,
-  forgetLost,
-  ownEarlierVersions,
-  publishNextVersion,
-} from './versions.ts';
+import { enforceVersionLimit } from './version-limit.ts';
+import { eventFileFields, forgetLost, ownEarlierVersions, publishNextVersion } from './versions.ts';
 
 /** Returns how many current versions the user's daemons may share in total. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.hasUser(user)): number {

@@ -14,7 +14,7 @@ import { Entry, type File } from '../model/entry.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Tally } from '../model/tallies.ts';
-import { Tree } from '../model/tree-records.ts';
+import { changeTree, Tree } from '../model/tree-records.ts';
 import { limitTombstones } from '../old-rules/count-limits.ts';
 import { removeLock } from './lock-records.ts';
 import { endSpan } from './timeline.ts';
@@ -40,19 +40,6 @@ export function addTree(state: State, tree: Tree): Tree {
   tree.group.tree = tree;
   state.records.insert(tree);
   return tree;
-}
-
-/** Updates the fields of a tree's record, and records the time of a new revision. */
-export function changeTree(
-  state: State,
-  tree: Tree,
-  change: Partial<
-    Pick<Tree, 'revision' | 'horizon' | 'lastId' | 'team' | 'start' | 'startAt' | 'purged' | 'archivedAt' | 'reopened'>
-  >,
-): void {
-  state.records.update(tree);
-  Object.assign(tree, change);
-  if (change.revision !== undefined) state.revisions.add(tree.group, change.revision, state.now);
 }
 
 /** Sets the tree's revision to the current log index, after a change of its entries or the group's settings. */

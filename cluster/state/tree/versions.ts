@@ -4,19 +4,17 @@
 import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
-import { firstToThin, firstToThinEvenly } from '../../../codec/thinning.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { isGroupManager } from '../access/guards.ts';
 import type { Transaction } from '../access/transaction.ts';
-import { hasOldRules, LATEST_VERSIONS_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
+import { hasOldRules } from '../base/limits.ts';
 import { fileRefusal } from '../base/quoting.ts';
 import type { EntryChange, Place } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { Entry, NO_STAMP } from '../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { limitVersions } from '../old-rules/count-limits.ts';
-import { isNeededBySnapshot, mayThinNow } from './timeline.ts';
+import { isNeededBySnapshot } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
 
 /** The longest gap between truncating and filling a file that counts as one save. */
@@ -269,7 +267,6 @@ export function retire(state: State, file: File): void {
     for (const one of own.reverse()) gatherCopies(state, removed, one);
   }
   forgetLost(state, file);
-  enforceVersionLimit(state, file);
 }
 
 /** Deletes a removed file's versions once none has a copy or is pinned. */
@@ -281,26 +278,6 @@ export function forgetLost(state: State, file: File): void {
   for (const version of removed) state.entries.delete(version);
 }
 
-/** Keeps the earlier versions of a file within bounds. */
-export function enforceVersionLimit(state: State, place: Place): void {
-  if (state.entries.summary(place).count > RETIRED_PER_FILE_MAX && mayThinNow(state, place)) thinVersions(state, place);
-  if (hasOldRules(state)) limitVersions(state);
-}
-
-/** Deletes the least valuable version of a place that has too many. @returns whether it deleted any. */
-export function thinVersions(state: State, place: Place): boolean {
-  const { earlier, removed } = versionsAt(state, place);
-  let isThinned = false;
-  for (const versions of [earlier, removed]) {
-    if (versions.length <= RETIRED_PER_FILE_MAX) continue;
-    const free = versions.filter((file) => !isNeededBySnapshot(state, file));
-    if (free.length <= RETIRED_PER_FILE_MAX) continue;
-    state.entries.delete(leastMissed(state, free));
-    isThinned = true;
-  }
-  return isThinned;
-}
-
 /** Deletes a retired version, unless a snapshot needs it. */
 export function forgetVersion(state: State, file: File): void {
   if (file.isDeleted || isNeededBySnapshot(state, file)) return;
@@ -310,22 +287,6 @@ export function forgetVersion(state: State, file: File): void {
   state.entries.delete(file);
   // The versions of a listed file are no concern of `forgetLost`, which would read them all.
   if (hasOldRules(state) || state.entries.live(file)?.kind !== 'file') forgetLost(state, file);
-}
-
-/**
- * Chooses the version to thin out: one without a copy, else the least valuable by lifetime. The latest
- * LATEST_VERSIONS_KEPT always stay.
- */
-function leastMissed(state: State, versions: readonly File[]): File {
-  const old = versions.slice(0, -LATEST_VERSIONS_KEPT);
-  if (state.version >= RULES_SINCE.trees) {
-    const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
-    const choose = state.version >= RULES_SINCE.spreadVersions ? firstToThinEvenly : firstToThin;
-    return old.find(({ completeCount }) => completeCount === 0) ?? choose(old, lifetimeOf, state.now)!;
-  }
-  const heldLifetimeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
-    completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;
-  return old.reduce((least, file) => (heldLifetimeOf(file) < heldLifetimeOf(least) ? file : least));
 }
 
 function isPublisherOrManager({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {

@@ -7,7 +7,7 @@ import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { advanceDay, expireGroup, isDayOver, rewindQuota, shrinkToQuota, sweepGroups } from '../../tree/expiry.ts';
 import { THINNING_ROWS, thinSpans, unpin } from '../../tree/timeline.ts';
-import { thinVersions } from '../../tree/versions.ts';
+import { thinVersions } from '../../tree/version-limit.ts';
 import { continueHolding } from '../files/holding-job.ts';
 import { hasExpiredLock } from '../files/locks.ts';
 import { hasExpiredAppPassword } from '../gateway/app-passwords.ts';

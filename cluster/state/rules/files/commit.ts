@@ -17,7 +17,7 @@ import type { Entry, File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import { Folder } from '../../model/tree-records.ts';
-import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
+import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
 import { hasMissedReopening, isForked } from '../../tree/cursors.ts';
 import { addFolder, folderToDrop, isReceivingMode, removeFolder } from '../../tree/folders.ts';
 import {
@@ -36,7 +36,8 @@ import { hasHoldJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { markFound } from '../../tree/lost-contents.ts';
 import { move } from '../../tree/moves.ts';
 import { addToPast, createDirectory, createSymlink, ensureTree, removeEntry, touchEntry } from '../../tree/tree.ts';
-import { enforceVersionLimit, publishNextVersion } from '../../tree/versions.ts';
+import { enforceVersionLimit } from '../../tree/version-limit.ts';
+import { publishNextVersion } from '../../tree/versions.ts';
 import { limitPublisherClaims, publisherOf, refusalsOf } from './commit-plan.ts';
 import { contentIn, dropFile, emitVersionEvent, publish, requireCallerInGroup } from './files.ts';
 import { emitFetches } from './holding-job.ts';

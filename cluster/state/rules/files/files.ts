@@ -16,19 +16,19 @@ import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
+import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
 import { addCompleteShare, fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf } from '../../tree/holding.ts';
 import { markLost } from '../../tree/lost-contents.ts';
 import { hasMetadataQuota, requireMetadataQuota } from '../../tree/metadata-quota.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
 import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
+import { enforceVersionLimit } from '../../tree/version-limit.ts';
 import {
   addVersion,
   adoptDisplaced,
   attributesOf,
   endEarlierShares,
   endLatestEarlierShare,
-  enforceVersionLimit,
   eventFileFields,
   findAnyContent,
   forgetLost,
@@ -333,9 +333,15 @@ function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_sha
 export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
   const { state } = tx;
   const { version } = file;
+  const unlist = (): void => {
+    retire(state, file);
+    enforceVersionLimit(state, file);
+  };
+
   if (state.version < RULES_SINCE.fileVersions) state.entries.delete(file);
-  else if (state.version < RULES_SINCE.trees) retire(state, file);
-  else vacate(state, file, isLost ? '' : file.content.manifestHash, () => retire(state, file));
+  else if (state.version < RULES_SINCE.trees) unlist();
+  else vacate(state, file, isLost ? '' : file.content.manifestHash, unlist);
+
   const manifest_hash = fromHex(file.content.manifestHash);
   tx.emit({ type: 'file_removed', ...eventFileFields(file), reason, manifest_hash, version });
 }

@@ -12,20 +12,14 @@ import type { LoggedStep } from '../../log/commit-payload.ts';
 import type { File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
-import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
+import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
 import { requireKnownRevision, sourceOf } from '../../queries/timeline-queries.ts';
 import { inheritFrom, inheritHolders } from '../../tree/holding.ts';
 import type { PathState } from '../../tree/path-history.ts';
 import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
 import { touchEntry } from '../../tree/tree.ts';
-import {
-  addVersion,
-  enforceVersionLimit,
-  mayEdit,
-  newVersion,
-  publishNextVersion,
-  versionsAt,
-} from '../../tree/versions.ts';
+import { enforceVersionLimit } from '../../tree/version-limit.ts';
+import { addVersion, mayEdit, newVersion, publishNextVersion, versionsAt } from '../../tree/versions.ts';
 import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { emitVersionEvent, requireCallerInGroup } from './files.ts';

@@ -29,11 +29,11 @@ import { GatewayUrl, LastPurge, Link, LinkPolicy } from '../../model/gateway-rec
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { Span } from '../../model/spans.ts';
 import type { State } from '../../model/state.ts';
+import { changeTree } from '../../model/tree-records.ts';
 import { requireLinkIn } from '../../queries/link-queries.ts';
 import { findEntry } from '../../queries/path-queries.ts';
 import { linksShowing } from '../../tree/link-losses.ts';
 import { narrowScope, wholeTree } from '../../tree/path-history.ts';
-import { changeTree } from '../../tree/tree.ts';
 import { storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { revokeLoginCodes } from '../accounts/login-codes.ts';

@@ -6,8 +6,9 @@ import { requireManager } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Group, User } from '../../model/records.ts';
+import { changeTree } from '../../model/tree-records.ts';
 import { countLacking } from '../../queries/archiving-report.ts';
-import { changeTree, ensureTree, raiseRevision } from '../../tree/tree.ts';
+import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { releaseLocks } from '../files/locks.ts';
 

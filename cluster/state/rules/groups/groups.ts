@@ -22,11 +22,12 @@ import { copyOfText } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
 import { Group, JoinRequest, Member } from '../../model/records.ts';
+import { changeTree } from '../../model/tree-records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import type { SoleCopies } from '../../queries/copy-queries.ts';
 import { invitationEffects, linksOf, NO_VIEWER, otherManagedGroups } from '../../queries/offboarding.ts';
-import { changeTree, ensureTree, raiseRevision } from '../../tree/tree.ts';
+import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
 import {
   excludeFromInvitations,
