@@ -13,6 +13,7 @@ import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { Group, Session, User } from '../model/records.ts';
+import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { isFolderMissing } from '../tree/folders.ts';
 import { lastSeenOf } from './admin-queries.ts';
@@ -98,23 +99,19 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
     }
   }
   const { page, next } = pageOf(matching(), params, ({ id }) => id);
+
   const groups = page.map((group): OperatorGroup => {
     const tallies = fileTallies(state, { id: group.number });
     const stored = storeStatusOf(state, group) ?? null;
-    const isThere = (sharers: number): boolean =>
-      state.sharerSets
-        .get(sharers)
-        .values()
-        .some(
-          ({ daemon, complete }) =>
-            complete &&
-            !daemon.user.isGuest &&
-            !isFolderMissing(daemon, group) &&
-            isOnServer(state, daemon, isServer ?? (() => false)),
-        );
-    const there = tallies.filter(({ sharers }) => isThere(sharers)).length;
+    const isServerCopy = ({ daemon, complete }: Sharer): boolean =>
+      complete &&
+      !daemon.user.isGuest &&
+      !isFolderMissing(daemon, group) &&
+      isOnServer(state, daemon, isServer ?? (() => false));
+    const there = tallies.filter(({ sharers }) => state.sharerSets.get(sharers).values().some(isServerCopy)).length;
     // The server has all of an empty group if it would receive the first file.
     const isAll = there === tallies.length && (there > 0 || stored === 'on');
+
     return {
       group_id: group.id,
       display_name: nameOf(group),

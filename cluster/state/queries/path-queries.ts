@@ -145,23 +145,29 @@ function rowAt(
 ): PathRow | null {
   const held = stateAt(records, revision);
   if (held === null) return null;
+
   const { path, kind, size, content } = held;
   const row = { path, size, changed_at: Math.max(0, held.mtime ?? held.stamp.at) };
   if (kind === 'link') return { ...row, kind, target: content };
   const isNow = revision === group.tree!.revision;
   if (kind !== 'file')
     return { ...row, kind: 'directory', ...(isNow && { totals: totalsOf(state, directoryAt(state, held.entry!)) }) };
+
   const found = sourceOf(state, group, held);
   const source = found?.name;
-  return {
+  const hasOtherName = source !== undefined && source !== fileNameOfPath(path);
+  const isThinned = (spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision;
+
+  const file: PathRow = {
     ...row,
     kind: isBundle(state, group, held, found) ? 'bundle' : 'file',
     hash: fromHex(content),
-    ...(isNow && { copies: found ? countComputers(state.store, found.sharers) : 0 }),
-    ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
-    ...(held.executable && { executable: true }),
-    ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),
-    ...(details && { availability: details(found) }),
-    ...(details && found && { sha1: fromHex(found.content.sha1) }),
   };
+  if (isNow) file.copies = found ? countComputers(state.store, found.sharers) : 0;
+  if (hasOtherName) file.source = source;
+  if (held.executable) file.executable = true;
+  if (isThinned) file.thinned = true;
+  if (details) file.availability = details(found);
+  if (details && found) file.sha1 = fromHex(found.content.sha1);
+  return file;
 }

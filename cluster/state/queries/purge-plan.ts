@@ -57,6 +57,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
   requirePeopleRules(state, 'Purging');
   requireOwner(group, user);
   requireRemoved(state, group, path);
+
   const places: PurgedPlace[] = [];
   let cost = 0;
   let length = 0;
@@ -75,14 +76,17 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
       length += purged.path.length;
     }
   }
-  if (from === null && next === null && places.length === 0 && state.purges.timeOf(group, path) === 0) {
+
+  const isOnlyStep = from === null && next === null;
+  // Repeating a purge is no error, although it finds nothing.
+  if (isOnlyStep && places.length === 0 && state.purges.timeOf(group, path) === 0) {
     throw new MtError(
       'NO_SUCH_FILE',
       `${group.id} knows of no removed file or directory "${path}"`,
       withCommand('Find its name with: ', `mt history ${group.id}`),
     );
   }
-  if (from === null && next === null && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
+  if (isOnlyStep && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
   if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
     throw new MtError(
       'FORBIDDEN',
@@ -90,6 +94,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
       withCommand('Ask the people who run them for more: ', 'mt trackerd limits --history-per-group SIZE'),
     );
   }
+
   const versions = places.reduce((count, place) => count + place.versions.length, 0);
   return { places, files: places.filter(({ isFile }) => isFile).length, versions, next };
 }

@@ -54,7 +54,7 @@ function isSameState(a: PathState | null, b: PathState | null): boolean {
  * @param isForPath the copy must be available under this name. Only a daemon with a folder serves a content under other
  * names.
  */
-export function sourceOf(state: State, group: Group, held: PathState, isForPath = false): File | undefined {
+export function sourceOf(state: State, group: Group, held: PathState, { isForPath = false } = {}): File | undefined {
   const { path, content, entry } = held;
   if (!state.isApplying && entry?.path === path && entry.completeCount > 0) return entry as File;
   const place = state.entries.place(group, path);
@@ -206,10 +206,12 @@ function entryToFollow(state: State, group: Group, path: string, revision: numbe
 
 function differenceOf(state: State, caller: Caller, records: PathRecords, params: DifferenceParams): Difference | null {
   const { revision, by } = params;
-  const { group, daemon, guest } = caller;
+  const { daemon, guest } = caller;
   const { path, now = null, spans } = records;
   const changed = now?.revision ?? spans.at(-1)?.ended ?? 0;
   if (changed <= revision) return null;
+
+  // With `by`, only that user's changes are undone. A path that only others have changed has no goal.
   const goal = by === null ? { revision, isOverridden: false } : goalWithout(records, by, revision);
   const target = goal?.revision ?? revision;
   const before = stateAt(records, target);
@@ -222,18 +224,33 @@ function differenceOf(state: State, caller: Caller, records: PathRecords, params
   // A rewind first moves directories back, which gives the paths in them a revision after its own start.
   const isOwnMove = params.by_entry && now?.stamp.by === daemon.user.id;
   const isOverridden = isHidden || goal?.isOverridden || (isOwnMove ? now.entry!.revision : changed) > params.until;
-  let verdict: Difference['verdict'] = goal === null ? 'others' : isOverridden ? 'overridden' : 'revert';
-  if (verdict === 'revert') {
-    const needsContent = before?.kind === 'file' && before.content !== now?.content;
-    const source = needsContent ? sourceOf(state, group, before, true) : null;
-    if (source === undefined) verdict = 'unavailable';
-    else requireRight(caller, path, now, source);
-    const span = spanAt(records, goal!.revision);
-    if (verdict === 'revert' && span && span.exactUntil <= goal!.revision) verdict = 'thinned';
-  }
-  const brief = (one: PathState | null) => one && { kind: one.kind as 'file' | 'directory' | 'link', id: one.id };
+  let verdict: Difference['verdict'];
+  if (goal === null) verdict = 'others';
+  else if (isOverridden) verdict = 'overridden';
+  else verdict = checkRevert(state, caller, records, before, target);
+
+  const brief = (held: PathState | null) => held && { kind: held.kind as 'file' | 'directory' | 'link', id: held.id };
   const revisions = { expect: now?.entry?.pathRevision ?? 0, revision: target };
   return { path, ...revisions, now: brief(now), before: brief(before), verdict };
+}
+
+/** Determines whether a path can return to `before`, its state at `revision`. Throws if the caller lacks the right. */
+function checkRevert(
+  state: State,
+  caller: Caller,
+  records: PathRecords,
+  before: PathState | null,
+  revision: number,
+): Difference['verdict'] {
+  const { path, now = null } = records;
+  const needsContent = before?.kind === 'file' && before.content !== now?.content;
+  const source = needsContent ? sourceOf(state, caller.group, before, { isForPath: true }) : null;
+  if (source === undefined) return 'unavailable';
+  requireRight(caller, path, now, source);
+
+  // Beyond `exactUntil`, a span stands in for later ones that were thinned out.
+  const span = spanAt(records, revision);
+  return span && span.exactUntil <= revision ? 'thinned' : 'revert';
 }
 
 /** Throws if the path or user is unknown, so that a typo is not reported as "nothing has changed". */

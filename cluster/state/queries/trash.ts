@@ -222,26 +222,18 @@ export function deletedPage(
   const tops = new Map<string, string | null>();
   let examined = 0;
   let bytes = 0;
-  for (const { name, rows } of deletedRowsUnder(
-    state,
-    group,
-    within,
-    from ?? '',
-    directoriesWithDeleted(state, group),
-  )) {
+
+  const directories = directoriesWithDeleted(state, group);
+  for (const { name, rows } of deletedRowsUnder(state, group, within, from ?? '', directories)) {
+    // The cursor is a name, so a full page may end only at one that the guest may know.
     const isFull = examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX;
     if (isFull && !guest?.hidesCursor(pathOfItem(name))) return { files, others, resume: name };
+
     if (rows.length === 0 || !hasValidPath(rows[0]!)) continue;
     const { path } = rows[0]!;
     const now = state.entries.at(group, path);
     if (now?.kind === 'file') continue;
-    // Several files may have had this name. The last one counts.
-    const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, servablePiecesOf) > 0);
-    const file = versions.sort((a, b) => a.retired - b.retired).at(-1);
-    const tombstone = rows
-      .filter(({ retired }) => retired === 0)
-      .sort((a, b) => a.revision - b.revision)
-      .at(-1);
+    const { file, tombstone } = lastDeleted(rows, servablePiecesOf);
     const span =
       now === undefined && tombstone !== undefined && !hasOldRules(state) ? removalAt(state, tombstone) : undefined;
 
@@ -253,6 +245,7 @@ export function deletedPage(
     const restore = span && { entry: span.id, revision: span.ended - 1 };
     if (span !== undefined && ENTRY_KINDS[span.kind] !== 'file') {
       const kind = ENTRY_KINDS[span.kind] as DeletedEntry['kind'];
+      // A directory that had entries returns with them, and needs no row of its own.
       if (kind === 'link' || wasEmpty(state, tombstone!))
         others.push({ path, top, kind, at: span.end_at, user_id: span.end_author || null, ...restore! });
     }
@@ -265,6 +258,19 @@ export function deletedPage(
     bytes += DELETED_BYTES_MAX + 6 * path.length;
   }
   return { files, others, resume: null };
+}
+
+/** Returns a name's last restorable version and last tombstone. Several entries may have had the name. */
+function lastDeleted(
+  rows: readonly Entry[],
+  servablePiecesOf: typeof allPiecesServable,
+): { file: File | undefined; tombstone: Entry | undefined } {
+  const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, servablePiecesOf) > 0);
+  const tombstones = rows.filter(({ retired }) => retired === 0);
+  return {
+    file: versions.sort((a, b) => a.retired - b.retired).at(-1),
+    tombstone: tombstones.sort((a, b) => a.revision - b.revision).at(-1),
+  };
 }
 
 /**

@@ -140,7 +140,7 @@ function requireEarlierPath(undo: Undo): string {
 }
 
 function requireEarlierContent(undo: Undo, path: string): void {
-  if (sourceOf(undo.state, undo.group, { ...exactState(undo, undo.revision - 1), path }, true)) return;
+  if (sourceOf(undo.state, undo.group, { ...exactState(undo, undo.revision - 1), path }, { isForPath: true })) return;
   throw new MtError('NO_SEEDERS', `No computer has the earlier content of "${path}" any more`);
 }
 

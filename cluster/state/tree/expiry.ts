@@ -99,7 +99,7 @@ export function sweepGroups(state: State, job: Job): boolean {
 
 /** Runs one step of the job that deletes a group's history by age. Returns whether the job is done. */
 export function expireGroup(state: State, group: Group, job: Job): boolean {
-  return forgetHistory(state, group, job, false);
+  return forgetHistory({ state, group, job, isForQuota: false });
 }
 
 /**
@@ -144,7 +144,7 @@ export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
       if (job.until === 0) return true;
       job.setPosition([group.counts.trimmedTo + 1, 0, '']);
     }
-    if (!forgetHistory(state, group, job, true)) return false;
+    if (!forgetHistory({ state, group, job, isForQuota: true })) return false;
     state.records.update(group.counts);
     // Versions may still be retired at this index, and `retired` may run ahead of the log.
     group.counts.trimmedTo = Math.max(group.counts.trimmedTo, Math.min(job.until, state.index - 1));
@@ -174,89 +174,104 @@ const OLDEST_CHANGE = `SELECT min(oldest) FROM (SELECT min(ended) AS oldest FROM
   UNION ALL SELECT min(revision) FROM entries INDEXED BY entries_tombstones WHERE stage = 1 AND tree = ?
   UNION ALL SELECT min(retired) FROM entries INDEXED BY entries_versions WHERE stage = 2 AND tree = ? AND retired > ?)`;
 
+interface Expiry {
+  readonly state: State;
+  readonly group: Group;
+  readonly job: Job;
+  /** Also deletes what age alone would keep: versions that a computer has, and the latest tombstones and moves. */
+  readonly isForQuota: boolean;
+}
+
 /**
  * Deletes the history that was superseded at or before `job.until`, within the budget.
  * @returns whether all of it is gone.
  */
-function forgetHistory(state: State, group: Group, job: Job, isForced: boolean): boolean {
-  const { number, counts, tree } = group;
-  const { until } = job;
-  const forgotten = (atMs: number): void => {
-    state.records.update(counts);
-    counts.forgottenAt = Math.max(counts.forgottenAt, atMs);
-  };
-  /** Handles the rows that the budget allows. @returns whether those were all. */
-  const each = <T>(select: (limit: number) => readonly T[], forget: (row: T) => void, most = state.budget): boolean => {
-    const limit = Math.min(state.budget, most);
-    const rows = limit > 0 ? select(limit) : [];
-    for (const row of rows) forget(row);
-    state.budget -= rows.length;
-    return state.budget > 0;
-  };
-  const raiseHorizon = (revision: number): void =>
-    changeTree(state, tree!, { horizon: Math.max(tree!.horizon, revision) });
-  const oldestKnown = (): number =>
-    Math.min(until, tree?.start ?? 0, ...(tree?.snapshots.map(({ revision }) => revision) ?? []));
+function forgetHistory(expiry: Expiry): boolean {
+  const { state, group } = expiry;
+  for (const forget of [forgetSpans, forgetEvents, forgetVersions, forgetTombstones, forgetMoves]) {
+    if (state.budget > 0) forget(expiry);
+  }
+  // A step that has used up the budget may have left rows.
+  if (state.budget <= 0) return false;
+
+  return group.counts.forgottenAt === 0 || state.revisions.forget(group.number, group.tree?.start ?? 0);
+}
+
+function forgetSpans({ state, group, job }: Expiry): void {
+  const spans = state.spans.table.select('age', OLD_SPANS, group.number, job.until, state.budget);
+  noteForgotten(state, group, spans);
+  for (const span of spans) {
+    state.spans.delete(group, span);
+    if (span.ended > group.tree!.start) changeTree(state, group.tree!, { start: span.ended, startAt: span.end_at });
+    raiseForgottenAt(state, group, span.end_at);
+  }
+  state.budget -= spans.length;
+}
+
+function forgetEvents({ state, group, job }: Expiry): void {
+  const events = state.events.table.select('age', OLD_EVENTS, group.number, job.until, state.budget);
+  for (const event of events) {
+    state.events.delete(group, event);
+    raiseForgottenAt(state, group, event.at);
+  }
+  state.budget -= events.length;
+}
+
+function forgetVersions({ state, group, job, isForQuota }: Expiry): void {
+  const limit = state.budget;
+  // Held and pinned versions may stay, so the job remembers how far it has read.
   const [retired, dir, name] = job.position<[number, number, string]>([0, 0, '']);
-  return (
-    each(
-      (limit) => {
-        const spans = state.spans.table.select('age', OLD_SPANS, number, until, limit);
-        noteForgotten(state, group, spans);
-        return spans;
-      },
-      (span) => {
-        state.spans.delete(group, span);
-        if (span.ended > tree!.start) changeTree(state, tree!, { start: span.ended, startAt: span.end_at });
-        forgotten(span.end_at);
-      },
-    ) &&
-    each(
-      (limit) => state.events.table.select('age', OLD_EVENTS, number, until, limit),
-      (event) => {
-        state.events.delete(group, event);
-        forgotten(event.at);
-      },
-    ) &&
-    each(
-      (limit) =>
-        isForced || sweepsVersions(state, group, until, retired > 0)
-          ? (state.entries.select(
-              'versions',
-              OLD_VERSIONS,
-              number,
-              retired,
-              dir,
-              storedName(name),
-              until,
-              limit,
-            ) as File[])
-          : [],
-      (file) => {
-        job.setPosition([file.retired, file.dir.id, file.leaf]);
-        const wasHeld = file.completeCount > 0;
-        if (!wasHeld || isForced) forgetVersion(state, file);
-        if (wasHeld && file.isDeleted) forgotten(file.retiredAt);
-      },
-    ) &&
-    each(
-      (limit) => state.entries.select('tombstones', OLD_TOMBSTONES, number, until, limit),
-      (tombstone) => {
-        state.entries.delete(tombstone);
-        raiseHorizon(tombstone.revision);
-      },
-      counts.tombstones - (isForced ? 0 : TOMBSTONES_KEPT),
-    ) &&
-    each(
-      (limit) => state.directories.moves.select('age', OLD_MOVES, number, oldestKnown(), limit),
-      (move) => {
-        state.directories.forgetMove(move);
-        raiseHorizon(move.revision);
-      },
-      counts.moves - (isForced ? 0 : MOVES_KEPT),
-    ) &&
-    (counts.forgottenAt === 0 || state.revisions.forget(number, tree?.start ?? 0))
-  );
+  const hasBegun = retired > 0;
+  if (!isForQuota && !sweepsVersions(state, group, job.until, hasBegun)) return;
+
+  const after = [retired, dir, storedName(name)];
+  const files = state.entries.select('versions', OLD_VERSIONS, group.number, ...after, job.until, limit) as File[];
+  for (const file of files) {
+    job.setPosition([file.retired, file.dir.id, file.leaf]);
+    const wasHeld = file.completeCount > 0;
+    if (!wasHeld || isForQuota) forgetVersion(state, file);
+    // A version without a copy could not be restored anyway, so its deletion does not shorten the history.
+    if (wasHeld && file.isDeleted) raiseForgottenAt(state, group, file.retiredAt);
+  }
+  state.budget -= files.length;
+}
+
+function forgetTombstones({ state, group, job, isForQuota }: Expiry): void {
+  const limit = Math.min(state.budget, group.counts.tombstones - (isForQuota ? 0 : TOMBSTONES_KEPT));
+  if (limit <= 0) return;
+
+  const tombstones = state.entries.select('tombstones', OLD_TOMBSTONES, group.number, job.until, limit);
+  for (const tombstone of tombstones) {
+    state.entries.delete(tombstone);
+    raiseHorizon(state, group, tombstone.revision);
+  }
+  state.budget -= tombstones.length;
+}
+
+function forgetMoves({ state, group, job, isForQuota }: Expiry): void {
+  const { number, counts, tree } = group;
+  const limit = Math.min(state.budget, counts.moves - (isForQuota ? 0 : MOVES_KEPT));
+  if (limit <= 0) return;
+
+  // The paths of a revision that can still be read, such as a snapshot's, depend on every later move.
+  const pinned = tree?.snapshots.map(({ revision }) => revision) ?? [];
+  const until = Math.min(job.until, tree?.start ?? 0, ...pinned);
+  const moves = state.directories.moves.select('age', OLD_MOVES, number, until, limit);
+  for (const move of moves) {
+    state.directories.forgetMove(move);
+    raiseHorizon(state, group, move.revision);
+  }
+  state.budget -= moves.length;
+}
+
+function raiseForgottenAt(state: State, { counts }: Group, atMs: number): void {
+  state.records.update(counts);
+  counts.forgottenAt = Math.max(counts.forgottenAt, atMs);
+}
+
+/** Records that the change feed is no longer complete before this revision. */
+function raiseHorizon(state: State, { tree }: Group, revision: number): void {
+  changeTree(state, tree!, { horizon: Math.max(tree!.horizon, revision) });
 }
 
 const OLD_SPANS = `tree = ? AND pinned = 0 AND ended <= ? ORDER BY ended, dir, name ${LIMIT}`;

@@ -54,7 +54,13 @@ export function addCompleteShare(tx: Transaction, file: File, daemon: Daemon): v
  * @param isFetch record a fetch in the group's history.
  * @returns the current versions that the daemon did not have before, except those left to a job.
  */
-export function holdContent(tx: Transaction, group: Group, daemon: Daemon, hash: string, isFetch: boolean): File[] {
+export function holdContent(
+  tx: Transaction,
+  group: Group,
+  daemon: Daemon,
+  hash: string,
+  { isFetch }: { isFetch: boolean },
+): File[] {
   const files = versionsOrStartJob(tx.state, group, daemon, hash, { kind: 'hold', isFetch }).sort(byNameAndAge);
   // Of several versions of one name with the same content, the newest counts the holders.
   const counting = files.filter(({ dir, leaf }, i) => files[i + 1]?.dir !== dir || files[i + 1]?.leaf !== leaf);
@@ -153,13 +159,17 @@ export function isEvictionProven(
   const named = new Set(proof.confirmers);
   // Current versions come first, so the first version shows whether the content needs a copy.
   const [first] = filesWith(state, group, hash);
-  if (named.size < Math.max(others, Number(needsCopy(state, first ? [first] : [])))) return false;
+  const requiredCount = Math.max(others, Number(needsCopy(state, first ? [first] : [])));
+  if (named.size < requiredCount) return false;
+
   const isValid = (holder: Daemon): boolean =>
     named.has(holder.fingerprint) &&
     holder !== daemon &&
     !isReleasing(state, group, holder, hash) &&
     countsForEviction(state, group, holder) &&
     holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
+
+  // Every named daemon must still be a valid holder, so each one that is found leaves the set.
   let left = twinsExaminedMax(state);
   for (const { sharers } of filesWith(state, group, hash)) {
     for (const share of sharers.values())

@@ -261,11 +261,13 @@ function stitched(path: string, stays: readonly DirectoryStay[], rows: readonly 
   for (const { dir, from, fromStamp, until, untilStamp } of stays) {
     for (const row of rows) {
       const isEntry = 'leaf' in row;
-      if ((isEntry ? row.dir.id : row.dir) !== dir.id || row.revision >= until || (!isEntry && row.ended <= from))
-        continue;
+      const isInDirectory = (isEntry ? row.dir.id : row.dir) === dir.id;
+      const overlapsStay = row.revision < until && (isEntry || row.ended > from);
+      if (!isInDirectory || !overlapsStay) continue;
       // Skip tombstones: the gap between two spans implies them, and a displaced directory's overlap those of its
       // successor.
       if (!isEntry && stays.length > 1 && ENTRY_KINDS[row.kind] === 'removed') continue;
+
       const start = row.revision < from ? { revision: from, stamp: fromStamp } : undefined;
       const end = { ended: until, endStamp: untilStamp };
       if (!isEntry)

@@ -165,7 +165,7 @@ export function publishNextVersion(
   } else {
     if (state.version >= RULES_SINCE.trees)
       Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
-    retireFile(state, before, false);
+    retireFile(state, before, { removed: false });
     state.entries.add(next);
   }
   for (const twin of state.entries.withContent(next.group, content.manifestHash)) {
@@ -206,7 +206,7 @@ function storedAttributes({ mtime, executable, hidden }: Attributes): EntryChang
 }
 
 /** Turns the current version into an earlier one, which keeps its sharers. @param removed the file is being removed. */
-function retireFile(state: State, file: File, removed: boolean): void {
+function retireFile(state: State, file: File, { removed }: { removed: boolean }): void {
   // One commit may retire several versions of a name.
   const retired = Math.max(state.index, state.entries.summary(file).lastRetired + 1);
   const noEntry = { revision: 0, stamp: NO_STAMP, id: 0, origin: 0, past: '' };
@@ -256,15 +256,15 @@ export function endEarlierShares(state: State, file: File, daemon: Daemon): void
 export function retire(state: State, file: File): void {
   for (const { daemon, complete } of file.sharers.values()) if (!complete) state.entries.setShare(file, daemon, null);
   const { earlier, removed } = versionsAt(state, file);
-  retireFile(state, file, true);
+  retireFile(state, file, { removed: true });
   const last = removed.at(-1);
   if (last !== undefined) {
     // Keep the earlier removed versions, so that nobody can destroy them by sharing and removing another file of that
     // name.
     state.entries.update(last, { removed: false });
     const own = [...earlier, file];
-    for (const one of own) state.entries.update(one, { version: last.version + one.version });
-    for (const one of own.reverse()) gatherCopies(state, removed, one);
+    for (const later of own) state.entries.update(later, { version: last.version + later.version });
+    for (const later of own.reverse()) gatherCopies(state, removed, later);
   }
   forgetLost(state, file);
 }

@@ -114,8 +114,8 @@ export const adminRules = {
   remove_group(tx, { group_id }) {
     const group = requireGroup(tx.state, group_id);
     const members = [...group.members.values()];
-    for (const member of members) if (member.user !== group.owner) endMembership(tx, member, true);
-    endMembership(tx, group.members.get(group.owner.id)!, true);
+    for (const member of members) if (member.user !== group.owner) endMembership(tx, member, { removed: true });
+    endMembership(tx, group.members.get(group.owner.id)!, { removed: true });
     return {};
   },
 } satisfies Partial<Rules>;
@@ -135,9 +135,9 @@ export function removeUser(tx: Transaction, user: User, successor: User | null):
   if (successor) for (const group of groupsOf(user)) if (group.owner === user) handOverTo(tx, group, successor);
   const links = state.version >= RULES_SINCE.operators ? linksOf(state, user) : [];
   for (const group of groupsOf(user))
-    for (const guest of strandedGuests(group, user)) endMembership(tx, group.members.get(guest)!, true);
+    for (const guest of strandedGuests(group, user)) endMembership(tx, group.members.get(guest)!, { removed: true });
   const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
-  for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
+  for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, { removed: true });
   for (const link of links) passToOwner(tx, link);
   // The spools have handed their uploads over.
   endSessions(tx, user);

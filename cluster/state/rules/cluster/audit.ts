@@ -144,67 +144,97 @@ export function retiringComputerName(state: State, { type, payload, actor }: Com
 /**
  * Adds a command's events to the audit trail. Call it for failed commands too: a wrong password or code emits an event.
  */
-export function recordAuditRows({ state, events, causes }: Transaction, command: Command, retiredName: string): void {
+export function recordAuditRows(tx: Transaction, command: Command, retiredName: string): void {
+  const { state, events } = tx;
+  // `expire` removes old rows even if nothing else happens.
   if (state.version < RULES_SINCE.audit || (events.length === 0 && command.type !== 'expire')) return;
+
   const writer = new Writer(state);
-  const login = loginOf(command);
-  const invitation = invitationOf(state, command);
+  const origin = originOf(tx, command, retiredName);
+  for (const event of events) {
+    if (event.type === 'login_failed' || event.type === 'code_refused') {
+      // Anybody can cause these, so they share one row for each existing account and hour.
+      const { type, user_id: user } = event;
+      const tally = `${type} ${user} ${Math.floor(state.now / HOUR_MS)}`;
+      if (state.users.has(user)) writer.tally(tally, 1, { type, user, address: origin.login.address });
+    } else {
+      const row = rowOf(tx, origin, event);
+      if (row) writer.add(row);
+    }
+  }
+
+  if (writer.addedCount > 0 || command.type === 'expire') writer.expire();
+}
+
+/** What the rows of one command have in common. */
+interface Origin {
+  readonly command: Command;
+  readonly by: string;
+  readonly fingerprint: string;
+  readonly login: ReturnType<typeof loginOf>;
+  readonly invitation: Invitation | undefined;
+  readonly retiredName: string;
+}
+
+function originOf({ state, events }: Transaction, command: Command, retiredName: string): Origin {
   const newcomer = events.find((event) => event.type === 'logged_in');
   // A login is made by whoever logs in, and not by the account that this computer had until then.
   const by = newcomer?.user_id ?? (command.type === 'create_user' ? command.payload.user_id : state.stamp.by);
   // A browser's login is sent under the gateway's key.
   const fingerprint = newcomer?.fingerprint ?? command.actor.fingerprint ?? '';
-  for (const event of events) {
-    if (event.type === 'login_failed' || event.type === 'code_refused') {
-      const { type, user_id: user } = event;
-      const tally = `${type} ${user} ${Math.floor(state.now / HOUR_MS)}`;
-      if (state.users.has(user)) writer.tally(tally, 1, { type, user, address: login.address });
-      continue;
-    }
-    const names = DETAILS[event.type] as readonly string[] | undefined;
-    if (!names || (event.type === 'session_ended' && event.reason === 'renewed')) continue;
-    const about = event as { user_id?: string; maker?: string; group_id?: string | null; file_name?: string };
-    // Access is given by the invitation's maker, and not by whoever uses it.
-    const inviter = event.type === 'member_joined' ? invitation?.maker.id : undefined;
-    const actor = inviter ?? causes.get(event) ?? by;
-    // A spool ends with this reason too, but only an account itself can log out.
-    if (event.type === 'session_ended' && event.reason === 'logout' && actor !== event.user_id) continue;
-    const isByClusterKey =
-      command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
-    writer.add({
-      type: event.type,
-      actor,
-      fingerprint: actor !== '' && actor === by ? fingerprint : '',
-      address: inviter === undefined ? login.address : '',
-      user: about.user_id ?? about.maker ?? '',
-      group_id: about.group_id ?? '',
-      tree: state.groups.get(about.group_id ?? '')?.number ?? 0,
-      path: about.file_name === undefined ? '' : pathOfFileName(about.file_name) || '/',
-      detail: {
-        ...detailOf(event, names),
-        ...(event.type === 'logged_in' && login.detail),
-        ...(isByClusterKey && actor === '' && { cluster_key: true }),
-        ...circumstancesOf(state, command, event, retiredName),
-        ...(invitation && invitationDetailOf(invitation, event)),
-      },
-    });
-  }
-  if (writer.addedCount > 0 || command.type === 'expire') writer.expire();
+  return { command, by, fingerprint, login: loginOf(command), invitation: invitationOf(state, command), retiredName };
+}
+
+/** Returns an event's row, or null if the event is not audited. */
+function rowOf({ state, causes }: Transaction, origin: Origin, event: StateEvent): Fields | null {
+  const { command, by, fingerprint, login, invitation, retiredName } = origin;
+  const names = DETAILS[event.type] as readonly string[] | undefined;
+  if (!names || (event.type === 'session_ended' && event.reason === 'renewed')) return null;
+
+  // Access is given by the invitation's maker, and not by whoever uses it.
+  const inviter = event.type === 'member_joined' ? invitation?.maker.id : undefined;
+  const actor = inviter ?? causes.get(event) ?? by;
+  // A spool ends with this reason too, but only an account itself can log out.
+  if (event.type === 'session_ended' && event.reason === 'logout' && actor !== event.user_id) return null;
+
+  const detail = detailOf(event, names);
+  if (event.type === 'logged_in') Object.assign(detail, login.detail);
+  if (isByClusterKey(command) && actor === '') detail.cluster_key = true;
+  Object.assign(detail, circumstancesOf(state, command, event, retiredName));
+  if (invitation) Object.assign(detail, invitationDetailOf(invitation, event));
+
+  const about = event as { user_id?: string; maker?: string; group_id?: string | null; file_name?: string };
+  return {
+    type: event.type,
+    actor,
+    fingerprint: actor !== '' && actor === by ? fingerprint : '',
+    address: inviter === undefined ? login.address : '',
+    user: about.user_id ?? about.maker ?? '',
+    group_id: about.group_id ?? '',
+    tree: state.groups.get(about.group_id ?? '')?.number ?? 0,
+    path: about.file_name === undefined ? '' : pathOfFileName(about.file_name) || '/',
+    detail,
+  };
+}
+
+/** Reports whether the cluster admin sent a command. The leader's own commands name no daemon either. */
+function isByClusterKey({ type, actor }: Command): boolean {
+  return actor.fingerprint === null && type !== 'expire' && type !== 'upgrade';
 }
 
 /** Returns the details of an audit row that come from the command or the state, not from the event. */
 function circumstancesOf(state: State, command: Command, event: StateEvent, retiredName: string): Detail {
-  const name = event.type === 'computer_retired' && retiredName;
   const isMembership = event.type === 'member_joined' || event.type === 'member_left';
   const isTheft =
     command.type === 'retire_stolen_computer' || (command.type === 'operator_forget' && command.payload.stolen);
-  return {
-    ...(command.type.startsWith('operator_') && { operator: true }),
-    ...(isTheft && { stolen: true }),
-    ...(command.type === 'resume_link' && event.type === 'link_made' && { resumed: true }),
-    ...(isMembership && event.user_id === state.store?.user.id && { store: true }),
-    ...(name && { computer_name: name }),
-  };
+
+  const detail: Detail = {};
+  if (command.type.startsWith('operator_')) detail.operator = true;
+  if (isTheft) detail.stolen = true;
+  if (command.type === 'resume_link' && event.type === 'link_made') detail.resumed = true;
+  if (isMembership && event.user_id === state.store?.user.id) detail.store = true;
+  if (event.type === 'computer_retired' && retiredName) detail.computer_name = retiredName;
+  return detail;
 }
 
 /** Finds the invitation that a command has made or used. */
@@ -265,6 +295,7 @@ export const auditRules = {
   /** Records a gateway's downloads. Their credentials are not verified, since they may have been revoked meanwhile. */
   report_downloads({ state, actor }, { downloads }) {
     requireReporter(state, actor.fingerprint);
+
     const writer = new Writer(state);
     const namedCounts = new Map<string, number>();
     for (const [position, download] of downloads.entries()) {
@@ -272,16 +303,22 @@ export const auditRules = {
       const group = state.groups.get(group_id);
       const fields = fieldsOf(download, group);
       const isLink = credential.kind === 'link';
-      const ofDay = `download ${isLink ? credential.link_id : `${credential.user_id}:${credential.fingerprint}`} ${Math.floor(state.now / DAY_MS)} `;
+
+      // One row counts a credential's downloads of one path in one hour.
+      const downloader = isLink ? credential.link_id : `${credential.user_id}:${credential.fingerprint}`;
+      const ofDay = `download ${downloader} ${Math.floor(state.now / DAY_MS)} `;
       const source = snapshot === undefined ? group_id : `${group_id}/${snapshot}`;
       const detail = { ...fields.detail, ...(snapshot && { snapshot }) };
       const tally = `${ofDay}${Math.floor(state.now / HOUR_MS)} ${source} ${path}`;
       const isNew = state.audit.withTally(tally) === undefined;
+
+      // Beyond the credential's daily limit of rows, downloads are counted without their paths.
       const namedCount = namedCounts.get(ofDay) ?? state.audit.countTallies(ofDay);
       const isNamed = path !== null && (!isNew || namedCount < DOWNLOADS_NAMED_PER_DAY_MAX);
       namedCounts.set(ofDay, namedCount + Number(isNamed && isNew));
       if (isNamed) writer.tally(tally, count, { ...fields, detail, type: 'downloaded', path: path || '/' });
       else writer.tally(`more ${ofDay}${group_id}`, count, { ...fields, type: 'downloads_counted' });
+
       if (isLink) writer.tally(totalTallyOf(credential.link_id), count, {}, { at: state.now, elapsed: state.elapsed });
       // A link's visitors are left out of the group's history, whose quota they would otherwise use up.
       else if (group && isNamed && isNew && path !== '') {
@@ -289,6 +326,7 @@ export const auditRules = {
         state.events.add(group, { ...event, log_index: state.index, position, at: state.now, hidden: true });
       }
     }
+
     writer.expire();
     return {};
   },

@@ -45,8 +45,8 @@ import { setKeeping } from './keeping.ts';
 import { hasLinksOrAppPasswords, noteReplaced } from './replacements.ts';
 
 type Commit = Payloads['commit'];
+type StepOf<Op> = Extract<LoggedStep, { op: Op }>;
 
-/** The handler of `commit`, which applies a folder's report, steps and holdings atomically. */
 export const commitRules = {
   commit(tx, commit) {
     const { state } = tx;
@@ -55,15 +55,18 @@ export const commitRules = {
     if (group.createdAt !== commit.created_at) throw replacedGroup(group);
     if (state.version < RULES_SINCE.freshProof && needsProofRules(commit)) throw needsNewerTrackers('This commit');
     if (commit.cursor && isForked(state, group, commit.cursor)) throw wentBack();
+
     const report = commit.folder;
     const known = state.folders.get({ group, daemon, id: report.id });
     if (known !== undefined && known.token !== report.previous) {
       return { outcome: 'other_token', token: known.token, revision: known.revision };
     }
+
     // The steps may be from a time when the user was no member, which the folder has not noticed yet.
     const isForgotten = known === undefined && report.previous !== 0 && state.version >= RULES_SINCE.forgottenFolders;
     if (isForgotten && commit.steps.length > 0) throw forgottenFolder();
     if (commit.steps.length > 0 && hasMissedReopening(group, commit.cursor)) throw missedReopening();
+
     const others = daemon.folders.filter((other) => other.group === group && other !== known);
     const keeps = [report, ...others].some(({ mode }) => isReceivingMode(mode));
     const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.hasUser(daemon.user));
@@ -75,33 +78,51 @@ export const commitRules = {
     setKeeping(tx, group, daemon, keeps);
     const folder = known ?? newFolder(tx, group, daemon, report.id);
     const publishers = new Set<User>([defaultPublisher(group, daemon.user)]);
-    // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
-    const mayPublish = !group.isArchived && !group.memberOrStore(daemon.user.id)!.isReader;
-    if (commit.replaced && hasLinksOrAppPasswords(state, group) && mayPublish)
-      noteReplaced(
-        tx,
-        group,
-        commit.replaced.flatMap((id) => state.entries.withId(group, id) ?? []),
-      );
+    if (commit.replaced) applyReplacements(tx, group, daemon, commit.replaced);
     for (const step of steps) applyStep(tx, group, daemon, step, publishers);
     const kept = applyHoldings(tx, group, daemon, commit, publishers);
     for (const publisher of publishers) enforceMetadataQuota(state, publisher);
 
-    const { mode, name, applied, next: token } = report;
-    const revision = group.tree?.revision ?? 0;
-    const own = report.state ?? null;
-    const isSame = folder.mode === mode && folder.name === name && folder.applied === applied && folder.state === own;
-    const reported = known === undefined || !isSame;
-    const hasEvicted = commit.evict.some(({ by }, index) => by?.length && !kept.includes(index));
-    state.records.update(folder);
-    Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state: own });
-    folder.versions = own === null ? 0 : (report.versions ?? 0);
-    folder.evictedAt = own === null ? 0 : hasEvicted ? tx.index : folder.evictedAt;
+    const reported = known === undefined || !isSameReport(folder, report);
+    recordReport(tx, folder, commit, kept);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
-    return { outcome: 'applied', revision, is_new: known === undefined, kept };
+    return { outcome: 'applied', revision: folder.revision, is_new: known === undefined, kept };
   },
 } satisfies Partial<Rules>;
+
+function applyReplacements(tx: Transaction, group: Group, { user }: Daemon, entryIds: readonly number[]): void {
+  // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
+  const mayPublish = !group.isArchived && !group.memberOrStore(user.id)!.isReader;
+  if (!hasLinksOrAppPasswords(tx.state, group) || !mayPublish) return;
+
+  const replaced = entryIds.flatMap((id) => tx.state.entries.withId(group, id) ?? []);
+  noteReplaced(tx, group, replaced);
+}
+
+function isSameReport(folder: Folder, { mode, name, applied, state }: Commit['folder']): boolean {
+  return folder.mode === mode && folder.name === name && folder.applied === applied && folder.state === (state ?? null);
+}
+
+/** Updates the folder's record after its commit. @param kept the indexes of the refused evictions. */
+function recordReport(tx: Transaction, folder: Folder, commit: Commit, kept: readonly number[]): void {
+  const { mode, name, applied, next: token, state = null, versions = 0 } = commit.folder;
+  const revision = folder.group.tree?.revision ?? 0;
+  tx.state.records.update(folder);
+  Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state });
+
+  // The record of a folder without a state has neither of these fields.
+  if (state === null) {
+    folder.versions = 0;
+    folder.evictedAt = 0;
+    return;
+  }
+  folder.versions = versions;
+
+  // After an eviction, this daemon's earlier confirmations no longer count: see `isEvictionProven`.
+  const hasEvictedOnProof = commit.evict.some(({ by }, index) => by?.length && !kept.includes(index));
+  if (hasEvictedOnProof) folder.evictedAt = tx.index;
+}
 
 function forgottenFolder(): MtError {
   return new MtError(
@@ -141,22 +162,49 @@ export function applyStep(
   const { state } = tx;
   ensureTree(state, group);
   if (step.op === 'put') return void publishers.add(put(tx, group, daemon, step).publisher);
+
   const entry = state.entries.at(group, step.path);
-  if (step.op === 'move') return move(tx, entry!, step.to, daemon.user);
-  if (step.op === 'touch') return touch(tx, entry as File, step);
-  if (step.op === 'mkdir' && entry?.kind === 'directory')
-    return touchEntry(state, entry, { origin: entry.origin || tx.index });
-  if (step.op === 'link' && entry?.kind === 'link') {
+  switch (step.op) {
+    case 'move':
+      return move(tx, entry!, step.to, daemon.user);
+    case 'touch':
+      return touch(tx, entry as File, step);
+    case 'link':
+      return putSymlink(tx, group, daemon, step, entry);
+    case 'mkdir':
+      return putDirectory(tx, group, daemon, step, entry);
+    case 'remove':
+      if (step.former && entry) addFormer(tx, entry, toHex(step.former));
+      return removeIfPresent(tx, entry);
+  }
+}
+
+function removeIfPresent(tx: Transaction, entry: Entry | undefined): void {
+  if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
+  else if (entry !== undefined) removeEntry(tx.state, entry);
+}
+
+function putSymlink(tx: Transaction, group: Group, daemon: Daemon, step: StepOf<'link'>, entry?: Entry): void {
+  const { state } = tx;
+  if (entry?.kind === 'link') {
     const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
     return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
   }
-  if (step.op === 'remove' && step.former && entry) addFormer(tx, entry, toHex(step.former));
-  if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
-  else if (entry !== undefined) removeEntry(state, entry);
+
+  removeIfPresent(tx, entry);
   const maker = defaultPublisher(group, daemon.user);
-  if (step.op === 'link') createSymlink(state, state.entries.ensurePlace(group, step.path), step.target, maker);
-  if (step.op !== 'mkdir') return;
+  createSymlink(state, state.entries.ensurePlace(group, step.path), step.target, maker);
+}
+
+function putDirectory(tx: Transaction, group: Group, daemon: Daemon, step: StepOf<'mkdir'>, entry?: Entry): void {
+  const { state } = tx;
+  // An implicit directory (origin 0) becomes explicit, so that it stays when it is emptied.
+  if (entry?.kind === 'directory') return touchEntry(state, entry, { origin: entry.origin || tx.index });
+
+  removeIfPresent(tx, entry);
+  const maker = defaultPublisher(group, daemon.user);
   createDirectory(state, state.entries.ensurePlace(group, step.path), { maker, origin: tx.index });
+
   for (const { path, hash } of step.former ?? []) {
     if (isBelow(path, step.path) && state.entries.at(group, path) === undefined)
       addToPast(state, state.entries.ensurePlace(group, path), hash ? toHex(hash) : NO_CONTENT);
@@ -168,28 +216,25 @@ function addFormer({ state }: Transaction, entry: Entry, hash: string): void {
   addToPast(state, entry, hash);
 }
 
-function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {
+function put(tx: Transaction, group: Group, daemon: Daemon, step: StepOf<'put'>): File {
   const file = putVersion(tx, group, daemon, step);
   markFound(tx.state, file, file.content.manifestHash);
   if (step.former) addFormer(tx, file, toHex(step.former));
   // Only at this path: the editor may have missed a rename, and the file under its new name is then still lost.
   if (step.edited && hasLost(file.past, toHex(step.edited))) addToPast(tx.state, file, toHex(step.edited));
+
   addCompleteShare(tx, file, daemon);
   const twin = inheritHolders(tx, file);
   // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
   const hash = file.content.manifestHash;
   const lacksTwins = twin !== undefined && !twin.sharers.get(daemon)?.complete;
-  if (lacksTwins || isReleasing(tx.state, group, daemon, hash)) holdContent(tx, group, daemon, hash, false);
+  if (lacksTwins || isReleasing(tx.state, group, daemon, hash))
+    holdContent(tx, group, daemon, hash, { isFetch: false });
   return file;
 }
 
 /** Publishes the step's content without adding a holder. */
-export function putVersion(
-  tx: Transaction,
-  group: Group,
-  daemon: Daemon,
-  step: Extract<LoggedStep, { op: 'put' }>,
-): File {
+export function putVersion(tx: Transaction, group: Group, daemon: Daemon, step: StepOf<'put'>): File {
   const name = fileNameOfPath(step.path);
   const content = contentIn(step);
   const attributes = { mtime: step.mtime_ms, executable: step.executable };
@@ -215,40 +260,56 @@ function touch({ state }: Transaction, file: File, step: { mtime_ms: number; exe
 
 /** Applies a commit's holds, evictions and releases. @returns the indexes of the refused evictions. */
 function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
-  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => holdContent(tx, group, daemon, hash, true));
+  const held = [...new Set(commit.hold.map(toHex))];
+  const fetched = held.flatMap((hash) => holdContent(tx, group, daemon, hash, { isFetch: true }));
   emitFetches(tx, group, daemon.user, fetched);
+
+  const kept = applyEvictions(tx, group, daemon, commit);
+  applyReleases(tx, group, daemon, commit, publishers);
+  return kept;
+}
+
+/** Releases each content that enough other daemons have. @returns the indexes of the refused evictions. */
+function applyEvictions(tx: Transaction, group: Group, daemon: Daemon, { evict, proof }: Commit): number[] {
+  const isAllowed = (hash: string, { others, by = [] }: Commit['evict'][number]): boolean => {
+    if (!proof) return mayEvict(tx.state, group, daemon, hash, others);
+    const confirmers = by.map((at) => proof.confirmers[at]);
+    return isEvictionProven(tx.state, group, daemon, hash, others, { ...proof, confirmers });
+  };
+
   const kept: number[] = [];
+  // A content that is listed twice keeps its first verdict.
   const verdicts = new Map<string, boolean>();
-  for (const [index, eviction] of commit.evict.entries()) {
+  for (const [index, eviction] of evict.entries()) {
     const hash = toHex(eviction.hash);
     if (!verdicts.has(hash)) {
-      const { others, by = [] } = eviction;
-      const proof = commit.proof && { ...commit.proof, confirmers: by.map((at) => commit.proof!.confirmers[at]) };
-      verdicts.set(
-        hash,
-        proof
-          ? isEvictionProven(tx.state, group, daemon, hash, others, proof)
-          : mayEvict(tx.state, group, daemon, hash, others),
-      );
+      verdicts.set(hash, isAllowed(hash, eviction));
       if (verdicts.get(hash)) releaseContent(tx, group, daemon, hash);
     }
     if (!verdicts.get(hash)) kept.push(index);
   }
-  // After all releases, so that no version is chosen that the same commit releases.
+  return kept;
+}
+
+/** Releases the contents that a folder no longer has. A file that loses its last copy may get an earlier version. */
+function applyReleases(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): void {
+  const { state } = tx;
   const released = [...new Set(commit.release.map(toHex))];
   const fallsBack = commit.folder.mode === 'two-way' && !commit.ignored;
-  const last = released.flatMap((hash) => releaseContent(tx, group, daemon, hash, fallsBack));
-  if (!fallsBack) return kept;
+  const lastCopies = released.flatMap((hash) => releaseContent(tx, group, daemon, hash, fallsBack));
+  if (!fallsBack) return;
+
   // A job decides about its own files, and one that is still adding a holder leaves none of them lost.
   const settled = released.filter(
-    (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldJob(tx.state, group, hash),
+    (hash) => !isReleasing(state, group, daemon, hash) && !hasHoldJob(state, group, hash),
   );
   // Since rules 4, a folder may report a content as gone after releasing it for another reason.
   const lost =
-    tx.state.version < RULES_SINCE.freshProof ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
+    state.version < RULES_SINCE.freshProof ? lastCopies : settled.flatMap((hash) => unheldWith(state, group, hash));
+
+  // After all releases, so that no version is chosen that the same commit releases.
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
-  return kept;
 }
 
 function wentBack(): MtError {

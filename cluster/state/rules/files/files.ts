@@ -105,7 +105,7 @@ export const fileRules = {
       hidden: listed.hidden,
     });
     emitVersionEvent(tx, 'file_replaced', file, daemon);
-    if (!file.sharers.get(daemon)?.complete) becomeSharer(tx, file, daemon, true);
+    if (!file.sharers.get(daemon)?.complete) becomeSharer(tx, file, daemon, { complete: true });
     endLatestEarlierShare(tx.state, file, daemon);
     inheritHolders(tx, file);
     enforceVersionLimit(tx.state, file);
@@ -129,6 +129,7 @@ export const fileRules = {
         withCommand('See which can be: ', `mt list_files ${group.id} --removed`),
       );
     }
+
     const target = versionToRestore(tx.state, { group, name: file_name, version }, daemon.user);
     requireEditor(listed ?? target ?? newest, daemon, 'bring a version back');
     if (target === undefined) throw noSuchVersion(newest, version);
@@ -142,10 +143,13 @@ export const fileRules = {
         }),
       );
     }
+
     const { publisher } = listed ?? target;
     requireMetadataQuota(tx.state, publisher, target.content, listed);
     if (!listed) requireNoFileAbove(tx.state, group, file_name);
     if (!listed) requirePlace(tx.state, group, file_name, daemon.user);
+
+    // The version with which the file was removed returns under its own number. Any other becomes a new version.
     if (target.removed) bringBack(tx.state, target);
     const file =
       target.retired === 0
@@ -156,6 +160,7 @@ export const fileRules = {
           });
     // It is the removed file itself, so all versions of the name are its own.
     if (!listed && tx.state.version >= RULES_SINCE.trees) touchEntry(tx.state, file, { origin: 1 });
+
     enforceMetadataQuota(tx.state, publisher);
     emitVersionEvent(tx, 'file_restored', file, daemon);
     inheritHolders(tx, file);
@@ -173,7 +178,7 @@ export const fileRules = {
   /** Makes the daemon a partial sharer. Does nothing if it is already a sharer, as when it downloads a second copy. */
   begin_download(tx, payload) {
     const { daemon, file } = contentOf(tx, payload);
-    if (!file.sharers.has(daemon)) becomeSharer(tx, file, daemon, false);
+    if (!file.sharers.has(daemon)) becomeSharer(tx, file, daemon, { complete: false });
     return {};
   },
 
@@ -285,13 +290,13 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
   if (file.completeCount > 0 || (!share.complete && tx.state.version >= RULES_SINCE.trees)) return;
   if (how === 'dropped' && file.mtime !== null) return;
   if (how !== 'left' && !isProtectedFrom(file, daemon.user) && fallBackFromWithdrawn(tx, file, daemon)) return;
-  loseFile(tx, file, daemon.user, how === 'left');
+  loseFile(tx, file, daemon.user, { hasLeft: how === 'left' });
 }
 
 /**
  * Falls back to an earlier version or removes the file, after the user took away the last copy of its current version.
  */
-export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
+export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, { hasLeft }: { hasLeft: boolean }): void {
   if (isProtectedFrom(file, user)) return;
   const { state } = tx;
   const { dir, leaf, content, version } = file;
@@ -444,11 +449,11 @@ function noSuchVersion({ group, name, version }: File, requested: number | null)
 }
 
 function haveWhole(tx: Transaction, file: File, daemon: Daemon): void {
-  becomeSharer(tx, file, daemon, true);
+  becomeSharer(tx, file, daemon, { complete: true });
   if (file.retired === 0) endLatestEarlierShare(tx.state, file, daemon);
 }
 
-function becomeSharer(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
+function becomeSharer(tx: Transaction, file: File, daemon: Daemon, { complete }: { complete: boolean }): void {
   const share = file.sharers.get(daemon);
   if (share === undefined) {
     requireShareQuota(tx, daemon);

@@ -9,7 +9,7 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
-import type { File } from '../../model/entry.ts';
+import type { Entry, File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
@@ -25,7 +25,6 @@ import { refusalsOf } from './commit-plan.ts';
 import { emitVersionEvent, requireCallerInGroup } from './files.ts';
 import { hasLinksOrAppPasswords, noteEntered, otherDirectoriesAbove } from './replacements.ts';
 
-/** The handler of `revert`, which applies one batch of a rewind or of a restore from the trash. */
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
     requireTreeRules(tx.state, 'A rewind');
@@ -33,12 +32,14 @@ export const revertRules = {
     if (hasOldRules(tx.state) && reverts.some(({ entry }) => entry !== undefined))
       throw needsNewerTrackers('This rewind');
     for (const { revision, entry } of reverts) if (entry === undefined) requireKnownRevision(group, revision);
+
     const publishers = new Set<User>([daemon.user]);
     const refused: { index: number; reason: string }[] = [];
     for (const [index, revert] of reverts.entries()) {
       const reason = group.tree === null ? 'stale' : revertPath(tx, { group, daemon, publishers }, revert);
       if (reason !== null) refused.push({ index, reason });
     }
+
     for (const publisher of publishers) enforceMetadataQuota(tx.state, publisher);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id, ...author, steps: reverts.length - refused.length, reported: false });
@@ -65,36 +66,56 @@ function revertPath(tx: Transaction, context: Context, revert: Revert): string |
   // A file that moved back has made its parents already.
   if (goal?.kind === 'directory' && now?.kind === 'directory') return null;
   if ((now?.pathRevision ?? 0) !== expect) return 'stale';
+
   const present = from ? state.entries.at(group, from.path) : now;
+  // A link or an app password on a directory must not reveal an entry that returns from another directory.
   const mayExpose = goal !== null && state.version >= RULES_SINCE.liveLinks && hasLinksOrAppPasswords(state, group);
   const entered = mayExpose ? otherDirectoriesAbove(state, group, revert) : [];
+
+  // A directory moves back whole, and only if it is still the entry that the caller named.
   if (from && present?.kind === 'directory') {
     if (goal?.id !== present.id || !entry) return 'stale';
     const refusal = moveDirectory(tx, context, { op: 'move', ...from, to: path });
     if (refusal === null) noteEntered(tx, group, entered);
     return refusal;
   }
+
   const isSameContent = goal?.kind === 'file' && present?.content.manifestHash === goal.content;
-  const source = isSameContent ? (present as File) : goal?.kind === 'file' ? sourceOf(state, group, goal, true) : null;
+  // The version whose content returns: null if the goal is no file, undefined if nobody can serve it.
+  let source: File | null | undefined = null;
+  if (isSameContent) source = present as File;
+  else if (goal?.kind === 'file') source = sourceOf(state, group, goal, { isForPath: true });
   if (source === undefined) return 'unavailable';
+  // A deleted file returns under its former publisher, whom the check of the steps does not see.
   if (source !== null && now?.kind !== 'file' && !mayEdit(source, daemon.user)) return 'forbidden';
 
-  const write = (expected: number): LoggedStep => stepTo(goal, source, { path, expect: expected });
-  const isDirectoryInTheWay = now?.kind === 'directory' && goal !== null && goal.kind !== 'directory';
-  const inPlace = isDirectoryInTheWay ? [{ op: 'remove', path, expect } as const, write(0)] : [write(expect)];
-  let steps: LoggedStep[] = from ? [{ op: 'move', ...from, to: path }, write(from.expect)] : inPlace;
-  let reason = refusalOf(tx, context, steps);
-  if (from && reason === 'unmovable') {
-    steps = [...inPlace, { op: 'remove', ...from }];
-    reason = refusalOf(tx, context, steps);
-  }
+  const { steps, reason } = planSteps(tx, context, revert, { now, goal, source });
   if (reason !== undefined) return reason;
+
   if (from || !isSameContent) noteEntered(tx, group, entered);
   for (const step of steps) {
     if (step.op === 'put') publishers.add(restore(tx, context, goal!, source!));
     else applyStep(tx, group, daemon, step, publishers);
   }
   return null;
+}
+
+/** Returns the steps that turn `now` into `goal`, and the reason if a commit would refuse them. */
+function planSteps(
+  tx: Transaction,
+  context: Context,
+  { path, expect, from }: Revert,
+  { now, goal, source }: { now: Entry | undefined; goal: PathState | null; source: File | null },
+): { steps: LoggedStep[]; reason: string | undefined } {
+  const checked = (steps: LoggedStep[]) => ({ steps, reason: refusalOf(tx, context, steps) });
+  const write = (expected: number): LoggedStep => stepTo(goal, source, { path, expect: expected });
+  const isDirectoryInTheWay = now?.kind === 'directory' && goal !== null && goal.kind !== 'directory';
+  const inPlace = isDirectoryInTheWay ? [{ op: 'remove', path, expect } as const, write(0)] : [write(expect)];
+  if (!from) return checked(inPlace);
+
+  // A move keeps the entry's id. What cannot move is written at its old path, and removed from its present one.
+  const byMove = checked([{ op: 'move', ...from, to: path }, write(from.expect)]);
+  return byMove.reason === 'unmovable' ? checked([...inPlace, { op: 'remove', ...from }]) : byMove;
 }
 
 function refusalOf(
@@ -135,6 +156,7 @@ function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: 
     if (isChanged) applyStep(tx, group, daemon, { op: 'touch', path, expect: 0, mtime_ms, executable }, publishers);
     return listed.publisher;
   }
+
   const { publisher } = listed ?? source;
   const attributes = { mtime, executable, hidden: listed?.hidden ?? isHiddenName(name) };
   const place = state.entries.ensurePlace(group, path);
@@ -145,6 +167,7 @@ function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: 
   if (!before) addVersion(state, file, attributes);
   // It is the deleted file itself, so all versions of the name are its own.
   if (!listed && source.name === name) touchEntry(state, file, { origin: 1 });
+
   emitVersionEvent(tx, 'file_restored', file, daemon);
   inheritFrom(tx, file, source);
   inheritHolders(tx, file);

@@ -88,7 +88,7 @@ export function openSpool(
 ): Session {
   const known = findSpool(tx.state, fingerprint, user.id);
   const isUsable = known && !isRetiredFrom(group, known.daemon) && !known.gateway!.isInherited;
-  const spool = isUsable ? known : renewSpool(tx, user, { fingerprint, address }, false);
+  const spool = isUsable ? known : renewSpool(tx, user, { fingerprint, address }, { isInherited: false });
   if (!spool.online) setOnline(tx, spool, address);
   return spool;
 }
@@ -97,7 +97,7 @@ function renewSpool(
   tx: Transaction,
   user: User,
   { fingerprint, address }: Payloads['upload']['holder'],
-  isInherited: boolean,
+  { isInherited }: { isInherited: boolean },
 ): Session {
   const { state } = tx;
   const known = findSpool(state, fingerprint, user.id);
@@ -129,7 +129,7 @@ export function handOverSpools(tx: Transaction, group: Group, { from, to }: { fr
     const address = addressOf(session);
     const known = findSpool(state, fingerprint, to.id);
     const isUsable = known && !isRetiredFrom(group, known.daemon);
-    const nextOwner = isUsable ? known : renewSpool(tx, to, { fingerprint, address }, true);
+    const nextOwner = isUsable ? known : renewSpool(tx, to, { fingerprint, address }, { isInherited: true });
     if (session.online && !nextOwner.online) setOnline(tx, nextOwner, address);
     for (const { sharers, kind, count } of tallies) {
       state.countShares(daemon, -count, kind === 'file');

@@ -124,7 +124,7 @@ export const groupRules = {
       );
     }
     requireLastCopiesKnown(tx, member, last_copies);
-    endMembership(tx, member, false);
+    endMembership(tx, member, { removed: false });
     return {};
   },
 
@@ -262,13 +262,13 @@ export function transferOwnership(tx: Transaction, member: Member, { keepsInvita
 
 /** Removes a member other than the owner, and bars that user from the existing invitations. */
 export function removeMember(tx: Transaction, member: Member): void {
-  endMembership(tx, member, true);
+  endMembership(tx, member, { removed: true });
   revokeRedeemed(tx, member.user, invitationsInto(tx.state, member.group));
   excludeFromInvitations(tx.state, member.group, member.user);
 }
 
 /** Removes a member with their locks, invitations and shares, and raises the group's epoch. */
-export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
+export function endMembership(tx: Transaction, member: Member, { removed }: { removed: boolean }): void {
   const { state } = tx;
   const { group, user } = member;
   if (group.members.size === 1) removeStoreMember(tx, group);
@@ -278,10 +278,13 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
+
+  // Before the shares end, since a spool may have the only copy of an upload.
   const nextOwner = (group.owner === user && nextOwnerOf(state, group)) || group.owner;
   if (nextOwner !== user) handOverSpools(tx, group, { from: user, to: nextOwner });
   if (hasOldRules(state)) endSharesSingly(tx, group, user);
   else endShares(tx, group, user);
+
   if (group.members.size === 0) {
     for (const request of [...group.requests.values()]) state.removeRequest(request);
     for (const invitation of invitationsInto(state, group)) revokeInvitation(tx, invitation);

@@ -37,32 +37,54 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
 /** Adds a command's events to their groups' histories. */
 export function recordHistoryEvents({ state, events, by, causes }: Transaction, command: Command): void {
   if (state.version < RULES_SINCE.fileVersions || events.length === 0) return;
+
   // Attribute the effects of removing an account to its user, as if the user had left.
   const doer = command.type === 'remove_user' ? command.payload.user_id : by;
   for (const [position, event] of events.entries()) {
     const type = command.type === 'link_upload' && event.type === 'file_added' ? 'received' : TYPE_OF[event.type];
-    if (event.type === 'file_removed' && events[position - 1]?.type === 'file_lost') continue;
-    if ((event.type === 'member_joined' || event.type === 'member_left') && event.user_id === state.store?.user.id)
-      continue;
-    if (event.type === 'link_ended' && event.reason !== 'revoked') continue;
-    // The group's own managers know of their changes. An operator's must not go unseen.
-    if (event.type === 'role_changed' && command.type !== 'operator_add_member') continue;
-    if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
+    if (type === undefined || !belongsInHistory(state, command, event, events[position - 1])) continue;
+
     const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;
     // A daemon re-reports a copy that it keeps beside a newer version. That is no fetch, which starts as a partial
     // share.
     if (event.type === 'share_started' && fetched !== undefined && fetched.retired > 0) continue;
+
     const about = event as { group_id: string; file_name?: string; user_id?: string; hidden?: true };
     const file = about.file_name ?? '';
     const user = about.user_id ?? causes.get(event) ?? doer;
     const group = state.groups.get(about.group_id);
     if (user === null || group === undefined) continue;
+
+    // A row without a file stores the number of fetched files as its version.
     const files = event.type === 'files_fetched' ? event.files : 0;
     const version = file === '' ? files : (fetched?.version ?? versionOf(event));
     const hidden = about.hidden === true;
     state.events.add(group, { log_index: state.index, position, at: state.now, type, user, file, version, hidden });
   }
+
   if (hasOldRules(state)) limitEvents(state, events);
+}
+
+function belongsInHistory(state: State, command: Command, event: StateEvent, previous?: StateEvent): boolean {
+  switch (event.type) {
+    case 'file_removed':
+      // The loss has a row already, and nobody deleted the file.
+      return previous?.type !== 'file_lost';
+    case 'member_joined':
+    case 'member_left':
+      return event.user_id !== state.store?.user.id;
+    case 'link_ended':
+      return event.reason === 'revoked';
+    case 'role_changed':
+      // The group's own managers know of their changes. An operator's must not go unseen.
+      return command.type === 'operator_add_member';
+    case 'share_started':
+    case 'share_completed':
+      // Publishing a file starts a share too, but is no fetch.
+      return command.type === 'record_share';
+    default:
+      return true;
+  }
 }
 
 function contentOf(state: State, { group_id, file_name, manifest_hash }: Payloads['record_share']): File | undefined {

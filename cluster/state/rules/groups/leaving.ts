@@ -81,7 +81,7 @@ export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Jo
     if (file.isDeleted) continue;
     if (hasHoldJob(state, group) && isHeldAfterAll(tx, file)) continue;
     if (file.retired > 0) forgetLost(state, file);
-    else loseFile(tx, file, { id }, true);
+    else loseFile(tx, file, { id }, { hasLeft: true });
   }
   state.budget -= files.length * ROWS_PER_ORPHAN;
   return files.length < limit;
