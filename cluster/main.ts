@@ -71,19 +71,13 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   if (args.isOwn) await foundOwnCluster(args);
   const info = readTrackerInfo(args.trackerInfoFile, args.trackerInfoShown);
   const listen = args.listen ?? (args.isOwn ? await wildcardAddress(info) : info.addresses[args.number - 1]);
-  if (!listen) {
-    const count = info.addresses.length;
-    throw new MtError(
-      'INVALID_ARGUMENT',
-      `${args.trackerInfoShown} names ${count} ${count === 1 ? 'tracker' : 'trackers'}; there is no number ${args.number}`,
-      'A tracker that was added later needs its address: --listen IP:PORT',
-    );
-  }
+  if (!listen) throw noSuchTracker(args, info.addresses.length);
   const key = loadClusterKey(args.clusterKey, info, args.dataDir);
   const unlock = lockDataDir(args, info.addresses.length);
   noteKey(args, log);
   const fatal = exitOnUncaught(log, 'the tracker cannot go on');
   holdYoungGeneration();
+
   const { addresses } = info;
   const onRemoved = () => {
     log.warn('this tracker was removed from its cluster: it stops');
@@ -96,9 +90,11 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     if (outcome === true) log.info({ file: args.trackerInfoFile }, 'added trackers were appended to the tracker file');
     else if (outcome) log.warn(outcome);
   };
+
   const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
   const server = IS_SUPERVISED ? supervisedConfig(listen) : null;
   const reporter = server && new StateReporter(() => supervisor.tracker?.engine?.state);
+  // Daemons are served only once --registration is in force.
   let { registration } = args;
   const supervisor: Supervisor = new Supervisor({
     ...args,
@@ -118,15 +114,12 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     },
     onRelayed: relay?.accept,
   });
-  returnMemoryWhenIdle(() => {
-    // A tracker in standby has no state.
-    const state = orNull(() => supervisor.tracker?.engine?.state);
-    state?.directories.clearCache();
-    for (const table of state?.storage.tables ?? []) table.clearCache();
-  });
+  returnMemoryWhenIdle(() => clearCaches(supervisor));
+
   const monitored = { supervisor, dataDir: args.dataDir, health: server?.health };
   const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, monitored);
   if (monitor) log.info({ host: monitor.host, port: monitor.port }, 'metrics are served');
+
   const close = async () => {
     relay?.close();
     await Promise.all([supervisor.stop(), monitor?.close()]);
@@ -135,15 +128,18 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const stop = stopOnSignal(log, close, fatal);
   stopOnQuit('mt-trackerd', stop);
   onReloadSignal(() => tryReload(log, () => reload(log)));
+
   const tracker = await supervisor.start();
   await beginRegistration(tracker.engine!, registration);
   registration = null;
   endStartUp();
   limitHeapGrowth();
   new PerformanceObserver(limitHeapGrowth).observe({ type: 'gc' });
+
   const publicAddress = () => server?.otherAddresses?.(supervisor.tracker?.engine?.state.gateway.url ?? null).at(-1);
   relay?.offer({ number: args.number, bound: tracker.address, addresses, publicAddress }).catch(fatal);
   if (args.isOwn && IS_SUPERVISED) noteLocalAddress(info, tracker.address, process.env);
+
   const hasGroups = (tracker.engine?.state.groups.size ?? 0) > 0;
   const address = args.isOwn ? info.addresses[0]! : tracker.address;
   process.stdout.write(`mt-trackerd ${args.number} ready on ${formatAddress(address)}\n`);
@@ -153,6 +149,21 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   reportToSupervisor({ version: VERSION });
   reportToSupervisor({ ready: true, has_groups: hasGroups, cluster_id: tracker.clusterId!, former_url });
   await notifySystemd(log, 'READY=1');
+}
+
+function noSuchTracker({ trackerInfoShown, number }: TrackerArguments, count: number): MtError {
+  return new MtError(
+    'INVALID_ARGUMENT',
+    `${trackerInfoShown} names ${count} ${count === 1 ? 'tracker' : 'trackers'}; there is no number ${number}`,
+    'A tracker that was added later needs its address: --listen IP:PORT',
+  );
+}
+
+function clearCaches(supervisor: Supervisor): void {
+  // A tracker in standby has no state.
+  const state = orNull(() => supervisor.tracker?.engine?.state);
+  state?.directories.clearCache();
+  for (const table of state?.storage.tables ?? []) table.clearCache();
 }
 
 /** Records which key this data is served with, and warns if a group can read it, or if it has changed. */

@@ -21,10 +21,13 @@ export const groups: Subcommand = {
   },
   async run(argv, env) {
     if (parseOptions(argv, ADD_MEMBER_OPTIONS).positionals[0] === 'add_member') return await addMember(argv, env);
+
     const { values, positionals } = parseOptions(argv, CLUSTER_OPTIONS);
     const [verb, name, ...more] = positionals;
-    const json = values.json === true;
+    const print = (result: object, text: string): void =>
+      void process.stdout.write(`${values.json ? JSON.stringify(result) : text}\n`);
     const options = { timeoutMs: ADMIN_TIMEOUT_MS };
+
     if (more.length === 0 && verb === 'list' && name === undefined) {
       const rows = await withCluster(values, env, (cluster) =>
         listAll((page) => cluster.call('groups', page, options).then(({ groups: all, next }) => ({ rows: all, next }))),
@@ -36,17 +39,16 @@ export const groups: Subcommand = {
         `${files}`,
         stored,
       ]);
-      const text = json
-        ? JSON.stringify({ groups: rows })
-        : formatColumns(['group', 'owner', 'members', 'files', 'stored'], lines);
-      return void process.stdout.write(`${text}\n`);
+      return print({ groups: rows }, formatColumns(['group', 'owner', 'members', 'files', 'stored'], lines));
     }
+
     if (more.length > 0 || (verb !== 'remove' && verb !== 'store') || name === undefined) {
       throw usage(
         'Say what to do: groups list, groups add_member GROUP USER, groups remove GROUP, or groups store GROUP',
       );
     }
     const group_id = requireId('group', name);
+
     if (verb === 'store') {
       const { stored } = await withCluster(values, env, (cluster) =>
         cluster.call('admit_group', { group_id }, options),
@@ -55,13 +57,10 @@ export const groups: Subcommand = {
         stored === 'on'
           ? `Storing is turned on for ${group_id}.`
           : `${group_id} is admitted, but the store has no computer now.`;
-      return void process.stdout.write(`${json ? JSON.stringify({ group_id, stored }) : text}\n`);
+      return print({ group_id, stored }, text);
     }
+
     const copies = await withCluster(values, env, (cluster) => cluster.call('remove_group', { group_id }, options));
-    process.stdout.write(
-      json
-        ? `${JSON.stringify({ group_id, ...copies })}\n`
-        : `Removed ${group_id}. Files on people's disks stay.${storeCopiesText(copies)}\n`,
-    );
+    print({ group_id, ...copies }, `Removed ${group_id}. Files on people's disks stay.${storeCopiesText(copies)}`);
   },
 };

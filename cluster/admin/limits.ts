@@ -3,11 +3,17 @@
 
 import * as v from 'valibot';
 import { parseGatewayUrl } from '../../codec/auth/link-secret.ts';
-import { type FactorPolicy, METADATA_PER_USER_MIN } from '../../codec/cluster/admin-api.ts';
+import {
+  type AdminApi,
+  type FactorPolicy,
+  METADATA_PER_USER_MIN,
+  type UserLimits,
+} from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fingerprintSchema, printable } from '../../codec/ids.ts';
 import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { auditDaysSchema } from '../../codec/tracker/audit-rpc.ts';
+import type { Params } from '../../codec/wire/rpc.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
 import {
   ADMIN_TIMEOUT_MS,
@@ -43,48 +49,60 @@ export const limits: Subcommand = {
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     if (positionals.length > 0) throw usage('limits takes options only');
-    const entries_total = countOf('entries-total', values['entries-total']);
-    const history_per_group = parseBytes('history-per-group', values['history-per-group']);
-    const { 'gateway-url': url, 'gateway-key': key } = values;
-    if (key !== undefined && (url ?? 'none') === 'none') throw usage('--gateway-key needs --gateway-url URL');
-    const second_factor = parseFactorPolicy(values['second-factor']);
-    const audit_days = countOf('audit-days', values['audit-days']);
-    if (audit_days !== null && !v.is(auditDaysSchema, audit_days)) throw usage('--audit-days takes 1 to 36500');
-    const change = {
-      ...(audit_days !== null && { audit_days }),
-      groups_per_user: countOf('groups-per-user', values['groups-per-user']),
-      files_per_user: countOf('files-per-user', values['files-per-user']),
-      metadata_per_user: parseBytes('metadata-per-user', values['metadata-per-user']),
-      registration: parseRegistration(values.registration),
-      ...(second_factor !== null && { second_factor }),
-      ...(entries_total !== null && { entries_total }),
-      ...(history_per_group !== null && { history_per_group }),
-      ...(url !== undefined && { gateway_url: url === 'none' ? '' : parseGatewayUrl('--gateway-url', url) }),
-      ...(key !== undefined && { gateway_key: parseKey(key) }),
-    };
+    const change = parseChange(values);
+
     const now = await withCluster(values, env, async (cluster) => {
-      if (second_factor !== null) requireProtocol8(cluster, 'A second factor');
-      if (audit_days !== null) requireProtocol8(cluster, 'The audit trail');
+      if (change.second_factor !== undefined) requireProtocol8(cluster, 'A second factor');
+      if (change.audit_days !== undefined) requireProtocol8(cluster, 'The audit trail');
       const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_TIMEOUT_MS });
       const users = inForce.second_factor && (await listUsers(cluster));
       return { ...inForce, without_app: users?.filter(({ app }) => !app).map(({ user_id }) => user_id) };
     });
-    const sentences = [
-      `Groups that one user may own: ${now.groups_per_user}`,
-      `Files that one user may share: ${now.files_per_user}`,
-      `What the trackers keep about one user's files: at most ${Math.floor(now.metadata_per_user / 1024)} KiB`,
-      `Files, directories and links of all users: ${now.entries_total === undefined ? 'no limit' : `at most ${now.entries_total}`}`,
-      ...(now.history_per_group === undefined
-        ? []
-        : [`The history of one group: 30 days, within ${Math.floor(now.history_per_group / 1024)} KiB`]),
-      ...(now.audit_days === undefined ? [] : [`The audit trail keeps ${now.audit_days} days`]),
-      now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation',
-      ...(now.without_app === undefined ? [] : factorSentences(now.second_factor!, now.without_app)),
-      ...(now.gateway_url === undefined ? [] : [`Links lead to the gateway at ${now.gateway_url}`]),
-    ];
-    process.stdout.write(values.json ? `${JSON.stringify(now)}\n` : `${sentences.join('\n')}\n`);
+    process.stdout.write(
+      values.json ? `${JSON.stringify(now)}\n` : `${sentencesOf(now, now.without_app).join('\n')}\n`,
+    );
   },
 };
+
+function parseChange(values: { readonly [F in keyof typeof OWN]?: string | undefined }): Params<AdminApi, 'limits'> {
+  const entries_total = countOf('entries-total', values['entries-total']);
+  const history_per_group = parseBytes('history-per-group', values['history-per-group']);
+  const { 'gateway-url': url, 'gateway-key': key } = values;
+  if (key !== undefined && (url ?? 'none') === 'none') throw usage('--gateway-key needs --gateway-url URL');
+  const second_factor = parseFactorPolicy(values['second-factor']);
+  const audit_days = countOf('audit-days', values['audit-days']);
+  if (audit_days !== null && !v.is(auditDaysSchema, audit_days)) throw usage('--audit-days takes 1 to 36500');
+
+  const change: Params<AdminApi, 'limits'> = {
+    ...(audit_days !== null && { audit_days }),
+    groups_per_user: countOf('groups-per-user', values['groups-per-user']),
+    files_per_user: countOf('files-per-user', values['files-per-user']),
+    metadata_per_user: parseBytes('metadata-per-user', values['metadata-per-user']),
+    registration: parseRegistration(values.registration),
+  };
+  if (second_factor !== null) change.second_factor = second_factor;
+  if (entries_total !== null) change.entries_total = entries_total;
+  if (history_per_group !== null) change.history_per_group = history_per_group;
+  if (url !== undefined) change.gateway_url = url === 'none' ? '' : parseGatewayUrl('--gateway-url', url);
+  if (key !== undefined) change.gateway_key = parseKey(key);
+  return change;
+}
+
+function sentencesOf(now: UserLimits, withoutApp: readonly string[] | undefined): string[] {
+  const sentences = [
+    `Groups that one user may own: ${now.groups_per_user}`,
+    `Files that one user may share: ${now.files_per_user}`,
+    `What the trackers keep about one user's files: at most ${Math.floor(now.metadata_per_user / 1024)} KiB`,
+    `Files, directories and links of all users: ${now.entries_total === undefined ? 'no limit' : `at most ${now.entries_total}`}`,
+  ];
+  if (now.history_per_group !== undefined)
+    sentences.push(`The history of one group: 30 days, within ${Math.floor(now.history_per_group / 1024)} KiB`);
+  if (now.audit_days !== undefined) sentences.push(`The audit trail keeps ${now.audit_days} days`);
+  sentences.push(now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation');
+  if (withoutApp !== undefined) sentences.push(...factorSentences(now.second_factor!, withoutApp));
+  if (now.gateway_url !== undefined) sentences.push(`Links lead to the gateway at ${now.gateway_url}`);
+  return sentences;
+}
 
 function factorSentences(policy: FactorPolicy, withoutApp: readonly string[]): string[] {
   if (policy === 'optional') return ['A second factor is optional'];

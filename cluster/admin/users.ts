@@ -40,12 +40,7 @@ const VERBS_OF_FLAG = { successor: ['remove'], 'dry-run': ['remove'], yes: ['rem
 interface Request {
   readonly user_id: string;
   readonly flags: { readonly [F in keyof typeof OWN]?: (F extends 'successor' ? string : boolean) | undefined };
-  /** Calls the cluster. @param isNew trackers up to 0.6.0 do not support the call. */
-  readonly call: <M extends keyof AdminApi>(
-    method: M,
-    params: Params<AdminApi, M>,
-    isNew?: boolean,
-  ) => Promise<Result<AdminApi, M>>;
+  readonly call: <M extends keyof AdminApi>(method: M, params: Params<AdminApi, M>) => Promise<Result<AdminApi, M>>;
 }
 
 /** A verb's output: its JSON fields besides `user_id`, and its text lines. */
@@ -56,18 +51,18 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
   reset_password: (request) => setPassword(request, 'reset_password'),
 
   async reset_second_factor({ user_id, call }) {
-    const issued = await call('reset_second_factor', { user_id }, true);
+    const issued = await call('reset_second_factor', { user_id });
     const done = `${user_id} has no authenticator app now, and is logged out everywhere.`;
     return [{ login_code: issued.code }, [done, `${user_id} logs in ${howToLogIn(user_id, issued)}`]];
   },
 
   async login_code({ user_id, call }) {
-    const issued = await call('login_code', { user_id }, true);
+    const issued = await call('login_code', { user_id });
     return [{ login_code: issued.code }, [`${user_id} logs in ${howToLogIn(user_id, issued)}`]];
   },
 
   async operator({ user_id, flags, call }) {
-    const { app, login_code: issued } = await call('set_operator', { user_id, on: !flags.off }, true);
+    const { app, login_code: issued } = await call('set_operator', { user_id, on: !flags.off });
     if (issued === undefined) return [{ operator: false }, [`${user_id} is no operator now.`]];
     const next = app
       ? `Its authenticator app counts. On a new computer, ${user_id} can log in`
@@ -84,7 +79,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
   },
 
   async suspend({ user_id, call }) {
-    const plan = await call('suspend_user', { user_id }, true);
+    const plan = await call('suspend_user', { user_id });
     const ofServer = plan.logs_out_server
       ? ["The server's own daemon was among them, so its folders have stopped."]
       : [];
@@ -92,7 +87,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
   },
 
   async resume({ user_id, call }) {
-    const { login_code } = await call('resume_user', { user_id }, true);
+    const { login_code } = await call('resume_user', { user_id });
     return [{ login_code: login_code?.code }, [`${user_id} logs in again ${howToLogIn(user_id, login_code)}`]];
   },
 
@@ -102,7 +97,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
       ...(flags['dry-run'] && { dry_run: true as const }),
       ...(flags.yes && { yes: true as const }),
     };
-    const result = await call('remove_user', { user_id, ...more }, Object.keys(more).length > 0);
+    const result = await call('remove_user', { user_id, ...more });
     const lines = removalLines(user_id, result);
     if (more.dry_run) return [result, [`If ${user_id} is removed:`, ...lines]];
     const done = `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.`;
@@ -158,10 +153,12 @@ export const users: Subcommand = {
       if (flag in values && !verbs.includes(verb))
         throw usage(`--${flag} is only for: users ${verbs.join(', users ')}`);
     }
+
     if (verb === 'list' && name === undefined) {
       const rows = await withCluster(values, env, listUsers);
       return print({ users: rows }, formatColumns(HEAD, rows.map(formatUserRow)));
     }
+
     if (verb !== '' && verb !== 'list' && !Object.hasOwn(VERBS, verb)) throw unknownVerb(verb);
     if (more.length > 0 || name === undefined || !Object.hasOwn(VERBS, verb))
       throw usage(`Say what to do: users list, or one of these with a user's name: ${Object.keys(VERBS).join(', ')}`);
@@ -174,9 +171,10 @@ export const users: Subcommand = {
         json: values.json,
       });
     }
-    const call: Request['call'] = (method, params, isNew) =>
+
+    const call: Request['call'] = (method, params) =>
       withCluster(values, env, (cluster) => {
-        if (isNew) requireProtocol8(cluster, `users ${verb}`);
+        if (needsProtocol8(method, params)) requireProtocol8(cluster, `users ${verb}`);
         if (method === 'set_guest' && cluster.version < PROTOCOL_SINCE.guests) throw needsNewerTrackers('A guest');
         const timeoutMs = isPasswordCall(method, params) ? PASSWORD_CALL_MS_DEFAULT : ADMIN_TIMEOUT_MS;
         return cluster.call(method, params, { timeoutMs });
@@ -185,6 +183,12 @@ export const users: Subcommand = {
     print({ user_id, ...json }, lines.join('\n'));
   },
 };
+
+/** Reports whether trackers up to 0.6.0 lack the method, or one of its parameters. */
+function needsProtocol8(method: keyof AdminApi, params: object): boolean {
+  if (method === 'remove_user') return Object.keys(params).some((name) => name !== 'user_id');
+  return ['reset_second_factor', 'login_code', 'set_operator', 'suspend_user', 'resume_user'].includes(method);
+}
 
 function unknownVerb(word: string): MtError {
   const all = ['list', ...Object.keys(VERBS)];
@@ -201,6 +205,7 @@ async function setPassword(
   const password = is_drawn ? generatePassword() : requirePassword(decodePassword(await buffer(process.stdin)));
   const result: Result<AdminApi, 'reset_password'> = await call(method, { user_id, password, is_drawn });
   const { login_code, ...ended } = result;
+
   const state =
     method === 'add_user' ? 'has an account now, and logs in' : 'is logged out everywhere, and logs in again';
   const next = `${user_id} ${state} ${howToLogIn(user_id, login_code)}`;
@@ -208,14 +213,14 @@ async function setPassword(
     is_drawn
       ? `New password of ${user_id}: ${password}\nIt works for a week. ${next}`
       : `The password of ${user_id} is set. ${next}`,
-    ...(method === 'reset_password' && !login_code
-      ? [authenticatorReminder(`mt trackerd users reset_second_factor ${user_id}`)]
-      : []),
-    ...(ended.ended_invitations ? [`Invitations that have ended: ${ended.ended_invitations}.`] : []),
-    ...(ended.suspended_links
-      ? [`Links that are suspended: ${ended.suspended_links}. mt link <group_id> lists them, and --resume resumes one.`]
-      : []),
   ];
+  if (method === 'reset_password' && !login_code)
+    lines.push(authenticatorReminder(`mt trackerd users reset_second_factor ${user_id}`));
+  if (ended.ended_invitations) lines.push(`Invitations that have ended: ${ended.ended_invitations}.`);
+  if (ended.suspended_links)
+    lines.push(
+      `Links that are suspended: ${ended.suspended_links}. mt link <group_id> lists them, and --resume resumes one.`,
+    );
   return [{ ...(is_drawn && { password }), ...ended, login_code: login_code?.code }, lines];
 }
 

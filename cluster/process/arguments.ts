@@ -83,8 +83,10 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
   });
   if (positionals.length > 2) throw usage('Too many arguments');
   const [file, numberText] = positionals;
-  const place = { 'tracker-info': file, 'tracker-number': numberText };
-  const settings = loadSettings({ program: 'mt-trackerd', table: OPTIONS, flags: { ...values, ...place }, env });
+  const positional = { 'tracker-info': file, 'tracker-number': numberText };
+  const settings = loadSettings({ program: 'mt-trackerd', table: OPTIONS, flags: { ...values, ...positional }, env });
+
+  // Without a file and a number, this is a single tracker, whose file is in its own data directory.
   const named = settings.get('tracker-info');
   const isOwn = named === undefined && settings.get('tracker-number') === undefined;
   const ownDir = settings.get('data-dir') ?? resolve(ownTrackerDir(env));
@@ -94,6 +96,7 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     throw usage('A tracker info file and a tracker number are needed, or neither for a single tracker');
   }
   const number = parseTrackerNumber(shownNumber);
+
   const listen = settings.get('listen');
   const metricsPort = settings.get('metrics-port');
   const retain = settings.get('retain-events');
@@ -114,9 +117,14 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     atLogin: values['no-at-login'] ? false : (values['at-login'] ?? null),
     restartArgs: restartArgs(settings, values.config !== undefined),
   };
-  const shown = {
+  return { ...args, config: values['print-config'] === true ? printConfig(settings, shownValues(args, listen)) : null };
+}
+
+/** Returns the values in force by their option names, for --print-config. */
+function shownValues(args: Omit<TrackerArguments, 'config'>, listen: string | undefined) {
+  return {
     'tracker-info': args.trackerInfoFile,
-    'tracker-number': number,
+    'tracker-number': args.number,
     'data-dir': args.dataDir,
     listen: listen ?? null,
     'cluster-key': args.clusterKey,
@@ -129,7 +137,6 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     'relay-port': args.relay?.port ?? null,
     'relay-rate': args.relay?.bytesPerS ?? null,
   };
-  return { ...args, config: values['print-config'] === true ? printConfig(settings, shown) : null };
 }
 
 function restartArgs(settings: Settings<keyof typeof OPTIONS>, namesConfig: boolean): string[] {

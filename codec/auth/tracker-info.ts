@@ -37,8 +37,9 @@ export function parseTrackerInfo(text: string, name = 'tracker info file'): Trac
     throw new MtError('INVALID_TRACKER_INFO', `${name}, line ${lineIndex + 1}: ${why}`, FILE_HELP);
   };
   if (lines.length > LINES_MAX) fail(LINES_MAX, 'the file is too long');
-  let host: { text: string; lineIndex: number } | null = null;
 
+  // A host on a line of its own, whose port is expected on the next line.
+  let host: { text: string; lineIndex: number } | null = null;
   for (const [lineIndex, raw] of lines.entries()) {
     const whole = raw.replace(/(^|\s)#.*$/, '').trim();
     const title: RegExpExecArray | null = host ? null : TITLE.exec(whole);
@@ -50,11 +51,13 @@ export function parseTrackerInfo(text: string, name = 'tracker info file'): Trac
     if (MAYBE_TITLE.test(host ? `${host.text} ${line}` : line)) {
       fail(host?.lineIndex ?? lineIndex, 'this looks like a title: put # before it, or write the address as host:port');
     }
+
     if (host) {
       addresses.push(toAddress(host.text, line) ?? fail(lineIndex, `expected the port of ${host.text}`));
       host = null;
       continue;
     }
+
     const key = /^key(?:\s*[:=]\s*|\s+)(\S+)$/i.exec(line);
     if (key) {
       const fingerprint = key[1]!.replaceAll(':', '').toLowerCase();
@@ -62,23 +65,31 @@ export function parseTrackerInfo(text: string, name = 'tracker info file'): Trac
       keyFingerprints.push(fingerprint);
       continue;
     }
+
     const address = parseAddress(line);
     if (address) addresses.push(address);
     else if (toAddress(line, '1')) host = { text: line, lineIndex };
     else fail(lineIndex, 'expected the address of a tracker');
   }
   if (host) fail(host.lineIndex, `${host.text} has no port`);
+
+  return requireConsistent({ addresses, keyFingerprints }, name);
+}
+
+function requireConsistent(info: TrackerInfo, name: string): TrackerInfo {
+  const { addresses, keyFingerprints } = info;
   if (addresses.length === 0) throw new MtError('INVALID_TRACKER_INFO', `${name} names no tracker`, FILE_HELP);
   if (keyFingerprints.length > 2) {
     throw new MtError('INVALID_TRACKER_INFO', `${name} has more than two keys`, 'Keep the old and the new one.');
   }
+
   const seen = new Set<string>();
   for (const address of addresses) {
     const shown = formatAddress(address);
     if (seen.has(shown)) throw new MtError('INVALID_TRACKER_INFO', `${name} names ${shown} twice`, FILE_HELP);
     seen.add(shown);
   }
-  return { addresses, keyFingerprints };
+  return info;
 }
 
 /**

@@ -80,6 +80,15 @@ function decodeItem(reader: { readonly bytes: Uint8Array; at: number }): unknown
   return encoder.decode(bytes.subarray(start, reader.at));
 }
 
+// RFC 8949 §3.1 and §3.3.
+const MAJOR_BYTES = 2;
+const MAJOR_TEXT = 3;
+const MAJOR_ARRAY = 4;
+const MAJOR_MAP = 5;
+const MAJOR_TAG = 6;
+const MAJOR_SIMPLE = 7;
+const SIMPLE_FALSE = 20;
+
 /** Checks the document's structure and limits in one pass, without building any value. */
 function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrderMark: boolean } {
   const fail = (why: string): never => {
@@ -91,6 +100,7 @@ function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrder
   // remaining[d] is the number of items still expected at depth d. An explicit stack, so that nesting cannot overflow
   // the call stack.
   const remaining: number[] = [1];
+
   while (remaining.length > 0) {
     const depth = remaining.length - 1;
     if (remaining[depth] === 0) {
@@ -99,6 +109,8 @@ function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrder
     }
     remaining[depth]! -= 1;
     if (++items > itemsMax) fail('too many items');
+
+    // RFC 8949 §3: the low 5 bits are the argument, or from 24 to 27, announce it in the next 1, 2, 4 or 8 bytes.
     if (at >= bytes.length) fail('it ends early');
     const initial = bytes[at++]!;
     const major = initial >> 5;
@@ -112,22 +124,25 @@ function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrder
       for (let i = 0; i < width; i++) argument = argument * 256 + bytes[at + i]!;
       at += width;
     }
-    if (major === 2 || major === 3) {
+
+    if (major === MAJOR_BYTES || major === MAJOR_TEXT) {
       if (argument > bytes.length - at) fail('a string is longer than the document');
-      if (major === 3 && bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf)
+      if (major === MAJOR_TEXT && bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf)
         hasByteOrderMark = true;
       at += argument;
-    } else if (major === 4 || major === 5) {
-      const due = major === 4 ? argument : argument * 2;
+    } else if (major === MAJOR_ARRAY || major === MAJOR_MAP) {
+      const due = major === MAJOR_ARRAY ? argument : argument * 2;
+      // Each item takes at least one byte.
       if (due > bytes.length - at) fail('a list is longer than the document');
       if (remaining.length > CBOR_DEPTH_MAX) fail('nested too deeply');
       remaining.push(due);
-    } else if (major === 6) {
+    } else if (major === MAJOR_TAG) {
       fail('tags are not used');
-    } else if (major === 7 && info < 20) {
+    } else if (major === MAJOR_SIMPLE && info < SIMPLE_FALSE) {
       fail('unknown simple value');
     }
   }
+
   if (at !== bytes.length) fail('bytes after its end');
   return { hasByteOrderMark };
 }

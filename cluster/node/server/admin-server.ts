@@ -77,12 +77,14 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     });
     return needsCode ? { login_code: await withNewCode('issue_login_code', user_id, call) } : {};
   };
+
   /** The cluster admin may see every path. */
   const viewer = () => ({
     seesPaths: () => true,
     isServer: isServerIn(context()),
     nowMs: context().medianClock.nowMs(),
   });
+
   return {
     set_operator: async ({ user_id, on }, call) => {
       await change('set_operator', { user_id, on }, call);
@@ -119,6 +121,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
           (group) => isLastFullMember(group, users.get(payload.user_id)!) && !payload.successor,
         ),
       );
+
       const endsGuests = yes && plan.groups.some(({ guests }) => guests);
       if (!dry_run) await change('remove_user', { ...payload, ...(endsGuests && { yes }) }, call);
       return { ...copies, ...plan };
@@ -185,17 +188,18 @@ export async function setRegistration(context: Log, registration: Registration, 
 
 function limitsNow({ state }: Log): UserLimits {
   const { limits, policy, gateway } = state();
-  return {
+  const now: UserLimits = {
     groups_per_user: limits.groupsPerUser,
     files_per_user: limits.filesPerUser,
     metadata_per_user: policy.metadataPerUser,
     registration: policy.byInvitation ? 'invited' : 'open',
     second_factor: policy.requiresSecondFactor ? 'required' : 'optional',
-    ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
-    ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
-    ...(state().version >= RULES_SINCE.audit && { audit_days: policy.auditDays }),
-    ...(gateway.url !== null && { gateway_url: gateway.url }),
   };
+  if (policy.entriesTotal > 0) now.entries_total = policy.entriesTotal;
+  if (!hasOldRules(state())) now.history_per_group = policy.historyPerGroup;
+  if (state().version >= RULES_SINCE.audit) now.audit_days = policy.auditDays;
+  if (gateway.url !== null) now.gateway_url = gateway.url;
+  return now;
 }
 
 async function setLimits(
@@ -219,6 +223,8 @@ async function setLimits(
     metadata_per_user: metadata_per_user ?? now.metadata_per_user,
     registration: registration ?? now.registration,
   };
+
+  // The other fields need newer log rules, so they are logged only if the caller sets them.
   const payload: Payloads['set_limits'] = { groups_per_user: set.groups_per_user, files_per_user: set.files_per_user };
   if (metadata_per_user !== null || registration !== null) {
     payload.metadata_per_user = set.metadata_per_user;
@@ -240,6 +246,7 @@ async function setLimits(
     payload.audit_days = audit_days;
     set.audit_days = audit_days;
   }
+
   await proposeForCluster(context, 'set_limits', payload, timeoutMs);
   return set;
 }
