@@ -102,6 +102,7 @@ export class Channels {
       channel.close();
       this.#channels.delete(number);
     }
+
     for (const [number, address] of peers) {
       if (this.#channels.has(number)) continue;
       const channel = new Channel(number, address, {
@@ -172,6 +173,7 @@ export class Channels {
   accept(socket: TLSSocket, number: number): void {
     if (this.busySignals.accept(socket, number, () => this.#onBusy(number))) return;
     socket.on('handlerError', this.#host.onInternalError);
+
     let peer: AcceptedChannel | null = null;
     /** Frames in the same chunk as the hello arrive before the promise below resolves. */
     let early: [string, Buffer][] = [];
@@ -192,14 +194,17 @@ export class Channels {
     });
     this.#accepted.add(connection);
     connection.closed.then(() => this.#accepted.delete(connection));
+
     connection.ready.then(
       (theirs) => {
         const own = this.#options.hello();
-        if (theirs.number !== number || (theirs.cluster_id && own.cluster_id && theirs.cluster_id !== own.cluster_id)) {
+        const isOtherCluster = theirs.cluster_id && own.cluster_id && theirs.cluster_id !== own.cluster_id;
+        if (theirs.number !== number || isOtherCluster) {
           this.#options.log.warn({ tracker: number }, otherCluster(number).message);
           connection.close(otherCluster(number));
           return;
         }
+
         const ready: AcceptedChannel = {
           hello: theirs,
           version: connection.version,

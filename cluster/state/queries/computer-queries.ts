@@ -147,17 +147,16 @@ export function listOnlyCopies(
   if (group === null && user_id !== caller.user.id) throw noSuchComputer(null);
   const user =
     group && user_id !== caller.user.id ? requireManagedMember(group, caller.user, user_id).user : caller.user;
+
   const [afterGroup = '', afterName = ''] = after?.split('/') ?? [];
   const page = new FilePage<File>(actor, limit);
   const isApp = state.appPasswords.withKey(user.id, fingerprint).length > 0;
+  // An app password is listed among the computers, but holds no files.
   if (isApp && user.daemons.get(fingerprint) === undefined) return { files: [], next: null };
+
   const computer = requireComputer(user, fingerprint, group_id);
-  for (const alone of soleCopiesByGroup(
-    state,
-    computer,
-    servablePiecesOf,
-    withReleased(state, () => []),
-  )) {
+  const damagedIn = withReleased(state, () => []);
+  for (const alone of soleCopiesByGroup(state, computer, servablePiecesOf, damagedIn)) {
     const isMeant = group ? alone.groupId === group.id : !isRetiredFrom(state.groups.get(alone.groupId)!, caller);
     if (!isMeant || alone.groupId < afterGroup || page.isFull) continue;
     for (const file of alone.files(alone.groupId === afterGroup ? nameAfter(afterName) : '')) {

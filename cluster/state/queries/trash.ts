@@ -131,9 +131,9 @@ export function listRemoved(
   let last = after;
   let mayEndAtLast = true;
   const guest = guestViewOf(state, actor, group);
-  for (const { name, rows } of group.counts.versions === 0
-    ? []
-    : walk(source, [state.directories.rootOf(group)], '', after ?? '')) {
+
+  const names = group.counts.versions === 0 ? [] : walk(source, [state.directories.rootOf(group)], '', after ?? '');
+  for (const { name, rows } of names) {
     if (name === after) continue;
     if (page.isFull) break;
     // Most names may be in use again, so stop early with a short page. The next page resumes here.
@@ -143,6 +143,7 @@ export function listRemoved(
     last = name;
     // A name that has versions was not purged.
     mayEndAtLast = rows.length > 0 || !guest?.hidesCursor(pathOfItem(name));
+
     const held = (rows as File[]).filter((file) => copiesOf(file, servablePiecesOf) > 0 && isVisible(file, actor));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
     if (newest && hasValidPath(newest) && !state.entries.file(group, name)) page.add(newest, name);

@@ -84,7 +84,7 @@ export const commitRules = {
     for (const publisher of publishers) enforceMetadataQuota(state, publisher);
 
     const reported = known === undefined || !isSameReport(folder, report);
-    recordReport(tx, folder, commit, kept);
+    recordReport(tx, group, folder, commit, kept);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
     return { outcome: 'applied', revision: folder.revision, is_new: known === undefined, kept };
@@ -105,13 +105,13 @@ function isSameReport(folder: Folder, { mode, name, applied, state }: Commit['fo
 }
 
 /** Updates the folder's record after its commit. @param kept the indexes of the refused evictions. */
-function recordReport(tx: Transaction, folder: Folder, commit: Commit, kept: readonly number[]): void {
+function recordReport(tx: Transaction, group: Group, folder: Folder, commit: Commit, kept: readonly number[]): void {
   const { mode, name, applied, next: token, state = null, versions = 0 } = commit.folder;
-  const revision = folder.group.tree?.revision ?? 0;
+  const revision = group.tree?.revision ?? 0;
   tx.state.records.update(folder);
   Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state });
 
-  // The record of a folder without a state has neither of these fields.
+  // Both fields came with the state, in rules 4, and stay 0 for a folder that reports none.
   if (state === null) {
     folder.versions = 0;
     folder.evictedAt = 0;

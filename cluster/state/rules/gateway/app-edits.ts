@@ -82,23 +82,37 @@ function applyAppEdit(
   const named = { group_id: group.id, path: pathBelow(root, edit.path) };
   const { path } = named;
   if (app.terms.isAddOnly) requireAddition(tx, app, edit.op, path);
+
   if (edit.op === 'mkdir') {
     requireFreePlace(tx, group, path);
     editRules.edit_tree(tx, { ...named, to: null });
-  } else if (edit.op === 'lock') lockRules.lock(tx, { ...named, life_ms: edit.life_ms, automatic: true });
-  else if (edit.op === 'unlock') lockRules.unlock(tx, { ...named, force: false, automatic: true });
-  else {
-    const entry = requireExpected(tx, group, path, edit.expect);
-    if (!entry) throw new MtError('NO_SUCH_FILE', `"${path}" is no longer in ${group.id}`);
-    const step = { path, expect: entry.pathRevision };
-    if (edit.op === 'move') move(tx, app, entry, pathBelow(root, edit.to), edit.to_expect);
-    else if (edit.op === 'touch')
-      applyEdit(tx, group, { op: 'touch', ...step, mtime_ms: edit.mtime_ms, executable: entry.executable });
-    else if (entry.kind === 'directory') return removalRules.remove_directory(tx, named).done;
-    else if (entry.kind === 'file') fileRules.remove_file(tx, requireUnlockedFile(tx, entry));
-    else applyEdit(tx, group, { op: 'remove', ...step });
+    return true;
   }
-  return true;
+  if (edit.op === 'lock') {
+    lockRules.lock(tx, { ...named, life_ms: edit.life_ms, automatic: true });
+    return true;
+  }
+  if (edit.op === 'unlock') {
+    lockRules.unlock(tx, { ...named, force: false, automatic: true });
+    return true;
+  }
+
+  const entry = requireExpected(tx, group, path, edit.expect);
+  if (!entry) throw new MtError('NO_SUCH_FILE', `"${path}" is no longer in ${group.id}`);
+  const step = { path, expect: entry.pathRevision };
+  switch (edit.op) {
+    case 'move':
+      move(tx, app, entry, pathBelow(root, edit.to), edit.to_expect);
+      return true;
+    case 'touch':
+      applyEdit(tx, group, { op: 'touch', ...step, mtime_ms: edit.mtime_ms, executable: entry.executable });
+      return true;
+    case 'remove':
+      if (entry.kind === 'directory') return removalRules.remove_directory(tx, named).done;
+      if (entry.kind === 'file') fileRules.remove_file(tx, requireUnlockedFile(tx, entry));
+      else applyEdit(tx, group, { op: 'remove', ...step });
+      return true;
+  }
 }
 
 function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expect: PathPrecondition): void {

@@ -62,27 +62,27 @@ export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Jo
   const limit = Math.ceil(state.budget / ROWS_PER_ORPHAN);
   const condition = `sharers > 0 AND sharers = ? ORDER BY dir, name, retired ${LIMIT}`;
   const files: File[] = [];
+
   state.tidy();
-  for (const set of state.sharerSets.table.select(
-    'tree',
-    `tree = ? AND left_by = ? ORDER BY id ${LIMIT}`,
-    group.number,
-    id,
-    limit,
-  )) {
+  const leftBy = `tree = ? AND left_by = ? ORDER BY id ${LIMIT}`;
+  for (const set of state.sharerSets.table.select('tree', leftBy, group.number, id, limit)) {
     if (files.length < limit)
       files.push(...(state.entries.select('sharers', condition, set.id, limit - files.length) as File[]));
   }
+
+  // These sets are not marked with the member's id, so the next step does not find the same versions.
   for (const file of files)
     state.entries.update(file, {
       sharers: state.sharerSets.of(group, file.sharers.values(), file.sharers.retiredHolders),
     });
+
   for (const file of files.sort(byNameAndAge)) {
     if (file.isDeleted) continue;
     if (hasHoldJob(state, group) && isHeldAfterAll(tx, file)) continue;
     if (file.retired > 0) forgetLost(state, file);
     else loseFile(tx, file, { id }, { hasLeft: true });
   }
+
   state.budget -= files.length * ROWS_PER_ORPHAN;
   return files.length < limit;
 }
