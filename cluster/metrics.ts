@@ -50,6 +50,7 @@ export function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervis
       const now = status();
       return now ? of(now) : 0;
     });
+
   gaugeBy('role', 'mt_tracker_role', `1 for the role that this tracker has: ${ROLES.join(', ')}`, () => {
     const role = status()?.role;
     return role ? Object.fromEntries(ROLES.map((name) => [name, Number(name === role)])) : null;
@@ -65,6 +66,7 @@ export function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervis
     'Trackers that vote',
     ({ members }) => members.filter(({ standing }) => standing === 'voter').length,
   );
+
   gaugeBy('with', 'mt_tracker_connections', 'Open connections with a daemon or a tracker', () => {
     const { daemons = 0, trackers = 0 } = supervisor.tracker?.connections ?? {};
     return { daemon: daemons, tracker: trackers };
@@ -76,12 +78,14 @@ export function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervis
     "Size of the state's WAL while the state is being sent to another tracker",
     () => engine()?.driver.stateFile.frozenWalSize ?? 0,
   );
+
   const numbers = () => {
     const state = engine()?.state;
     return state ? copyMetrics(state) : { files: null, keepers: null };
   };
   gaugeBy('copies', 'mt_tracker_files', 'Files by their number of complete copies', () => numbers().files);
   gaugeBy('link', 'mt_tracker_keepers', 'Keepers that are online or offline', () => numbers().keepers);
+
   const commits = histogram('mt_tracker_commit_seconds', 'Time until a batch is durable (fsync)', COMMIT_BUCKETS);
   supervisor.onCommit = (elapsedMs) => commits.observe(elapsedMs / 1000);
 }

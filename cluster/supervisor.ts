@@ -20,7 +20,6 @@ const STATE_REPAIRS_MAX = 2;
 
 type Repair = Pick<TrackerConfig, 'stateLoss' | 'logLoss'>;
 
-/** Keeps one tracker running in this process, and restarts it to repair damaged data. */
 export class Supervisor {
   readonly #config: TrackerConfig;
   readonly #ready = Promise.withResolvers<Tracker>();

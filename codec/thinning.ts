@@ -29,7 +29,11 @@ export function retentionPriorityOf({ fromMs, untilMs }: Lifetime, nowMs: number
  * Returns the version to thin out first: among those of the lowest priority, the one that was current for the shortest
  * time.
  */
-export function firstToThin<T>(versions: readonly T[], lifetimeOf: (one: T) => Lifetime, nowMs: number): T | undefined {
+export function firstToThin<T>(
+  versions: readonly T[],
+  lifetimeOf: (version: T) => Lifetime,
+  nowMs: number,
+): T | undefined {
   return leastOf(versions, (version) => rankOf(lifetimeOf(version), nowMs));
 }
 

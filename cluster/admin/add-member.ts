@@ -8,7 +8,6 @@ import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, withCluster } from './connect.ts';
 
 export const ADD_MEMBER_OPTIONS = { ...CLUSTER_OPTIONS, role: { type: 'string' } } as const;
 
-/** Runs `mt-trackerd groups add_member`, which adds an account to any group with the cluster key. */
 export async function addMember(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const { values, positionals } = parseOptions(argv, ADD_MEMBER_OPTIONS);
   const [, group, user, ...more] = positionals;

@@ -25,7 +25,6 @@ import type { Subcommand } from './subcommand.ts';
 import { verifyFromState } from './verify.ts';
 import { explainDamage } from './with-archive.ts';
 
-/** The subcommand that writes a verified copy of a tracker's data to one file, even while it runs. */
 export const backup: Subcommand = {
   usage: 'FILE [tracker_number] [--with-key] [--data-dir DIR] [--cluster-key FILE] [--json]',
   summary:
@@ -47,11 +46,13 @@ export const backup: Subcommand = {
       query: 'mt server status',
       json: values.json,
     });
+
     const server = values.server ? v.parse(serverBackupSchema, await readJson(process.stdin)) : undefined;
     const dataDir = server ? parseTrackerArguments([], env).dataDir : chooseDataDir(values['data-dir'], number, env);
     const path = resolveTypedPath(file, env);
     const { keyPath, fingerprints } = keyOf(dataDir, values['cluster-key'], env);
     const withKey = values['with-key'] === true;
+
     let lastIndex = 0;
     try {
       if (withKey) requireOutsideFolders(dirname(path));
@@ -68,6 +69,7 @@ export const backup: Subcommand = {
       const isOfSystem = !isMtError(explained) && (explained as NodeJS.ErrnoException).code;
       throw isOfSystem ? fileError(explained, `${file} cannot be written`) : explained;
     }
+
     const lines = [
       `Entries through ${lastIndex} copied to ${file} and verified.`,
       withKey

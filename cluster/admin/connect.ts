@@ -73,6 +73,7 @@ async function withTrackersOf<T>(
   const info = readTrackerInfo(infoPath, infoFile);
   const key = openClusterKey(clusterKeyPath(values['cluster-key'], env), info);
   const identity = await makeIdentity(key, ADMIN_NUMBER);
+
   let refusal: unknown = null;
   // The file of this user's daemons also lists the local tracker at its present address, so its order gives no numbers.
   const isLocal = infoPath === defaultTrackerInfoPath(env);
@@ -92,6 +93,7 @@ async function withTrackersOf<T>(
       if (refusal === null || isMtError(error, 'NO_QUORUM')) refusal = error;
     }
   }
+
   if (isMtError(refusal, 'NO_QUORUM', 'UNTRUSTED_CLUSTER')) throw refusal;
   throw unreachable(info);
 }

@@ -12,7 +12,6 @@ const OWN = {
   remove: { type: 'boolean' },
 } as const;
 
-/** The subcommand that sets or removes the display name of the server, a group or an account. */
 export const displayName: Subcommand = {
   usage: `--server|--group GROUP|--user USER --set TEXT|--remove   ${CLUSTER_USAGE}`,
   summary: 'set the name that people see for the server, a group or an account',

@@ -24,7 +24,6 @@ interface Filter {
   readonly json: boolean;
 }
 
-/** The subcommand that prints who did what and when, by replaying a data directory's log. */
 export const events: Subcommand = {
   usage: '[tracker_number] [--data-dir DIR] [--since N] [--user U] [--group G] [--follow] [--json]',
   summary: 'who did what and when',
@@ -45,6 +44,7 @@ export const events: Subcommand = {
       group: values.group,
       json: values.json === true,
     };
+
     await withArchive(chooseDataDir(values['data-dir'], positionals[0], env), async (archive) => {
       const { anchor, state, more } = replay(archive, sha256);
       if (anchor > filter.since) process.stderr.write(`mt-trackerd: the history begins after entry ${anchor}\n`);

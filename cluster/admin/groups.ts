@@ -9,7 +9,6 @@ import { formatColumns } from './format-columns.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
-/** The subcommand that lists groups, adds a member to one, removes one, or lets the server store one. */
 export const groups: Subcommand = {
   usage: CLUSTER_USAGE,
   summary: 'show all groups, add a member to one, end one, or let the server store one',

@@ -58,6 +58,7 @@ function* linesOf(state: State, daemonKey: string | undefined): Generator<Invent
       has_seat: storeMember !== null,
     };
   }
+
   const rows = paged<EntryRow>((last, limit) => {
     state.directories.limitCache();
     return state.entries.table.select(null, `rowid > ? ORDER BY rowid ${LIMIT}`, last?.rowid ?? 0, limit);
@@ -67,6 +68,7 @@ function* linesOf(state: State, daemonKey: string | undefined): Generator<Invent
     if (!numbers.has(row.tree)) continue;
     const { kind, group, path, sharers, mtime } = entryOfRow(state, row);
     if (kind === 'removed') continue;
+
     const { size, tree_size, piece_size, hash, target, executable } = row;
     yield {
       kind: tree_size > 0 ? 'bundle' : kind,

@@ -41,7 +41,6 @@ const OWN = {
   'gateway-key': { type: 'string' },
 } as const;
 
-/** The subcommand that shows or sets the cluster's quotas, account policies and gateway address. */
 export const limits: Subcommand = {
   usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--audit-days N] [--registration open|invited] [--second-factor required|optional] [--gateway-url URL|none] [--gateway-key FINGERPRINT]   ${CLUSTER_USAGE}`,
   summary:

@@ -14,7 +14,6 @@ import { ADMIN_TIMEOUT_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE,
 import { formatColumns } from './format-columns.ts';
 import type { Subcommand } from './subcommand.ts';
 
-/** The subcommand that lists, adds and removes the cluster's trackers. */
 export const members: Subcommand = {
   usage: CLUSTER_USAGE,
   summary: 'show the trackers of the cluster, add a new one, remove one for good',

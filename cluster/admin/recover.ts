@@ -48,7 +48,6 @@ export interface RecoverySummary {
   readonly accessSteps: readonly string[];
 }
 
-/** The subcommand that founds a new cluster on one tracker's data, as after a permanent loss of quorum. */
 export const recover: Subcommand = {
   usage: '<tracker_info_file> <tracker_number> [--data-dir DIR] [--before N] [--yes]',
   summary:
@@ -63,12 +62,14 @@ export const recover: Subcommand = {
     if (infoFile === undefined || numberText === undefined || more.length > 0) {
       throw usage('A tracker info file and the number of this tracker are needed');
     }
+
     const number = parseTrackerNumber(numberText);
     const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
     const dataDir = values['data-dir'] ? resolveTypedPath(values['data-dir'], env) : defaultDataDir(env, number);
     const before = values.before === undefined ? undefined : parseIndex('--before', values.before);
     const found = await withArchive(dataDir, (archive) => inspectForRecovery(archive, dataDir, before));
     const planned = planNewCluster(number, info, found);
+
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
     try {
       process.stdout.write(formatPlan(dataDir, number, planned, found));
@@ -79,6 +80,7 @@ export const recover: Subcommand = {
     } finally {
       unlock();
     }
+
     const option = values['data-dir'] ? ` --data-dir ${shellWord(dataDir)}` : '';
     for (const line of [...found.accessSteps, ...suspensionLines(found)]) process.stdout.write(`${line}\n`);
     process.stdout.write(
@@ -126,7 +128,7 @@ function verifyFor(
   archive: Archive,
   before: number | undefined,
 ): VerifiedArchive & { readonly warning?: string | null } {
-  if (before !== undefined) return withEitherState(archive, (one) => verifyBefore(one, before));
+  if (before !== undefined) return withEitherState(archive, (source) => verifyBefore(source, before));
   return archive.origin === null ? verifyArchive(archive) : verifyBackup(archive);
 }
 
@@ -171,6 +173,7 @@ export function planNewCluster(number: number, info: TrackerInfo, { membership, 
     const record = { number: each, host: address.host, port: address.port };
     records[each === number ? incarnation : randomToken()] = isGone ? { ...record, removed: 1 } : record;
   }
+
   const voters = [incarnation];
   return {
     number,

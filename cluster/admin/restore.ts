@@ -35,7 +35,6 @@ import { withArchive } from './with-archive.ts';
  */
 const STAGING = 'restoring';
 
-/** The subcommand that replaces a lost tracker from a backup file. */
 export const restore: Subcommand = {
   usage: 'FILE [tracker_info_file tracker_number] [--data-dir DIR] [--cluster-key FILE] [--json]',
   summary: 'replace a lost tracker from a backup: its data, and its key if the backup has it',

@@ -12,11 +12,12 @@ export function restoredAccessSteps(state: State, nowMs: number): string[] {
   const people = [...state.users.values()].filter(({ isStore }) => !isStore);
   const active = people.filter((user) => operators.suspensionOf(user) === undefined);
   const invitations = [...state.invitations.values()].filter(
-    (one) => !isInvitationExhausted(one, state.elapsed, nowMs),
+    (invitation) => !isInvitationExhausted(invitation, state.elapsed, nowMs),
   );
   const withRole = active.filter((user) => operators.roleOf(user) !== undefined);
   const withApp = active.filter((user) => factors.authenticatorOf(user) !== undefined);
   const time = `${new Date(state.now).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
   return [
     `Every suspension and removal after ${time} is undone. These accounts can log in: ${listOf(active)}. To shut one out again: mt trackerd users suspend <user_id>`,
     "An account that was made a guest later sees every group's name again. To limit it: mt trackerd users guest <user_id>",

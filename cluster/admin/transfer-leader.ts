@@ -3,7 +3,6 @@ import { parseOptions, parseTrackerNumber, usage } from '../process/arguments.ts
 import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
-/** The subcommand that transfers Raft leadership to another tracker. */
 export const transferLeader: Subcommand = {
   usage: `[NUMBER]   ${CLUSTER_USAGE}`,
   summary: 'let another tracker lead: this one, or the fittest',

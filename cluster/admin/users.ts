@@ -105,7 +105,6 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
   },
 };
 
-/** The subcommand that administers accounts with the cluster key. */
 export const users: Subcommand = {
   usage: CLUSTER_USAGE,
   summary: "show, add, suspend or remove accounts, help a user to log in again, or give the operator's role",

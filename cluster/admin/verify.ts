@@ -19,7 +19,6 @@ import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
-/** The subcommand that checks a data directory's checksums, hash chain and state, without changing it. */
 export const verify: Subcommand = {
   usage: '[tracker_number] [--data-dir DIR] [--expect INDEX:HASH]',
   summary:
@@ -92,9 +91,9 @@ export function verifyArchive(archive: Archive): VerifiedArchive {
  * @throws as `verifyArchive`.
  */
 export function verifyFromState(archive: Archive): VerifiedArchive {
-  return withEitherState(archive, (one) => {
-    const latest = latestStateOf(one);
-    verifyHistory(one, latest.state.index);
+  return withEitherState(archive, (source) => {
+    const latest = latestStateOf(source);
+    verifyHistory(source, latest.state.index);
     for (const _ of latest.more());
     latest.verifyRest();
     verifyManifests(latest.state);

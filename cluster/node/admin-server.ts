@@ -18,7 +18,6 @@ export interface AdminServerOptions {
   readonly onInternalError: (error: unknown) => void;
 }
 
-/** Serves the RPCs of `mt-trackerd` subcommands to connections authenticated by the cluster key. */
 export class AdminServer {
   readonly #options: AdminServerOptions;
   readonly #connections = new Set<AdminConnection>();
@@ -51,6 +50,7 @@ export class AdminServer {
       helloSchema: adminHelloSchema,
       strictParams: true,
     });
+
     this.#connections.add(connection);
     connection.ready.catch(() => {});
     connection.closed.then(() => this.#connections.delete(connection));

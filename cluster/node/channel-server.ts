@@ -58,6 +58,7 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
       snapshot: received.snapshot.meta,
     });
   };
+
   return {
     confirm_founding: ({ founders }) => {
       requireForming().confirm(founders);

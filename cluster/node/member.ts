@@ -112,6 +112,7 @@ export class Member {
     this.#options = options;
     this.#eager = options.isFirst;
     this.#startedWith = { index: stateFile.state.index, at: stateFile.state.now };
+
     this.engine = new RaftEngine({
       database,
       stateFile,
@@ -127,6 +128,7 @@ export class Member {
       nowMs: () => this.medianClock.nowMs(),
       onFatal,
     });
+
     this.medianClock = new MedianClock(() => otherClocks(number, this.engine, channels));
     this.#clock = new LogClock(this.engine, this.medianClock);
     this.leases = new Leases((session, group, file) => {
@@ -142,6 +144,7 @@ export class Member {
       this.context.treeWatches.reachChanged(daemon.user.id);
     });
     this.calls = new CallForwarder(channels);
+
     this.administrator = new Administrator(this.engine, channels);
     const { driver } = this.engine;
     this.#scrubber = new Scrubber(driver, log);
@@ -152,6 +155,7 @@ export class Member {
     this.#checkpointer = new Checkpointer(database, driver, log, options.snapshots, options.retainEvents, () =>
       this.#sender.neededAfter(),
     );
+
     const { cluster_id, founding } = database.identity;
     this.#reconciler = new Reconciler({
       engine: this.engine,
@@ -160,6 +164,7 @@ export class Member {
       clusterId: cluster_id!,
       founders: founding,
     });
+
     this.context = {
       engine: this.engine,
       state: () => this.engine.state,
@@ -183,6 +188,7 @@ export class Member {
       otherClocks: () => otherClocks(number, this.engine, channels),
       clusterStatus: () => clusterStatus(ownRow(number, this.engine, options.note()), this.engine, channels),
     };
+
     this.engine.watch((applied) => {
       if (applied) options.onEvents?.(applied.events);
       if (options.otherAddresses && applied?.events.some(({ type }) => type === 'gateway_changed'))

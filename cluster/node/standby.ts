@@ -63,7 +63,6 @@ export interface StandbyOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Runs a tracker while its state is being repaired. It votes and appends, but never leads or serves daemons. */
 export class Standby implements DriverHost {
   readonly driver: Driver;
   readonly receiver: RaftSnapshotReceiver;
@@ -116,18 +115,22 @@ export class Standby implements DriverHost {
   async #repair(): Promise<void> {
     await nextTurn(); // the tracker has started by then
     if (this.#isStopped) return;
+
     const { loss: found, database, log } = this.#options;
     const loss = found.cause === 'damage' ? await this.#rebuild(found.error) : found;
     if (loss === null) return this.#end('the state was rebuilt from the log');
+
     const { cause, error } = loss;
     const deadlineMs = performance.now() + STATE_REQUEST_MS_MAX;
     for (let pauseMs = PAUSE_MS_MIN; !this.#isStopped; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       const others = this.#others();
+      // A voter without other members has nobody to copy from.
       if (others.length === 0 && this.driver.status().membership.voters.length > 0) {
         throw cause === 'bug' ? error : beyondRepair(database.dataDir, error);
       }
       const advice = 'If none can give one: mt trackerd recover, on a tracker whose data verifies, or on a backup';
       this.#setNote(`waits for a copy of the state from ${formatTrackers(others)}. ${advice} (${error.message})`);
+
       for (const { number, rpc } of this.#options.channels.all) {
         if (!rpc || this.receiver.isBusy) continue;
         try {
@@ -141,6 +144,7 @@ export class Standby implements DriverHost {
           this.#problems.set(number, message);
         }
       }
+
       if (cause === 'bug' && performance.now() > deadlineMs && !this.receiver.isBusy) throw error;
       await sleep(pauseMs);
     }
@@ -180,6 +184,7 @@ export class Standby implements DriverHost {
     if (index < fromIndex) throw new MtError('NO_QUORUM', `It has not applied entry ${fromIndex}`);
     await this.#requireOnChain(header);
     if (receiver.isBusy || this.#isStopped) throw new MtError('CANCELLED', 'The leader sends a snapshot');
+
     await receiver.beginCheckpoint(header);
     let received: { readonly path: string } | null = null;
     try {
@@ -191,6 +196,7 @@ export class Standby implements DriverHost {
     } finally {
       receiver.abandon(header);
     }
+
     try {
       await this.#run(completeState(this.#options.database, new StateFile(received.path)));
     } finally {

@@ -129,6 +129,7 @@ export class Tracker {
     const { key, log } = config;
     const hello = () => this.#hello();
     this.ready = this.#becameMember.promise;
+
     this.#channels = new Channels(
       { identity, key, log, hello },
       {
@@ -149,6 +150,7 @@ export class Tracker {
         onInternalError: (error) => this.#onInternalError(error),
       },
     );
+
     const served = {
       hello,
       onInternalError: (error: unknown) => this.#onInternalError(error),
@@ -263,17 +265,20 @@ export class Tracker {
       },
       this.#config.onRelayed,
     );
+
     const { logLoss, stateLoss } = this.#config;
     if (logLoss) {
       this.#channels.setPeers(new Map(logLoss.others.map(({ number: other, host, port }) => [other, { host, port }])));
       return log.error({ why: logLoss.error.message }, this.waitingFor);
     }
+
     const isMember = this.#database.identity.cluster_id !== null;
     if (isMember && stateLoss) return this.#startStandby(stateLoss);
     if (isMember) this.#startMember(false);
     const count = (this.engine && currentMembers(this.engine.membership).length) || addresses.length;
     if (count < VOTERS_MIN) log.warn(noFailoverWarning(count));
     if (isMember) return;
+
     this.#channels.setPeers(peersOf(addresses, number));
     this.#formation = new Formation({
       number,

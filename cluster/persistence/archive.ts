@@ -73,12 +73,14 @@ function archiveOf(db: Db, dataDir: string, isFile: boolean): Archive {
     // the earlier releases have none
     db.exec('CREATE TEMP TABLE attachments (log_index INTEGER PRIMARY KEY, data BLOB)');
   }
+
   const scratches: StateFile[] = [];
   const marked = (): number => (isFile ? 0 : watermarkCommitIndex(join(dataDir, WATERMARK_FILE)));
   const records = new RecordTable(db);
   const manifests = new ManifestTable(db);
   const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });
   const log = new EventLog(db, records, manifests, snapshots);
+
   return {
     identity: records.read('identity'),
     origin: records.read('origin'),

@@ -49,7 +49,6 @@ const MAGIC = Buffer.from('MTDM');
 const SLOT_SIZE = 64;
 const SYNC_MS = 100;
 
-/** Stores the acknowledged log position outside SQLite, to detect committed transactions that were lost. */
 export class DurableWatermark {
   readonly #fd: number;
   readonly #slot = Buffer.alloc(SLOT_SIZE);

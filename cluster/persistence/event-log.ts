@@ -33,7 +33,6 @@ interface LogStart {
 const ROWS_AT_ONCE = 256;
 const COLUMNS = 'log_index, term, kind, data, manifest_hash, attachment_size, checksum, chain';
 
-/** The Raft log in SQLite. Reads verify checksums, and the caller owns the transactions. */
 export class EventLog implements LogReader {
   readonly #records: RecordTable;
   readonly #manifests: ManifestTable;
@@ -207,11 +206,13 @@ export class EventLog implements LogReader {
   append(entries: readonly Entry[], asReleased = false): void {
     for (const entry of entries) {
       assert.equal(entry.index, this.#last + 1, 'a log has no gaps');
+      // An entry's size includes its attached manifests.
       const attachment = entry.sizeBytes > entry.data.length ? attachmentOf(entry.data) : null;
       if (entry.sizeBytes > entry.data.length)
         assert(attachment, `the manifest of entry ${entry.index} is not at hand`);
       if (attachment && asReleased) this.#manifests.put(attachment);
       else if (attachment) this.#attach.run(entry.index, attachment.bytes);
+
       const content: RowContent = {
         index: entry.index,
         term: entry.term,
@@ -230,6 +231,7 @@ export class EventLog implements LogReader {
         checksum,
         chain,
       );
+
       this.#last = entry.index;
       this.#lastTerm = entry.term;
       this.#lastChain = chain;

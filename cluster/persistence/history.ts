@@ -27,7 +27,6 @@ export interface UnattachedRow {
 const ROWS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
 
-/** The log entries before Raft's compaction point, which are kept for audits. */
 export class History {
   readonly #db: Db;
   readonly #log: EventLog;

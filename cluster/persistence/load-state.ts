@@ -48,6 +48,7 @@ export function verifyLog({ snapshots, log }: TrackerDatabase): void {
 export function openState(database: TrackerDatabase, sha256: Sha256, onRebuild: () => void = () => {}): StateFile {
   const { snapshots, log, dataDir } = database;
   verifyLog(database);
+
   const path = join(dataDir, STATE_FILE);
   let file = openFitting(database, path, (position) => requireInLog(database, position));
   if (file === null) {
@@ -60,6 +61,7 @@ export function openState(database: TrackerDatabase, sha256: Sha256, onRebuild: 
     else for (const _ of rebuildState(database, sha256));
     file = new StateFile(path);
   }
+
   try {
     requireNotOlder(file, database.stateSavedAt);
     for (const name of readdirSync(dataDir)) if (name.startsWith(`${STATE_FILE}.`)) rmSync(join(dataDir, name));

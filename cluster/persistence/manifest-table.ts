@@ -7,7 +7,6 @@ import type { Attachment } from './attachments.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 import { attachmentFrom, unpackManifests } from './manifest-pack.ts';
 
-/** Manifests by SHA-256 under log rules 1 to 3. Later rules keep manifests in the state. */
 export class ManifestTable {
   readonly #insert: Statement<[Uint8Array, Uint8Array]>;
   readonly #select: Statement<[Uint8Array], { data: Buffer }>;

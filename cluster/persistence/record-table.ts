@@ -42,7 +42,6 @@ export type RecordOf<N extends RecordName> = v.InferOutput<(typeof SCHEMAS)[N]>;
 /** The stored record of which tracker, incarnation and cluster a data directory belongs to. */
 export type Identity = RecordOf<'identity'>;
 
-/** A tracker's small checksummed records by name, such as its identity and Raft hard state. */
 export class RecordTable {
   readonly #read: Statement<[string], { value: Buffer; checksum: number }>;
   readonly #delete: Statement<[string]>;

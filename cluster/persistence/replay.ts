@@ -134,6 +134,7 @@ export function* applyRows(
       yield { row, command: null, applied: null };
       continue;
     }
+
     const attachment = tables.log.attachmentOf(row);
     if (attachment === null && row.manifest_hash !== null && manifests === 'required') {
       throw new DamageError(`the manifest of log row ${row.log_index} is missing`);

@@ -57,7 +57,6 @@ export interface StateImage extends Position {
  */
 type Mode = 'durable' | 'scratch' | 'read';
 
-/** The state machine's SQLite file. Changes accumulate in one transaction until `save`. */
 export class StateFile {
   readonly path: string;
   /** The state. A failed save replaces this object. */

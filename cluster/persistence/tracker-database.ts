@@ -38,7 +38,6 @@ export interface Batch {
   readonly received: (index: Index) => RaftSnapshot | null;
 }
 
-/** A tracker's durable Raft data in one SQLite file: identity, hard state, log and Raft snapshots. */
 export class TrackerDatabase {
   readonly dataDir: string;
   readonly #db: Db;
@@ -75,16 +74,19 @@ export class TrackerDatabase {
       this.#identity = known
         ? { ...known, boot: known.boot + 1 }
         : { number, incarnation: newIncarnation, cluster_id: null, founding: null, boot: 1 };
+
       this.#hardState = this.#records.read('hard_state') ?? { term: 0, vote: null, commit: 0 };
       this.snapshots = new RaftSnapshotTable(this.#db, this.#foundingMembership());
       this.log = new EventLog(this.#db, this.#records, this.manifests, this.snapshots);
       this.history = new History(this.#db, this.log, this.snapshots);
       const hasRun = this.log.lastIndex() > 0 || existsSync(join(dataDir, STATE_FILE));
       if (!known && !this.origin && hasRun) throw new DamageError('the identity is gone');
+
       this.#watermark = watermark = new DurableWatermark(join(dataDir, WATERMARK_FILE));
       const promised = watermark.read();
       if (promised) this.#checkWatermark(promised);
       this.#commitIndex = Math.min(Math.max(this.#hardState.commit, promised?.commit ?? 0), this.log.lastIndex());
+
       // Only now: a new identity would hide the damage from the next start.
       this.recordBoot();
     } catch (error) {

@@ -137,6 +137,7 @@ export function writeClusterKey(path: string, pem: string): boolean {
     } finally {
       closeSync(fd);
     }
+
     try {
       linkSync(temporary, path); // fails when the name is taken, unlike rename
     } finally {

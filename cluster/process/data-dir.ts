@@ -7,7 +7,7 @@ import { fileError } from '../../codec/system/files/file-error.ts';
 import { DATABASE_FILE } from '../persistence/tracker-database.ts';
 import type { TrackerArguments } from './arguments.ts';
 
-type Place = Pick<TrackerArguments, 'dataDir' | 'number' | 'trackerInfoShown'> &
+type DataDirOwner = Pick<TrackerArguments, 'dataDir' | 'number' | 'trackerInfoShown'> &
   Partial<Pick<TrackerArguments, 'isOwn'>>;
 
 const LOCK_FILE = 'lock.sqlite';
@@ -18,7 +18,7 @@ const LOCK_FILE = 'lock.sqlite';
  * @returns a function that releases the lock.
  * @throws MtError DATA_DIR_LOCKED with the command that starts another tracker, PERMISSION, DISK_FULL.
  */
-export function lockDataDir(args: Place, trackerCount: number): () => void {
+export function lockDataDir(args: DataDirOwner, trackerCount: number): () => void {
   const { dataDir } = args;
   let release: (() => void) | null;
   try {
@@ -30,7 +30,7 @@ export function lockDataDir(args: Place, trackerCount: number): () => void {
   return release;
 }
 
-function locked({ dataDir, number, trackerInfoShown, isOwn }: Place, trackerCount: number): MtError {
+function locked({ dataDir, number, trackerInfoShown, isOwn }: DataDirOwner, trackerCount: number): MtError {
   if (isOwn) {
     const all = 'You need not start it again. Others join with a code from: mt invite <group_id>';
     return new MtError('DATA_DIR_LOCKED', `The tracker of this computer runs already (its data: ${dataDir})`, all);

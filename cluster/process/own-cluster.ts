@@ -69,7 +69,9 @@ export function noteLocalAddress(info: TrackerInfo, bound: Address, env: NodeJS.
 }
 
 function writeInfo(path: string, addresses: readonly Address[], ...fingerprints: string[]): void {
-  const text = [...addresses.map(formatAddress), ...fingerprints.map((one) => `key ${one}`), ''].join('\n');
+  const text = [...addresses.map(formatAddress), ...fingerprints.map((fingerprint) => `key ${fingerprint}`), ''].join(
+    '\n',
+  );
   if (orNull(() => readFileSync(path, 'utf8')) === text) return;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -109,6 +111,7 @@ export function nextStepsText(
     ...(atLogin ? [] : ['  mt trackerd --at-login      starts this tracker whenever you log in']),
     '',
   ];
+
   if (isLoopback(host))
     return `${[...lines, 'This computer has no network now: others cannot reach it.'].join('\n')}\n`;
   if (isIPv4(host) && !ownHosts().includes(host)) {
@@ -118,6 +121,7 @@ export function nextStepsText(
       '',
     );
   }
+
   const files = [trackerInfoFile, clusterKey].map((path) => shellWord(path)).join(' ');
   return `${[
     ...lines,
@@ -138,7 +142,7 @@ function ownHosts(): string[] {
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
   // Only a link-local IPv6 address has a scope.
   const hosts = all.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address);
-  return hosts.sort((one, other) => Number(isIPv4(other)) - Number(isIPv4(one)));
+  return hosts.sort((host, other) => Number(isIPv4(other)) - Number(isIPv4(host)));
 }
 
 async function freePort(): Promise<number> {

@@ -35,7 +35,9 @@ interface Start {
  */
 export function findMismatch(start: Start, roster: readonly NumberedTracker[], founderCount: number): string | null {
   const listed = start.addresses.map(formatAddress);
-  const differs = roster.some((one) => one.number <= listed.length && listed[one.number - 1] !== formatAddress(one));
+  const differs = roster.some(
+    (tracker) => tracker.number <= listed.length && listed[tracker.number - 1] !== formatAddress(tracker),
+  );
   if (!differs && listed.length >= founderCount) return null;
   const members = roster.map(formatAddress).join(', ');
   return `The tracker file ${start.trackerInfoShown} names ${listed.join(', ')}, but the data in ${start.dataDir} belongs to the cluster of ${members}. The file is left unchanged. Use a file that names that cluster, or start a new cluster with another --data-dir.`;
@@ -57,7 +59,8 @@ export function extendTrackerInfo(path: string, roster: readonly NumberedTracker
     if (missing.length === 0) return false;
     if (missing.some(({ number }, at) => number !== count + 1 + at)) throw new Error('a number is unknown');
     const newline = text.includes('\r\n') ? '\r\n' : '\n';
-    const tail = (/[\r\n]$/.test(text) ? '' : newline) + missing.map((one) => formatAddress(one) + newline).join('');
+    const tail =
+      (/[\r\n]$/.test(text) ? '' : newline) + missing.map((tracker) => formatAddress(tracker) + newline).join('');
     parseTrackerInfo(text + tail, path);
     const utf16 = Buffer.from(tail, 'utf16le');
     const encodings = [Buffer.from(tail), utf16, Buffer.from(utf16).swap16()];
@@ -66,7 +69,7 @@ export function extendTrackerInfo(path: string, roster: readonly NumberedTracker
     writeAt(path, encoded, bytes.length);
     return true;
   } catch (error) {
-    const all = roster.map((one) => `${one.number}: ${formatAddress(one)}`).join(', ');
+    const all = roster.map((tracker) => `${tracker.number}: ${formatAddress(tracker)}`).join(', ');
     return `The tracker file ${path} could not be brought up to date (${(error as Error).message}). Before a tracker starts with an empty data directory, its file must name the others (${all}), or it founds a second cluster.`;
   }
 }

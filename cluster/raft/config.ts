@@ -40,6 +40,7 @@ export function checkConfig(config: RaftConfig): void {
   if (!Number.isSafeInteger(config.seed)) {
     throw new RaftConfigError(`seed: expected a whole number, got ${config.seed}`);
   }
+
   const contactTicks = config.heartbeatTicks + config.roundTripTicks;
   if (config.electionTicks < ELECTION_OVER_CONTACT_MIN * contactTicks) {
     throw new RaftConfigError(

@@ -226,12 +226,15 @@ function tick(s: RaftState): void {
 function onMessage(s: RaftState, m: Message): void {
   if (m.to !== s.id) return;
   if (m.type === 'request_vote') return onRequestVote(s, m);
+
+  // A granted pre-vote carries the term that this node would campaign in, which nobody has begun.
   const isPreGrant = m.type === 'request_vote_reply' && m.pre && m.granted;
   if (m.term > s.term && !isPreGrant) {
     const fromLeader = m.type === 'append' || m.type === 'heartbeat' || m.type === 'install_snapshot';
     becomeFollower(s, m.term, fromLeader ? m.from : null, `${m.from} is in term ${m.term}`);
   }
   if (m.term < s.term) return onStaleMessage(s, m);
+
   switch (m.type) {
     case 'append':
       return onAppend(s, m);

@@ -19,7 +19,6 @@ export interface WindowLimits {
   readonly inflightBytesMax: number;
 }
 
-/** The leader's replication state for one follower or learner. */
 export class Progress {
   readonly id: NodeId;
   /** Invariant: 0 <= match < next. */

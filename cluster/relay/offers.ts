@@ -42,6 +42,7 @@ export async function offerRelay({ trackers, key, at, tracker, clock, log, signa
         });
         signal.addEventListener('abort', () => connection.close(), { once: true });
         await connection.ready;
+
         const shared = tracker !== undefined && connection.version >= PROTOCOL_SINCE.onePort && { tracker };
         while (!signal.aborted) {
           const { now } = await connection.call('offer_relay', { ...at(), ...shared }, { timeoutMs: OFFER_MS });
@@ -59,5 +60,6 @@ export async function offerRelay({ trackers, key, at, tracker, clock, log, signa
       await sleep(OFFER_MS, null, { signal }).catch(() => {});
     }
   };
+
   await Promise.all([...trackers].map(([number, address]) => offerTo(address, number)));
 }

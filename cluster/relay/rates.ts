@@ -62,13 +62,14 @@ export class RelayRateLimiter {
   #turn(): void {
     const nowMs = performance.now();
     let passedBytes = 0;
-    for (let gone = true; gone; ) {
-      gone = false;
+    for (let hasPassed = true; hasPassed; ) {
+      hasPassed = false;
       for (const [user, { bucket, queue }] of this.#users) {
         const next = queue[0];
         if (!next || !isOpen(bucket, nowMs)) continue;
         if (!isOpen(this.#all, nowMs)) return;
         if (passedBytes >= TURN_BYTES_MAX) return this.#turnSoon();
+
         passedBytes += next.bytes;
         queue.shift();
         bucket?.take(next.bytes);
@@ -76,10 +77,11 @@ export class RelayRateLimiter {
         // Moves the user to the end, since the next round may end before everyone was served.
         this.#users.delete(user);
         this.#users.set(user, { bucket, queue });
-        gone = true;
+        hasPassed = true;
         next.go();
       }
     }
+
     if ([...this.#users.values()].some(({ queue }) => queue.length > 0)) return;
     clearInterval(this.#timer ?? undefined);
     this.#timer = null;

@@ -29,7 +29,6 @@ export interface RelayOptions {
   readonly clock: Pick<ClusterClock, 'nowMs'>;
 }
 
-/** Forwards encrypted bytes between two daemons that cannot connect directly and present a signed pass. */
 export class Relay {
   readonly #options: RelayOptions;
   readonly #server = createServer({ noDelay: true }, (socket) => void this.accept(socket, socket.remoteAddress ?? ''));
@@ -111,16 +110,16 @@ export class Relay {
     });
   }
 
-  #join(one: Socket, other: Socket, user: string): void {
+  #join(first: Socket, other: Socket, user: string): void {
     for (const [from, to] of [
-      [one, other],
-      [other, one],
+      [first, other],
+      [other, first],
     ] as const) {
       writeRelayFrame(from, 'met', {});
       from.setTimeout(SILENT_MS_MAX, () => from.destroy());
       this.#pump(from, to, user);
     }
-    one.resume();
+    first.resume();
     other.resume();
   }
 

@@ -112,14 +112,19 @@ function applyCommand(state: State, command: Command): Applied {
   advanceClocks(state, command.at);
   state.stamp = { by: findSession(state, command.actor)?.daemon.user.id ?? '', at: state.now };
   forgetIdleClients(state);
+
   const tx = new Transaction(state, command.actor);
   // Commands from the cluster or the cluster admin have no exactly-once client, but enter the groups' history as usual.
   const admission = command.clientId === null ? null : admitRequest(state, command);
+
+  // A repeated or invalid request gets its reply without running.
   if (admission?.client === null && !isWrongGuess(state, command))
     return result(tx, admission.reply, admission.repeated);
+
   const retiredName = retiringComputerName(state, command);
   const reply = run(tx, command);
   if (reply.ok) {
+    // Any command may have taken away the right, or moved the path, that a link or an app password depends on.
     revokeUnauthorizedLinks(tx);
     runJobs(tx, command.type === 'expire');
     followLinkTargets(tx);
@@ -127,6 +132,7 @@ function applyCommand(state: State, command: Command): Applied {
     recordHistoryEvents(tx, command);
     enforceHistoryQuotas(state);
   }
+
   recordAuditRows(tx, command, retiredName);
   if (admission?.client && !isOvertakenJoin(command, reply)) recordReply(state, admission.client, command.seq, reply);
   return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
@@ -163,6 +169,7 @@ function applyReports(tx: Transaction, { reports }: Payloads['reports']): Result
     } as const;
     const admission = admitRequest(state, command);
     if (admission.client === null) return admission.reply;
+
     const own = new Transaction(state, command.actor);
     const reply = run(own, command);
     recordReply(state, admission.client, seq, reply);

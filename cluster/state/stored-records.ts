@@ -167,7 +167,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
     ['text', 'text', 'text', 'count', 'text'],
     (resolver, [, user, codeId, secretHash, endsAt, beside]) => {
       const account = Object.assign(new StoreAccount(resolver.user(user)), { codeId, secretHash, endsAt, beside });
-      return added(account, (one) => resolver.state.addStore(one));
+      return added(account, (record) => resolver.state.addStore(record));
     },
   ),
   loader(
@@ -207,16 +207,18 @@ export const RECORD_LOADERS: readonly Loader[] = [
       const role = isAdmin ? 'admin' : isReader ? 'reader' : 'member';
       const member = new Member(resolver.group(group), resolver.user(user), joined, role);
       if (by !== undefined) member.added = { by, at, isTrusted };
-      return added(member, (one) => resolver.state.addMember(one));
+      return added(member, (record) => resolver.state.addMember(record));
     },
     3,
   ),
   loader(TABLE.storeChoice, ['text', 'flag', 'flag'], (resolver, [, group, isDeclined, isAdmitted]) => {
     const choice = Object.assign(new StoreChoice(resolver.group(group)), { isDeclined, isAdmitted });
-    return added(choice, (one) => resolver.state.addStoreChoice(one));
+    return added(choice, (record) => resolver.state.addStoreChoice(record));
   }),
   loader(TABLE.request, ['text', 'text', 'count'], (resolver, [, group, user, at]) =>
-    added(new JoinRequest(resolver.group(group), resolver.user(user), at), (one) => resolver.state.addRequest(one)),
+    added(new JoinRequest(resolver.group(group), resolver.user(user), at), (record) =>
+      resolver.state.addRequest(record),
+    ),
   ),
   loader(
     TABLE.session,
@@ -245,12 +247,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
       if (isByClusterKey !== undefined) session.proof = { isByClusterKey, authenticatorVersion, codeAt };
       if (kind !== '')
         session.gateway = {
-          kind: requireRecord(GATEWAY_SESSION_KINDS.find((one) => one === kind)),
+          kind: requireRecord(GATEWAY_SESSION_KINDS.find((known) => known === kind)),
           name,
           endsAt,
           isInherited,
         };
-      return added(session, (one) => resolver.state.addSession(one));
+      return added(session, (record) => resolver.state.addSession(record));
     },
     8,
   ),
@@ -258,10 +260,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
     TABLE.client,
     ['text', 'text', 'count', 'count', 'count'],
     ({ state }, [, id, fingerprint, acked, usedIndex, usedAt]) =>
-      added(Object.assign(new Client(id, fingerprint, usedIndex, usedAt), { acked }), (one) => state.addClient(one)),
+      added(Object.assign(new Client(id, fingerprint, usedIndex, usedAt), { acked }), (record) =>
+        state.addClient(record),
+      ),
   ),
   loader(TABLE.reply, ['text', 'count', 'text'], ({ state }, [, client, seq, json]) =>
-    added(new StoredReply(requireRecord(state.clients.get(client)), seq, json), (one) => state.addReply(one)),
+    added(new StoredReply(requireRecord(state.clients.get(client)), seq, json), (record) => state.addReply(record)),
   ),
   loader(
     TABLE.failures,
@@ -273,11 +277,11 @@ export const RECORD_LOADERS: readonly Loader[] = [
         lastAt,
         lastIndex,
       );
-      return added(Object.assign(failures, { count }), (one) => state.addFailures(one));
+      return added(Object.assign(failures, { count }), (record) => state.addFailures(record));
     },
   ),
   loader(TABLE.device, ['text', 'text', 'count'], (resolver, [, user, fingerprint, usedIndex]) =>
-    added(new Device(resolver.daemon(user, fingerprint), usedIndex), (one) => resolver.state.addDevice(one)),
+    added(new Device(resolver.daemon(user, fingerprint), usedIndex), (record) => resolver.state.addDevice(record)),
   ),
   loader(
     TABLE.invitation,
@@ -300,9 +304,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
     ) => {
       const into = group === '' ? null : resolver.group(group);
       const invitation = new Invitation(id, resolver.user(maker), into, secretHash, usesLeft, endsAt);
-      if (further !== '') invitation.furtherGroups = further.split(' ').map((one) => resolver.group(one));
-      return added(Object.assign(invitation, { isForReader, isForGuest, expiresAt }), (one) =>
-        resolver.state.addInvitation(one),
+      if (further !== '') invitation.furtherGroups = further.split(' ').map((groupId) => resolver.group(groupId));
+      return added(Object.assign(invitation, { isForReader, isForGuest, expiresAt }), (record) =>
+        resolver.state.addInvitation(record),
       );
     },
     6,
@@ -313,7 +317,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
     (resolver, [, user, secret, version, lastStep, hashes, wrongCount, wrongUnder]) => {
       const app = new Authenticator(resolver.user(user), secret, version);
       Object.assign(app, { lastStep, recoveryHashes: hashes.split(' '), wrongCount, wrongUnder });
-      return added(app, (one) => resolver.state.factors.setAuthenticator(one));
+      return added(app, (record) => resolver.state.factors.setAuthenticator(record));
     },
   ),
   loader(
@@ -330,35 +334,43 @@ export const RECORD_LOADERS: readonly Loader[] = [
         expiresAt,
         isByClusterKey,
       });
-      return added(Object.assign(code, { isSpent }), (one) => resolver.state.factors.addCode(one));
+      return added(Object.assign(code, { isSpent }), (record) => resolver.state.factors.addCode(record));
     },
   ),
   loader(TABLE.operator, ['text', 'count'], (resolver, [, user, authenticatorVersion]) =>
-    added(new Operator(resolver.user(user), authenticatorVersion), (one) => resolver.state.operators.addRole(one)),
+    added(new Operator(resolver.user(user), authenticatorVersion), (record) =>
+      resolver.state.operators.addRole(record),
+    ),
   ),
   loader(TABLE.suspendedAccount, ['text', 'count', 'text'], (resolver, [, user, at, onlyCopies]) =>
-    added(new SuspendedAccount(resolver.user(user), at, JSON.parse(onlyCopies)), (one) =>
-      resolver.state.operators.addSuspension(one),
+    added(new SuspendedAccount(resolver.user(user), at, JSON.parse(onlyCopies)), (record) =>
+      resolver.state.operators.addSuspension(record),
     ),
   ),
   loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
-    added(new Exclusion(requireRecord(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
+    added(new Exclusion(requireRecord(state.invitations.get(invitation)), user), (record) =>
+      state.addExclusion(record),
+    ),
   ),
   loader(TABLE.redemption, ['text', 'text'], ({ state }, [, invitation, user]) =>
-    added(new Redemption(requireRecord(state.invitations.get(invitation)), user), (one) => state.addRedemption(one)),
+    added(new Redemption(requireRecord(state.invitations.get(invitation)), user), (record) =>
+      state.addRedemption(record),
+    ),
   ),
   loader(TABLE.retirement, ['text', 'text', 'count', 'text'], (resolver, [, group, key, index, session]) =>
-    added(new Retirement(resolver.group(group), key, index, session), (one) => addRetirement(resolver.state, one)),
+    added(new Retirement(resolver.group(group), key, index, session), (record) =>
+      addRetirement(resolver.state, record),
+    ),
   ),
   loader(TABLE.keeper, ['text', 'text', 'text'], (resolver, [, group, user, fingerprint]) =>
-    added(new Keeper(resolver.group(group), resolver.daemon(user, fingerprint)), (one) =>
-      addKeeper(resolver.state, one),
+    added(new Keeper(resolver.group(group), resolver.daemon(user, fingerprint)), (record) =>
+      addKeeper(resolver.state, record),
     ),
   ),
   loader(
     TABLE.policy,
     ['count', 'flag', 'count', 'count', 'flag', 'count'],
-    ({ state }, [, ...fields]) => added(new Policy(...fields), (one) => state.setPolicy(one)),
+    ({ state }, [, ...fields]) => added(new Policy(...fields), (record) => state.setPolicy(record)),
     2,
   ),
   loader(
@@ -402,19 +414,19 @@ export const RECORD_LOADERS: readonly Loader[] = [
     TABLE.treeSnapshot,
     ['text', 'text', 'count', 'text', 'count'],
     (resolver, [, group, name, revision, by, at]) =>
-      added(new TreeSnapshot(resolver.tree(group), name, revision, { by, at }), (one) =>
-        addSnapshot(resolver.state, one),
+      added(new TreeSnapshot(resolver.tree(group), name, revision, { by, at }), (record) =>
+        addSnapshot(resolver.state, record),
       ),
   ),
   loader(TABLE.ignoreRule, ['text', 'count', 'text'], (resolver, [, group, position, pattern]) =>
-    added(new IgnoreRule(resolver.tree(group), position, pattern), (one) => addIgnoreRule(resolver.state, one)),
+    added(new IgnoreRule(resolver.tree(group), position, pattern), (record) => addIgnoreRule(resolver.state, record)),
   ),
   loader(
     TABLE.lock,
     ['text', 'count', 'text', 'count', 'count', 'flag'],
     (resolver, [, group, entry, user, since, endsAt, automatic]) => {
       const lock = new Lock(resolver.tree(group), entry, { user: resolver.user(user), since, endsAt, automatic });
-      return added(lock, (one) => addLock(resolver.state, one));
+      return added(lock, (record) => addLock(resolver.state, record));
     },
   ),
   loader(
@@ -428,7 +440,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
       }
       const folder = new Folder(resolver.group(group), resolver.daemon(user, fingerprint), id);
       Object.assign(folder, { mode, name, token, revision, applied, seenAt, state, versions, evictedAt });
-      return added(folder, (one) => addFolder(resolver.state, one));
+      return added(folder, (record) => addFolder(resolver.state, record));
     },
     10,
   ),
@@ -437,7 +449,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
     ['text', 'count', 'text', 'text', 'count', 'text', 'count'],
     ({ state }, [, name, tree, subject, by, until, cursor, turn]) => {
       const job = new Job({ kind: requireRecord(JOB_KINDS.find((kind) => kind === name)), tree, subject });
-      return added(Object.assign(job, { by, until, cursor, turn }), (one) => addJob(state, one));
+      return added(Object.assign(job, { by, until, cursor, turn }), (record) => addJob(state, record));
     },
   ),
   loader(
@@ -466,13 +478,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
         bytesMax,
         computer,
         isLive,
-        mode: requireRecord(linkModeSchema.options.find((one) => one === mode)),
+        mode: requireRecord(linkModeSchema.options.find((known) => known === mode)),
         password: n === 0 ? null : { n, r, p, salt, hash, version: 0 },
       });
-      if (loss) link.loss = requireRecord(LINK_ENTRY_SUSPENSIONS.find((one) => one === loss));
-      if (doubt) link.doubt = requireRecord(LINK_TRUST_SUSPENSIONS.find((one) => one === doubt));
+      if (loss) link.loss = requireRecord(LINK_ENTRY_SUSPENSIONS.find((known) => known === loss));
+      if (doubt) link.doubt = requireRecord(LINK_TRUST_SUSPENSIONS.find((known) => known === doubt));
       link.losses = { isPartial, purged };
-      return added(Object.assign(link, { files, bytes }), (one) => resolver.state.gateway.addLink(one));
+      return added(Object.assign(link, { files, bytes }), (record) => resolver.state.gateway.addLink(record));
     },
     15,
   ),
@@ -513,31 +525,31 @@ export const RECORD_LOADERS: readonly Loader[] = [
         endsAt,
         expiresAt,
       });
-      return added(Object.assign(app, { usedAt }), (one) => resolver.state.appPasswords.add(one));
+      return added(Object.assign(app, { usedAt }), (record) => resolver.state.appPasswords.add(record));
     },
     13,
   ),
   loader(TABLE.linkPolicy, ['text', 'text'], ({ state }, [, group, makers]) => {
-    const policy = new LinkPolicy(group, requireRecord(linkMakersSchema.options.find((one) => one === makers)));
-    return added(policy, (one) => state.gateway.setPolicy(one));
+    const policy = new LinkPolicy(group, requireRecord(linkMakersSchema.options.find((known) => known === makers)));
+    return added(policy, (record) => state.gateway.setPolicy(record));
   }),
   loader(TABLE.lastPurge, ['count'], ({ state }, [, index]) =>
-    added(new LastPurge(index), (one) => state.gateway.setLastPurge(one)),
+    added(new LastPurge(index), (record) => state.gateway.setLastPurge(record)),
   ),
   loader(TABLE.gatewayUrl, ['text'], ({ state }, [, url]) =>
-    added(new GatewayUrl(url), (one) => state.gateway.setUrl(one)),
+    added(new GatewayUrl(url), (record) => state.gateway.setUrl(record)),
   ),
   loader(TABLE.gatewayKeys, ['text'], ({ state }, [, keys]) =>
-    added(new GatewayKeys(keys === '' ? [] : keys.split(' ')), (one) => state.gateway.setKeys(one)),
+    added(new GatewayKeys(keys === '' ? [] : keys.split(' ')), (record) => state.gateway.setKeys(record)),
   ),
   loader(TABLE.displayName, ['text', 'text', 'text'], (resolver, [, kind, id, name]) => {
     if (kind !== 'user' && kind !== 'group' && kind !== 'server')
       throw damageError('a display name of an unknown kind');
     const of = kind === 'server' ? ({ kind } as const) : ({ kind, id: resolver[kind](id).id } as const);
-    return added(new DisplayName(of, name), (one) => resolver.state.displayNames.add(one));
+    return added(new DisplayName(of, name), (record) => resolver.state.displayNames.add(record));
   }),
   loader(TABLE.day, ['count', 'count'], ({ state }, [, index, elapsed]) =>
-    added(new DailyCheckpoint(index, elapsed), (one) => addDay(state, one)),
+    added(new DailyCheckpoint(index, elapsed), (record) => addDay(state, record)),
   ),
 ];
 

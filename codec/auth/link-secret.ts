@@ -45,7 +45,7 @@ export function urlReachability(url: string): 'public' | 'private' {
   if (isIP(host) === 0) return PRIVATE_NAME.test(host) ? 'private' : 'public';
   const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
   const nets = new BlockList();
-  for (const [net = '', bits] of PRIVATE_NETS.split(' ').map((one) => one.split('/')))
+  for (const [net = '', bits] of PRIVATE_NETS.split(' ').map((cidr) => cidr.split('/')))
     nets.addSubnet(net, Number(bits), familyOf(net));
   return nets.check(host, familyOf(host)) ? 'private' : 'public';
 }

@@ -107,6 +107,7 @@ export function verifyPass(
 ): { pass: RelayPass; side: 0 | 1 } {
   const refuse = (why: string) => new MtError('FORBIDDEN', why);
   if (bytes.length > PASS_BYTES_MAX) throw refuse('The pass is too large');
+
   let pass: RelayPass;
   let bearer: KeyObject;
   try {
@@ -118,6 +119,7 @@ export function verifyPass(
   } catch (cause) {
     throw new MtError('FORBIDDEN', 'The pass is not one of this cluster', undefined, { cause });
   }
+
   if (nowMs > pass.expires_at + CLOCK_SKEW_MS) throw refuse('The pass has expired');
   const side = pass.between.indexOf(fingerprintOf(bearer));
   if (side < 0 || !verify(null, Buffer.concat([PROOF_DOMAIN, nonce, bytes]), bearer, proof)) {

@@ -72,6 +72,7 @@ export function decodeManifest(input: Uint8Array): Manifest {
   const fail = (what: string, suggestion?: string): never => {
     throw new MtError('PROTOCOL', `manifest: ${what}`, suggestion);
   };
+
   if (bytes.length < HEADER_SIZE || !bytes.subarray(0, 4).equals(MAGIC)) fail('it does not begin as one');
   const version = bytes.readUInt32BE(4);
   if (version !== FILE_VERSION && version !== TREE_VERSION) {
@@ -79,6 +80,7 @@ export function decodeManifest(input: Uint8Array): Manifest {
   }
   const headerSize = version === TREE_VERSION ? TREE_HEADER_SIZE : HEADER_SIZE;
   if (bytes.length < headerSize) fail('it ends within its header');
+
   const size = Number(bytes.readBigUInt64BE(8));
   const pieceSize = Number(bytes.readBigUInt64BE(16));
   const pieceCount = bytes.readUInt32BE(44);
@@ -89,6 +91,7 @@ export function decodeManifest(input: Uint8Array): Manifest {
   if (pieceCount > PIECE_COUNT_MAX) fail(`at most ${PIECE_COUNT_MAX} pieces, got ${pieceCount}`);
   if (pieceCount !== Math.ceil(size / pieceSize)) fail('the number of pieces does not fit the size');
   if (bytes.length !== headerSize + pieceCount * ROW_SIZE) fail('its length does not fit the number of pieces');
+
   const content = { size, pieceSize, pieceCount, sha1: bytes.subarray(24, 44), rows: bytes.subarray(headerSize) };
   if (version === FILE_VERSION) return content;
   const treeSize = bytes.readUInt32BE(HEADER_SIZE);

@@ -45,6 +45,7 @@ export function encodeTree(entries: readonly TreeEntry[]): Uint8Array {
   }
   const rows = entries.map((entry) => ({ ...entry, bytes: Buffer.from(entry.path) }));
   rows.sort((a, b) => Buffer.compare(a.bytes, b.bytes));
+
   const parts: Buffer[] = [Buffer.alloc(TREE_BYTES_MIN)];
   MAGIC.copy(parts[0]!);
   parts[0]!.writeUInt32BE(VERSION, 4);
@@ -61,8 +62,10 @@ export function encodeTree(entries: readonly TreeEntry[]): Uint8Array {
     tail.writeBigUInt64BE(BigInt(size));
     parts.push(tail);
   }
+
   const document = Buffer.concat(parts);
   if (document.length > TREE_BYTES_MAX) throw tooLarge(`the list of its names is larger than ${TREE_BYTES_MAX} bytes`);
+  // The decoder has the rules for names, so nothing is shared that a receiver would refuse.
   try {
     decodeTree(document);
   } catch (error) {
@@ -80,7 +83,7 @@ let known: readonly WeakRef<{ readonly document: Buffer; readonly tree: Tree }>[
  */
 export function decodeTree(input: Uint8Array): Tree {
   const bytes = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
-  const same = known.map((one) => one.deref()).find((one) => one?.document.equals(bytes));
+  const same = known.map((ref) => ref.deref()).find((cached) => cached?.document.equals(bytes));
   if (same) return same.tree;
   const tree = readTree(bytes);
   // Copied, since the caller may reuse its buffer.
@@ -95,6 +98,7 @@ function readTree(bytes: Buffer): Tree {
   if (version !== VERSION) fail(`expected version ${VERSION}, got ${version}`);
   const count = bytes.readUInt32BE(8);
   if (count > TREE_ENTRIES_MAX) fail(`at most ${TREE_ENTRIES_MAX} entries, got ${count}`);
+
   const entries: TreeEntry[] = [];
   const directories = new Set(['']);
   let at = TREE_BYTES_MIN;
@@ -105,11 +109,14 @@ function readTree(bytes: Buffer): Tree {
     at += size;
     return bytes.subarray(at - size, at);
   };
+
   for (let i = 0; i < count; i++) {
     const kind = KINDS[take(1)[0]!] ?? fail('an entry is of no known kind');
     const raw = take(take(2).readUInt16BE());
+    // Strictly ascending paths rule out duplicates, and give each tree one encoding.
     if (before !== null && Buffer.compare(before, raw) >= 0) fail('its paths do not ascend');
     before = raw;
+
     const path = readPath(raw);
     const slash = path.lastIndexOf('/');
     if (!directories.has(slash < 0 ? '' : path.slice(0, slash))) fail('an entry is in no listed directory');
@@ -119,6 +126,7 @@ function readTree(bytes: Buffer): Tree {
     if (!Number.isSafeInteger(filesSize)) fail('its files are larger than 2^53 bytes');
     entries.push({ path, kind, size });
   }
+
   if (at !== bytes.length) fail('something follows its last entry');
   return { entries, filesSize };
 }

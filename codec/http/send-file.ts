@@ -60,10 +60,12 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
   const validators = { etag, 'last-modified': modified, 'accept-ranges': 'bytes' };
   const unmet = unmetCondition(headers, etag, Date.parse(modified));
   if (unmet !== null) return void response.writeHead(unmet, validators).end();
+
   // A date in If-Range never matches: two versions may have the same modification time.
   const range = (headers['if-range'] ?? etag) === etag ? rangeOf(headers.range, size) : null;
   if (range && range.length <= 0) return void response.writeHead(416, { 'content-range': `bytes */${size}` }).end();
   const { first, length } = range ?? { first: 0, length: size };
+
   const begin = (): void => {
     if (response.headersSent) return;
     const part = range && { 'content-range': `bytes ${first}-${first + length - 1}/${size}` };
@@ -77,6 +79,7 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
       await timeSliced(() => write(response, bytes.subarray(at, at + WRITE_SIZE_MAX)));
     }
   };
+
   try {
     if (length > 0) await file.read({ first, length }, sink, closeSignal(response));
   } catch (error) {

@@ -52,15 +52,17 @@ export async function serveWebDav(
     const { method = '' } = request;
     if (method === 'OPTIONS') return respondToOptions(response);
     if (!READ_METHODS.includes(method)) return refuseMethod(response, 'This drive is read-only.');
+
     const wanted = method === 'PROPFIND' ? parsePropfind(await readBody(request)) : null;
     node = await share.tree.find(pathOfUrl(request, share.base), signal);
     if (wanted !== null) {
       const { base, locksOf } = share;
       const locks = locksOf && { active: node.kind === 'file' && wantsLocks(wanted) ? await locksOf() : null };
       const quota = wantsQuota(wanted) ? share.quota?.() : undefined;
-      const describe = (one: TreeNode) => responseXml(one, hrefOf(one, base), wanted, locks, quota);
+      const describe = (listed: TreeNode) => responseXml(listed, hrefOf(listed, base), wanted, locks, quota);
       return await propfind(request, response, { tree: share.tree, node, describe, signal });
     }
+
     // Apps test a URL with HEAD. GET fails, so that no client saves a message in place of a directory.
     if (node.kind === 'directory' && method === 'HEAD')
       return void response.writeHead(200, { 'content-length': 0 }).end();
@@ -70,6 +72,7 @@ export async function serveWebDav(
         'This is a directory. Open its address in a WebDAV client.',
         'OPTIONS, HEAD, PROPFIND',
       );
+
     // Members choose the content, so a browser must never render it.
     response.setHeader('content-type', attachmentMediaTypeOf(node.path)).setHeader('content-disposition', 'attachment');
     response.setHeader('x-content-type-options', 'nosniff').setHeader('content-security-policy', 'sandbox');

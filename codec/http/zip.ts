@@ -172,6 +172,7 @@ async function sendEntry(
       position += part.length;
     }
   };
+
   await output.add(localHeader(entry));
   if (node.kind === 'file' && size > 0 && output.leftBytes > 0) await read(node, send);
   // Info-ZIP stores a symlink's target as its content.
@@ -229,6 +230,7 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
     offset = entryEndOffset(entry);
     return entry;
   };
+
   async function* walk(directory: TreeNode, prefix: string): AsyncGenerator<ZipEntry> {
     yield entryOf(directory, prefix);
     const pages = pagesOf<PageOf<ExactNode>, ListCursor>((cursor) => list(directory.path, cursor, signal));
@@ -244,6 +246,7 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
       }
     }
   }
+
   // A colon could make the first name a drive on Windows.
   yield* walk(source.directory, `${withoutBidi(source.name).replaceAll(':', '_')}/`);
 }

@@ -19,7 +19,6 @@ interface Connection {
   readonly end: () => void;
 }
 
-/** Limits a server's connections in total and per address, and separately those not yet authenticated. */
 export class Admission {
   readonly #limits: AdmissionLimits;
   readonly #connections = new Map<string, Connection>();

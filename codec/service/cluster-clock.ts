@@ -6,7 +6,6 @@ import { uptime } from 'node:os';
 /** The resolution of `uptime` on some systems. */
 const UPTIME_STEP_MS = 1_000;
 
-/** Estimates the trackers' time from their reports, so that ticket checks survive a wrong local clock. */
 export class ClusterClock {
   #lastSample: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
 

@@ -26,6 +26,7 @@ export async function createMetrics(version: string): Promise<Metrics> {
   const client = await import('@prometheus-io/client');
   const registry = new client.Registry();
   client.collectDefaultMetrics({ register: registry, eventLoopUtilizationTimeout: UTILIZATION_SAMPLE_MS });
+
   const add = (name: string, help: string, labelNames: string[], read: Read<(readonly [object, number])[]>): void => {
     const Family = name.endsWith('_total') ? client.Counter : client.Gauge;
     new Family({
@@ -42,6 +43,7 @@ export async function createMetrics(version: string): Promise<Metrics> {
       },
     });
   };
+
   const metrics: Metrics = {
     registry,
     gauge: (name, help, read) =>

@@ -113,8 +113,10 @@ function parse({ name, typed, isRate }: { name: string; typed: string; isRate: b
       `Write ${digits.replace(',', '')}${unitText} or ${Number(digits.replace(',', '.'))}${unitText}.`,
     );
   }
+
   const [, prefix = '', infix = '', base = '', perSecond = ''] = unit ?? [];
   const isBits = /^bit/i.test(base) || (base === 'b' && /^ps$/i.test(perSecond));
+  // Bits have decimal prefixes, as in the speed of a network, unless they are written like Mibit.
   const step = isBits && infix.toLowerCase() !== 'i' ? 1000 : 1024;
   const number = numberOf(digits);
   const bytes = Math.ceil((number * step ** PREFIXES.indexOf(prefix.toUpperCase())) / (isBits ? 8 : 1));
@@ -125,6 +127,7 @@ function parse({ name, typed, isRate }: { name: string; typed: string; isRate: b
       `Units are K, M, G and T (×1024)${isRate ? ', or Kbit, Mbit and Gbit for bits' : ''}.`,
     );
   }
+
   // `500gb` for a disk means bytes, not bits.
   if (base === 'b' && !isBits && prefix !== '' && (isRate || prefix === prefix.toUpperCase())) {
     const [inBytes, inBits] = ['B', 'bit'].map((name) => `${number}${prefix.toUpperCase()}${name}`);

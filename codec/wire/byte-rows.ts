@@ -53,10 +53,12 @@ export function decodeRows(payload: Uint8Array, rowsMax: number, what: string): 
   const fail = (why: string): never => {
     throw new MtError('PROTOCOL', `${what}: ${why}`);
   };
+
   if (bytes.length < COUNT_SIZE) fail('it ends early');
   const count = bytes.readUInt32BE(0);
   if (count > rowsMax) fail(`at most ${rowsMax} rows, got ${count}`);
   if (count * HEADER_SIZE > bytes.length - COUNT_SIZE) fail('it ends early');
+
   const kept = new Uint8Array(dataSizeOf(bytes, count, fail));
   const rows: ByteRow[] = [];
   let keptAt = 0;
@@ -67,6 +69,7 @@ export function decodeRows(payload: Uint8Array, rowsMax: number, what: string): 
     const attachmentSize = bytes.readUInt32BE(at + 13);
     const tag = bytes[at + 8]!;
     at += HEADER_SIZE;
+
     const data = kept.subarray(keptAt, keptAt + dataSize);
     data.set(bytes.subarray(at, at + dataSize));
     keptAt += dataSize;

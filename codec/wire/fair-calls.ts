@@ -41,7 +41,6 @@ interface LaneState extends Lane {
   isQueued: boolean;
 }
 
-/** Schedules a server's requests round-robin across its connections, within limits on count and bytes. */
 export class FairCalls {
   /** Lanes with jobs that may run, longest waiting first. */
   readonly #ring: LaneState[] = [];
@@ -76,6 +75,7 @@ export class FairCalls {
       waitingBytes += bytes;
       this.#waitingBytes += bytes;
     };
+
     const lane: LaneState = {
       jobs,
       isReady,

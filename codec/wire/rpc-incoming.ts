@@ -45,7 +45,6 @@ interface Call {
   readonly done: () => void;
 }
 
-/** The server half of an RPC connection: it schedules, cancels and responds to the peer's calls. */
 export class IncomingCalls {
   readonly #options: IncomingOptions;
   readonly #serving = new Map<number, AbortController>();
@@ -158,6 +157,7 @@ export class IncomingCalls {
         ? setTimeout(() => abort.abort(new MtError('TIMEOUT', `${name} took longer than ${timeoutMs} ms`)), timeoutMs)
         : undefined;
     if (method.event) this.#streams++;
+
     try {
       const { strictParams, handlers } = this.#options;
       const schema = strictParams ? method.params : lenient(method.params);

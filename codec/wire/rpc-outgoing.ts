@@ -16,7 +16,6 @@ interface PendingCall {
   readonly settle: (error: MtError | null, value?: unknown) => void;
 }
 
-/** The client half of an RPC connection: it tracks pending calls, their deadlines and their events. */
 export class OutgoingCalls {
   readonly #send: (type: 'call' | 'cancel', payload: Uint8Array) => void;
   /** The most CBOR items in a reply or event. */
@@ -42,11 +41,13 @@ export class OutgoingCalls {
     const timeoutMs = Math.min(Math.ceil(options.timeoutMs ?? 0), TIMER_MS_MAX);
     if (signal?.aborted) return Promise.reject(new MtError('CANCELLED', `${name} was cancelled`));
     if (timeoutMs < 0) return Promise.reject(new MtError('TIMEOUT', `No time was left for ${name}`));
+
     const id = this.#nextId++;
     const payload = encodeCbor([id, name, withoutUnset(params), timeoutMs]);
     if (payload.length > RPC_PAYLOAD_BYTES_MAX) {
       return Promise.reject(tooLarge(`${name} request`, payload.length, RPC_PAYLOAD_BYTES_MAX));
     }
+
     return new Promise((resolve, reject) => {
       let timer: NodeJS.Timeout | undefined;
       const giveUp = (error: MtError) => {
@@ -67,6 +68,7 @@ export class OutgoingCalls {
           else resolve(value);
         },
       });
+
       if (timeoutMs > 0) {
         timer = setTimeout(
           () => giveUp(new MtError('TIMEOUT', `${name} got no answer within ${timeoutMs} ms`)),

@@ -38,7 +38,6 @@ export type * from './rpc-types.ts';
 const COPIED_TOGETHER_MAX = 16 * 1024;
 const NO_EXTRA: ExtraFrames = { payloadMax: () => undefined, onFrame: () => {} };
 
-/** A symmetric RPC connection over a Duplex, with a handshake, keepalives and backpressure. */
 export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello extends Schema = Schema> {
   readonly duplex: Duplex;
   /** Resolves with the other side's hello once both agree on a version; rejects when the connection fails first. */
@@ -64,6 +63,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.duplex = duplex;
     this.#options = options;
     this.#extra = options.extra ?? NO_EXTRA;
+
     const valueMax = options.valueBytesMax ?? RPC_PAYLOAD_BYTES_MAX;
     const itemsMax = CBOR_ITEMS_MAX * Math.ceil(valueMax / RPC_PAYLOAD_BYTES_MAX);
     this.#outgoing = new OutgoingCalls((type, payload) => this.send(type, payload), itemsMax);
@@ -79,9 +79,11 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
       onLoadDecreased: () => this.#maybeResume(),
       onHandlerError: (cause) => this.duplex.emit('handlerError', cause),
     });
+
     this.ready = this.#ready.promise;
     this.ready.catch(() => {});
     this.closed = this.#closed.promise;
+
     this.#parser = new FrameParser(
       (type) => rpcPayloadMax(type, this.#helloSeen, options.serves !== undefined, valueMax) ?? this.#extraMax(type),
       (type, payload) => this.#onFrame(type, payload),
@@ -91,6 +93,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     duplex.on('error', (error) => this.close(closedError(error)));
     duplex.on('close', () => this.close(closedError()));
     duplex.on('end', () => this.close(closedError()));
+
     this.#handshake = setTimeout(() => {
       if (!this.#helloSeen) this.close(new MtError('TIMEOUT', `No hello in ${HANDSHAKE_MS_MAX} ms`));
     }, HANDSHAKE_MS_MAX);

@@ -29,7 +29,6 @@ const IMAGE_BYTES_PER_ENTRY = 4_096;
 /** The delay before retrying after a full disk. */
 const RETRY_MS = 10_000;
 
-/** Decides when to save the state and when to compact the Raft log. */
 export class Checkpointer {
   readonly #database: TrackerDatabase;
   readonly #driver: Driver;

@@ -20,7 +20,6 @@ const CHUNKS_DELETED_AT_ONCE = 64;
 /** The pause in seconds after a response that was missing or did not fit the hash chain. */
 const BACKOFF_POLLS = 30;
 
-/** Backfills old log entries from other trackers, and prunes those beyond `--retain-events`. */
 export class HistoryKeeper {
   readonly #database: TrackerDatabase;
   readonly #channels: Channels;

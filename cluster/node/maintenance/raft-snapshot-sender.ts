@@ -68,12 +68,14 @@ export class RaftSnapshotSender {
     const { to, term } = message;
     this.#streams.set(to, own);
     const isCurrent = () => this.#streams.get(to) === own;
+
     const tries = this.#triesOf(to);
     if (tries.count > 0) {
       await sleep(backoffMs({ minMs: PAUSE_MS_MIN, maxMs: PAUSE_MS_MAX }, tries.count - 1), undefined, { ref: false });
       if (!isCurrent()) return;
     }
     tries.count++;
+
     const snapshot = this.#database.snapshots.newest();
     let { index } = snapshot.meta;
     let image: StateImage | null = null;
@@ -93,10 +95,12 @@ export class RaftSnapshotSender {
       tries.problem = null;
       if (isCurrent()) done(index, true);
     } catch (error) {
+      // This tracker's own copy may be the damaged one.
       if (isDamage(error) || isMtError(error, 'INTEGRITY')) {
         if (image) this.#scrub();
         else this.#verify(snapshot);
       }
+
       if (!isCurrent()) return;
       const { message: problem } = toMtError(error);
       if (problem !== tries.problem) {

@@ -9,7 +9,6 @@ export const SCRUB_ROWS_AT_ONCE = 500;
 const PAUSE_MS = 100;
 const BETWEEN_PASSES_MS = 24 * 3_600_000;
 
-/** Verifies the state file in the background, after each start and then daily. */
 export class Scrubber {
   readonly #driver: Driver;
   readonly #log: Logger;

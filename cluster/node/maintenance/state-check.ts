@@ -28,7 +28,6 @@ export interface StateCheckOptions {
   readonly onDiverged: (error: StateDamageError) => void;
 }
 
-/** Compares the trackers' state hashes at the same log index, to detect a diverged replica. */
 export class StateCheck {
   readonly #options: StateCheckOptions;
   /** State hashes by index. They are copies, because slices of Node's buffer pool would retain about 80 MiB in all. */
@@ -92,9 +91,11 @@ export class StateCheck {
       ),
     );
     const isWhole = responses.every(([, hash]) => hash !== undefined);
+
     const counts = new Map<string, number>();
     for (const [, hash] of responses) if (hash) counts.set(hash, (counts.get(hash) ?? 0) + 1);
     if (counts.size < 2) return isWhole;
+
     const majority = [...counts].find(([, count]) => 2 * count > voters.length)?.[0];
     if (majority === undefined) {
       log.error(
@@ -103,6 +104,7 @@ export class StateCheck {
       );
       return isWhole;
     }
+
     const hash = Buffer.from(majority, 'hex');
     for (const [node, other] of responses) {
       if (!other || other === majority) continue;

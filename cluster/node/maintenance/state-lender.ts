@@ -8,7 +8,6 @@ import type { NodeId } from '../../raft/types.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import { headerOf, type StateImages } from './images.ts';
 
-/** Serves this tracker's state file, outside Raft, to a tracker that has lost its own. */
 export class StateLender {
   readonly #images: StateImages;
   /** The open transfers. `idle` cancels a transfer whose reader has stopped. */

@@ -22,7 +22,6 @@ const TRANSIENT: ReadonlySet<RefusalReason> = new Set([
   'behind',
 ]);
 
-/** Adds and removes trackers and transfers leadership, forwarding each action to the leader if needed. */
 export class Administrator {
   readonly #engine: RaftEngine;
   readonly #channels: Channels;

@@ -26,7 +26,6 @@ export interface FormationOptions {
   readonly onFounded: (clusterId: string, founders: readonly Founder[]) => void;
 }
 
-/** Bootstraps a new cluster once all trackers of the tracker file are up and have no data. */
 export class Formation {
   readonly #options: FormationOptions;
   readonly #timer: NodeJS.Timeout;

@@ -14,7 +14,6 @@ const JUMP_MS_MAX = 10_000;
 
 type Engine = Pick<RaftEngine, 'state' | 'watch' | 'isStalled'>;
 
-/** Extrapolates the replicated log's clock between commands with this tracker's monotonic clock. */
 export class LogClock {
   readonly #engine: Engine;
   readonly #medianClock: MedianClock;

@@ -8,7 +8,6 @@ const OFF_MS_MAX = 30_000;
 const AGREES_MS = 1_000;
 const POLL_MS = 10_000;
 
-/** The trackers' common wall time: the median of their clocks. */
 export class MedianClock {
   readonly #queryOthers: () => Promise<readonly OtherClock[]>;
   #aheadMs = 0;

@@ -10,7 +10,6 @@ import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 2_000;
 
-/** Raises the version of the log rules once every tracker supports a newer one. */
 export class Upgrade {
   readonly #engine: RaftEngine;
   readonly #channels: Channels;

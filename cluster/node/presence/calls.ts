@@ -28,7 +28,6 @@ interface Listener {
   readonly deliver: (call: PeerCall) => void;
 }
 
-/** Forwards connection reversal requests to daemons over their event streams. */
 export class CallForwarder {
   readonly #channels: Pick<Channels, 'all' | 'byNumber'>;
   readonly #listeners = new Map<string, Listener>();
@@ -92,7 +91,7 @@ export class CallForwarder {
     const all = Promise.allSettled(forwarded);
     if (!here) await Promise.any(forwarded).catch(() => {});
     await Promise.race([all, sleep(OTHERS_MS_MAX, null, { ref: false })]);
-    return deliveries.sort((one, other) => one.age_ms - other.age_ms)[0]?.seen ?? null;
+    return deliveries.sort((delivery, other) => delivery.age_ms - other.age_ms)[0]?.seen ?? null;
   }
 }
 

@@ -41,7 +41,6 @@ interface FileParams {
 /** Pieces by file, by session. */
 type Pieces = Map<string, Map<string, number>>;
 
-/** Tracks which daemons are online and their download progress, from heartbeats and outside the log. */
 export class Leases {
   /** The heartbeat pace assigned to daemons that support pacing. */
   pace = 1;

@@ -18,7 +18,6 @@ interface Known {
   passedOnAtMs: number;
 }
 
-/** The additional addresses that daemons report in heartbeats, by session. They are not logged. */
 export class ReachabilityCache {
   readonly #known = new Map<string, Known>();
   readonly #onChange: (session: string) => void;

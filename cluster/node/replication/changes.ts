@@ -4,7 +4,6 @@ import type { Index, Input, NodeId, Output, Ref, RefusalReason } from '../../raf
 
 export type TransferOutcome = 'done' | 'timeout' | 'aborted' | RefusalReason;
 
-/** Tracks Raft membership changes and leadership transfers until their outcome is known. */
 export class PendingChanges {
   readonly #pending = new Map<Ref, (refusal: RefusalReason | null) => void>();
   readonly #indexOf = new Map<Ref, Index>();

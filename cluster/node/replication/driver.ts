@@ -65,7 +65,6 @@ export interface ReceivedRaftSnapshot {
   readonly path: string;
 }
 
-/** Runs the pure Raft core: feeds it inputs, sends its messages, persists its writes and applies entries. */
 export class Driver {
   readonly #database: TrackerDatabase;
   readonly #host: DriverHost;
@@ -267,11 +266,14 @@ export class Driver {
       chore();
       return this.wake();
     }
+
     const collected = this.#host.collect();
     let inputs = this.#inputs;
     this.#inputs = [];
     if (collected.length > 0) inputs = inputs.concat(collected);
+
     const deadlineMs = performance.now() + APPLY_MS_MAX;
+    // Writing and applying produce further inputs, which are stepped in the same turn.
     do {
       const commit = this.#commit;
       inputs = inputs.length > 0 ? this.#carryOut(this.#raft.step(inputs)) : [];
@@ -280,6 +282,7 @@ export class Driver {
         inputs.push({ type: 'applied', upTo: this.appliedIndex });
       }
     } while (inputs.length > 0);
+
     if (this.appliedIndex < this.#commit) this.wake();
     if (this.#received.size > 0) this.#discardSnapshots();
     this.#host.onTurnEnd();

@@ -23,7 +23,6 @@ export interface LogEnds {
   of(voter: NodeId): Promise<Index | null>;
 }
 
-/** Serves reads without a leader, once a majority of voters reports no change after the applied index. */
 export class LeaderlessReads {
   readonly #reads: ReadBarriers;
   readonly #ends: LogEnds;

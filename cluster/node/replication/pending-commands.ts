@@ -41,7 +41,6 @@ interface Forwarded {
   readonly remoteRef: Ref;
 }
 
-/** Tracks proposed commands until their outcome or deadline, and queues them for resending. */
 export class PendingCommands {
   readonly #byRef = new Map<Ref, Own | Forwarded>();
   /** This tracker's own commands that are not sent yet, or must be sent again. */
@@ -78,6 +77,7 @@ export class PendingCommands {
         ),
       );
     }
+
     return new Promise((resolve, reject) => {
       const ref = this.nextRef();
       const deadlineMs = performance.now() + (timeoutMs || COMMAND_MS_DEFAULT);

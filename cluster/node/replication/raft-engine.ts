@@ -60,7 +60,6 @@ export interface RaftEngineOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Implements `Engine` with Raft. A follower forwards commands to the leader. */
 export class RaftEngine implements Engine, DriverHost {
   readonly driver: Driver;
   /** This incarnation of this tracker, as the consensus core knows it. */
@@ -252,12 +251,14 @@ export class RaftEngine implements Engine, DriverHost {
         this.#forward();
       }
     }
+
     const proposals = this.#reports.pass(arrived, this.isLeader, performance.now());
     if (proposals.length > 0) {
       const nowMs = this.#options.nowMs();
       for (const { data } of proposals) stampCommand(data, nowMs);
       inputs.push({ type: 'propose', proposals });
     }
+
     if (this.#reads.hasWaiting) {
       const ref = this.#commands.nextRef();
       this.#reads.take(ref);

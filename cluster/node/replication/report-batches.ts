@@ -46,7 +46,6 @@ interface Batch {
   contents: number;
 }
 
-/** Merges many folders' reports of newly held content into one log entry at the leader. */
 export class ReportBatches {
   readonly #state: () => State;
   readonly #join: (refs: readonly Ref[]) => Ref;

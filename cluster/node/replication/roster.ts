@@ -41,7 +41,9 @@ export function currentMembers(membership: Membership): RosterEntry[] {
 
 /** Formats trackers for a message: `tracker 2 (192.0.2.2:5353) or tracker 3 (192.0.2.3:5353)`. */
 export function formatTrackers(trackers: readonly (Address & { readonly number: number })[]): string {
-  return trackers.map((one) => `tracker ${one.number} (${formatAddress(one)})`).join(' or ') || 'another tracker';
+  return (
+    trackers.map((tracker) => `tracker ${tracker.number} (${formatAddress(tracker)})`).join(' or ') || 'another tracker'
+  );
 }
 
 /** Returns the number for the next new tracker. */

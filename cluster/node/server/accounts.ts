@@ -217,12 +217,14 @@ async function verifyPassword(
     invitationId: shown.invitation_id,
     visitor: shown.visitor,
   };
+
   const requireNotThrottled = (): void => {
     const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
     if (waitMs > 0) throw tooManyAttempts(waitMs);
   };
   // Refused before any work, and before the log: a flood of guesses must cost us little.
   requireNotThrottled();
+
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
   const lane = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
@@ -232,6 +234,7 @@ async function verifyPassword(
     requireNotThrottled();
     return { password_version: stored!.version, ...match };
   }
+
   // Log the failure, so that its count survives a failover. The state machine replies with the error.
   await proposeAs(engine, requester, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');

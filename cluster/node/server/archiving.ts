@@ -33,6 +33,7 @@ function archiving(type: Method): Handler<Method> {
       if (!group || !caller || !(seesPaths(caller, group) || isOperatorSession(state, caller))) return {};
       return payload.on ? reportArchiving(state, group, seesPaths(caller, group)) : reportReopening(state, group);
     };
+
     try {
       await proposeAs(context.engine, requester, type, payload, { timeoutMs });
     } catch (error) {
@@ -46,7 +47,6 @@ function archiving(type: Method): Handler<Method> {
   };
 }
 
-/** The RPC handlers that archive and reopen a group. */
 export const archivingHandlers = {
   archive_group: archiving('archive_group'),
   operator_archive_group: archiving('operator_archive_group'),

@@ -79,7 +79,6 @@ export interface DaemonServerOptions {
   readonly isStale: () => boolean;
 }
 
-/** Accepts daemons' connections at a tracker, and serves the tracker API on each. */
 export class DaemonServer {
   readonly #options: DaemonServerOptions;
   #isClosed = false;
@@ -102,11 +101,13 @@ export class DaemonServer {
   accept(socket: TLSSocket, fingerprint: string, known: () => void, visitor?: string): void {
     // Its handshake was under way when the tracker began to stop.
     if (this.#isClosed || this.#options.isStale()) return void socket.destroy();
+
     const remote = addressGroup(visitor ?? socket.remoteAddress ?? 'unknown');
     const seen = visitor
       ? SEEN_IN_TUNNEL
       : { host: plainHost(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
     const trackerHost = plainHost(socket.localAddress ?? '');
+
     const { hello } = this.#options;
     socket.on('handlerError', this.#options.onInternalError);
     const connection: DaemonConnection = new RpcConnection(socket, {
@@ -124,6 +125,7 @@ export class DaemonServer {
       helloSchema: daemonHelloSchema,
       fairCalls: this.#fairCalls,
     });
+
     this.#connections.add(connection);
     connection.ready.then(known, () => {});
     connection.closed.then(() => this.#connections.delete(connection));

@@ -8,7 +8,6 @@ export interface Deliverable {
   deliver(): void;
 }
 
-/** Flushes the streams that have a pending event, for a bounded time in each turn of the event loop. */
 export class Deliveries {
   readonly #due = new Set<Deliverable>();
   #isScheduled = false;

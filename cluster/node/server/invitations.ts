@@ -25,12 +25,17 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
+
+  // A login code has the form of an invitation, so it arrives here too.
   const loginCode = loginCodeIn(context, params);
   if (loginCode) return logInByCode(context, caller, loginCode, params, timeoutMs);
+
   const invitation = find(context.state(), params);
   const user = context.state().users.get(user_id);
+  // Somebody who has joined already gains nothing, so the invitation may be used up.
   if (user === undefined || !hasJoinedAll(invitation, user))
     requireUsableInvitation(context.state(), invitation, context.medianClock.nowMs());
+
   const login = { user_id, session: randomToken(), address, remote: caller.remote, ...browser };
   const ofInvitation = { invitation_id, secret_hash: hashOf(params) };
   if (hasStoredReply(context.state(), params)) {
@@ -38,6 +43,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
     const payload = { ...ofInvitation, ...login, password: null, password_version: 0 };
     return proposeAs(context.engine, requester, 'join', payload, { timeoutMs });
   }
+
   if (user === undefined) {
     context.budgets.accounts.take(caller.remote, Date.now());
     const similar = similarUser(context.state(), user_id);
@@ -50,6 +56,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
     if (joined !== null) return joined;
     // Another request has created the account meanwhile, so this one is a login, and a wrong password counts.
   }
+
   const shown = { invitation_id, ...visitor };
   const verifying = verifyLogin(context, caller, requester, user_id, params.password, timeoutMs, shown);
   const verified = await verifying.catch(explain(user_id));

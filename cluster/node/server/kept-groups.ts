@@ -28,7 +28,6 @@ const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
   'keeping_ended',
 ]);
 
-/** Notifies daemons with receive-only folders of changed files, at most four times a second. */
 export class KeeperNotifier {
   readonly #state: () => State;
   readonly #listeners = new Map<string, Listener>();

@@ -62,6 +62,7 @@ export function buildBatchResponse(context: ServerContext, caller: Caller, { gra
     granted.push(item.manifest_hash);
     sources.add(index, located.peers);
   }
+
   const nowMs = context.medianClock.nowMs();
   const ticket = {
     ...grantee,
@@ -69,6 +70,7 @@ export function buildBatchResponse(context: ServerContext, caller: Caller, { gra
     not_before: nowMs - CLOCK_SKEW_MS,
     expires_at: nowMs + TICKET_TTL_MS,
   };
+
   const rows = [...sources.rows.values()];
   const peers = withReach(
     context,

@@ -44,7 +44,6 @@ interface Match {
   readonly rehash?: PasswordHash;
 }
 
-/** Hashes and verifies passwords with scrypt, in a queue that is fair between addresses. */
 export class Passwords {
   readonly #queue = new FairQueue({ total: AT_ONCE, each: AT_ONCE, waitingMax: WAITING_MAX }, tooManyLogins);
   readonly #state: () => State;

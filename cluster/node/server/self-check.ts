@@ -70,7 +70,6 @@ async function dialCaller(
   }
 }
 
-/** The RPC handlers behind `mt doctor`'s checks of clocks and port reachability. */
 export const selfCheckHandlers: HandlerTable<'read_clocks' | 'dial_back'> = {
   read_clocks: readClocks,
   dial_back: dialBack,
@@ -116,6 +115,7 @@ function dial({ host, port }: Address, fingerprint: string): Promise<Verdict> {
       socket.destroy();
       resolve(verdict);
     };
+
     let isConnected = false;
     socket.once('connect', () => {
       isConnected = true;

@@ -173,7 +173,6 @@ const watchCalls: Handler<'watch_calls'> = (context, caller, _params, call) =>
     stop: context.calls.listen(caller, (peerCall) => call.emit(peerCall) || end(tooSlow())),
   }));
 
-/** The RPC handlers for uploads through a gateway, and for the gateway that holds them afterwards. */
 export const spoolHandlers = {
   upload,
   link_upload: linkUpload,

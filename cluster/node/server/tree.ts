@@ -41,6 +41,7 @@ const commit: Handler<'commit'> = async (
       'The folder compares itself with the group again.',
     );
   }
+
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
   const steps = context.state().version < RULES_SINCE.stepPublisher ? stepsBeforeRules5(params.steps) : params.steps;
   // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
@@ -52,10 +53,12 @@ const commit: Handler<'commit'> = async (
     steps,
     evict: withoutDamaged(context, caller, params),
   });
+
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
   const requester = { request, session, fingerprint: caller.fingerprint };
   const result = await proposeAs(context.engine, requester, 'commit', payload, { timeoutMs, ...attached });
+
   if (result.outcome === 'applied' && !context.leases.areSharesWhole) {
     for (const { path } of puts) context.leases.noteWhole(session, params.group_id, fileNameOfPath(path));
   }
@@ -132,7 +135,6 @@ type TreeMethod =
   | 'list_devices'
   | 'watch_tree';
 
-/** The RPC handlers for a synced folder's commits and reads. */
 export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
   locate_holders: locate,

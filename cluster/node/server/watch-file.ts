@@ -120,11 +120,13 @@ class FileStream implements FileWatcher {
       throw new MtError('NOT_MEMBER', `You are no longer a member of "${this.group_id}"`);
     }
     requireNotRetired(state.groups.get(this.group_id)!, requireSession(state, this.#actor).daemon);
+
     // Too many changes would not fit a frame, so the list is sent from scratch. The same applies to an earlier version,
     // which has few peers.
     if (this.#changed.size > PEERS_REPORTED_MAX || (!this.#isNewest && this.#changed.size > 0)) {
       return this.#sendAll();
     }
+
     const up: PeerInfo[] = [];
     const down: string[] = [];
     for (const [fingerprint, user_id] of this.#changed) {
@@ -139,6 +141,7 @@ class FileStream implements FileWatcher {
       }
     }
     this.#changed = new Map();
+
     if (up.length === 0 && down.length === 0) return;
     this.#emit({ index, reset: false, up: withReach(this.#context, this.#caller, up), down, removed: false });
   }

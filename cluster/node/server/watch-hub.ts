@@ -145,7 +145,8 @@ export class WatchHub {
       }
       case 'session_ended': {
         const watchers = new Set(this.#byUser.of(event.user_id));
-        for (const { id } of this.#groupsOf(event.user_id)) for (const one of this.#sessionsIn(id)) watchers.add(one);
+        for (const { id } of this.#groupsOf(event.user_id))
+          for (const watcher of this.#sessionsIn(id)) watchers.add(watcher);
         return this.#notify(watchers, (watcher) => watcher.onSessionEnded(event));
       }
       default:

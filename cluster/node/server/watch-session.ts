@@ -232,6 +232,7 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
       capacity -= taken.reduce((sum, { file_name }) => sum + rowsOfName(file_name), 0);
       return [taken, rows.slice(taken.length)];
     };
+
     const part = { ...rest };
     [part.epochs, rest.epochs] = take(rest.epochs);
     [part.revoked, rest.revoked] = take(rest.revoked);
@@ -247,6 +248,7 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
       rest.changed_files = left;
     }
     rest.trackers = null;
+
     const { epochs, revoked, removed_files, left_groups, changed_files = [], purged_groups = [] } = rest;
     isMore = [epochs, revoked, removed_files, left_groups, changed_files, purged_groups].some(
       ({ length }) => length > 0,

@@ -102,6 +102,7 @@ export class Channel {
         socket.destroy();
         return;
       }
+
       const connection: ChannelConnection = new RpcConnection(socket, {
         calls: channelApi,
         hello: ownHello(),
@@ -113,12 +114,14 @@ export class Channel {
         },
       });
       this.#connection = connection;
+
       const hello = await connection.ready;
       this.#check(hello, ownHello());
       this.#hello = hello;
       this.#failures = 0;
       this.#lastProblem = '';
       this.#options.onUp(this);
+
       await connection.closed;
       this.#hello = null;
       this.#connection = null;
@@ -129,6 +132,7 @@ export class Channel {
       this.#connection = null;
       this.#note(error);
     }
+
     if (this.#closed) return;
     const pauseMs = backoffMs({ minMs: DIAL_BACKOFF_MS_MIN, maxMs: DIAL_BACKOFF_MS_MAX }, this.#failures++);
     this.#timer = setTimeout(() => void this.#dial(), pauseMs * (0.5 + Math.random()));

@@ -58,7 +58,6 @@ export interface ChannelsHost {
 
 type Accepted = RpcConnection<Record<never, never>, ChannelApi, typeof trackerHelloSchema>;
 
-/** The transport between trackers: it owns their connections, and routes Raft messages by node id. */
 export class Channels {
   readonly busySignals: BusySignals;
   readonly #host: ChannelsHost;

@@ -69,6 +69,7 @@ export async function listen(
   const sockets = new Set<Socket>();
   const admission = new Admission(limits);
   const tls = createServer(serverOptionsOf(identity));
+
   const server = createTcpServer({ noDelay: true }, async (socket) => {
     const name = nameOf(socket);
     if (!admission.enter(name, socket.remoteAddress ?? '', () => socket.destroy())) {
@@ -80,6 +81,7 @@ export async function listen(
       sockets.delete(socket);
       admission.leave(name);
     });
+
     if (await isForRelay(socket)) {
       if (!onRelayed) return void socket.destroy();
       // The relay has limits of its own, so its connections displace no daemon.
@@ -88,6 +90,7 @@ export async function listen(
     } else if (await isStillWanted(socket)) tls.emit('connection', socket);
     else socket.destroy();
   });
+
   tls.on('secureConnection', (socket: TLSSocket) => {
     socket.on('error', () => {});
     const leaf = socket.getPeerX509Certificate();
@@ -98,6 +101,7 @@ export async function listen(
     onPeer(socket, role, () => admission.markAuthenticated(name));
   });
   tls.on('tlsClientError', (_error, socket) => socket.destroy());
+
   server.listen({ host: address.host, port: address.port, backlog: BACKLOG });
   try {
     await once(server, 'listening');
@@ -199,8 +203,10 @@ export async function dial(
     key: identity.keyPem,
     cert: identity.certPem,
     minVersion: 'TLSv1.3',
+    // The certificate is checked below, against the cluster key.
     rejectUnauthorized: false,
   });
+
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(HANDSHAKE_MS_MAX) });
     const leaf = socket.getPeerX509Certificate();
@@ -211,6 +217,7 @@ export async function dial(
         `Another program answers at ${formatAddress(address)}: it does not have the key of ${number === null ? 'these trackers' : `tracker ${number}`}`,
       );
     }
+
     socket.on('error', () => {});
     socket.setNoDelay(true);
     return socket;

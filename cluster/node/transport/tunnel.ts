@@ -35,6 +35,7 @@ export async function listenToTunnel(options: TunnelOptions): Promise<TunnelList
   const sockets = new Set<Socket>();
   const admission = new Admission(limits);
   let acceptedCount = 0;
+
   const server = createServer(async (raw) => {
     const name = String(acceptedCount++);
     sockets.add(raw.on('error', () => {}));
@@ -42,12 +43,14 @@ export async function listenToTunnel(options: TunnelOptions): Promise<TunnelList
       sockets.delete(raw);
       admission.leave(name);
     });
+
     const visitor = await visitorOf(raw);
     if (visitor === null || !admission.enter(name, visitor, () => raw.destroy())) return void raw.destroy();
     if (onRelayed && (await isForRelay(raw))) {
       admission.leave(name);
       return onRelayed(raw, visitor);
     }
+
     if (raw.destroyed) return;
     acceptTls(raw, serverOptionsOf(identity), (socket) => {
       const leaf = socket.on('error', () => {}).getPeerX509Certificate();
@@ -56,6 +59,7 @@ export async function listenToTunnel(options: TunnelOptions): Promise<TunnelList
       else socket.destroy();
     });
   });
+
   await listenForTunnel(server, directory);
   return { close: () => closeServer(server, sockets) };
 }

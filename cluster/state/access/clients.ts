@@ -87,6 +87,7 @@ function evictClients(state: State, wanted: number, weightOf: (client: Client) =
     held.weight += weight;
     held.clients.push(client);
   }
+
   let freed = 0;
   const end = (client: Client): void => {
     freed += weightOf(client);
@@ -97,6 +98,7 @@ function evictClients(state: State, wanted: number, weightOf: (client: Client) =
     end(client);
   }
   if (freed > 0) return;
+
   let most = { weight: 0, clients: [] as Client[] };
   for (const held of byUser.values()) if (held.weight > most.weight) most = held;
   // Evict at most half, so that a user with slightly more than the others does not lose everything.

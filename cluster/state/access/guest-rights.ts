@@ -68,7 +68,7 @@ export function isLastFullMember(group: Group, user: User): boolean {
 /** Returns the guests who would remain in the group with nobody else, if this member left. */
 export function strandedGuests(group: Group, user: User): string[] {
   return isLastFullMember(group, user)
-    ? group.members.items().flatMap((one) => (one.user === user ? [] : one.user.id))
+    ? group.members.items().flatMap((member) => (member.user === user ? [] : member.user.id))
     : [];
 }
 

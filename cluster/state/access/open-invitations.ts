@@ -11,7 +11,9 @@ export function invitationsInto(state: State, group: Group): Invitation[] {
   const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
   const operators = state.operators.all().sort((a, b) => compareText(a.user.id, b.user.id));
   const makers = new Set([...managers, ...operators].map(({ user }) => user));
-  return [...makers].flatMap((user) => [...user.invitations.values()].filter((one) => one.groups.includes(group)));
+  return [...makers].flatMap((user) =>
+    [...user.invitations.values()].filter((invitation) => invitation.groups.includes(group)),
+  );
 }
 
 /** Reports whether an invitation is used up or has expired. */

@@ -4,7 +4,6 @@ import type { FileCommand } from '../../../codec/causes/cause.ts';
 import { suggestionOf } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, MtError, type Reason } from '../../../codec/errors.ts';
 
-/** Builds an error whose suggested command quotes a file name for a POSIX shell. */
 export function fileRefusal(code: ErrorCode, reason: Reason): MtError {
   return new MtError(code, reason, suggestionOf(reason, posixCommand));
 }

@@ -51,7 +51,6 @@ export type AuditKey = readonly [at: number, logIndex: number, position: number]
 /** An indexed column by which the audit trail can be filtered. */
 export type AuditColumn = 'actor' | 'user' | 'group_id';
 
-/** The table of the audit trail. Only age removes a row. */
 export class Audit {
   readonly table: Table<typeof AUDIT>;
   readonly #storage: Storage;

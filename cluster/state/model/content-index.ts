@@ -38,7 +38,6 @@ export function rankOf({ id, retired }: Pick<IndexedVersion, 'id' | 'retired'>):
   return retired === 0 ? id : RETIRED_RANK + retired;
 }
 
-/** Finds file versions by content hash. New keys go to a small level first, to limit random disk writes. */
 export class ContentIndex {
   readonly #storage: Storage;
   /** The number of keys in level 0, counted lazily. */

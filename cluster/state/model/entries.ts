@@ -14,7 +14,7 @@ import type { Daemon, Group } from './records.ts';
 import type { State } from './state.ts';
 import type { TallyKind } from './tallies.ts';
 
-/** The address of a path's rows. */
+/** The address of a path's rows: its parent directory, and its name in there. */
 export interface Place {
   readonly dir: Directory;
   readonly leaf: string;

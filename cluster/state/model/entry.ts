@@ -234,6 +234,7 @@ export function rowOf(entry: Entry): RowOf<typeof ENTRIES> {
     hash: content.manifestHash,
     sha1: content.sha1,
     target,
+    // A symlink's number of `..`. A file reuses the column: above 0 for `fallbackTo`, below 0 for `writer`.
     climb: target === '' ? entry.fallbackTo - entry.writer : target.split('/').filter((name) => name === '..').length,
     past: entry.past,
     manifest: entry.manifest,
@@ -252,6 +253,7 @@ export function entryOfRow(state: State, row: EntryRow): Entry {
   entry.target = row.target;
   entry.past = row.past;
   if (entry.kind !== 'file') return entry;
+
   const { size, sha1, piece_size: pieceSize, piece_count: pieceCount, hash: manifestHash } = row;
   entry.content = { size, sha1, pieceSize, pieceCount, manifestHash };
   entry.version = row.version;

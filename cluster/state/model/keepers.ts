@@ -32,7 +32,6 @@ export class Keeper extends StateRecord implements KeeperKey {
   }
 }
 
-/** The index of which daemons keep copies of which groups. */
 export class Keepers {
   readonly #keepers = new SortedList<Keeper, KeeperKey>(byGroupAndDaemon);
   readonly #groups = new Map<Daemon, Set<Group>>();

@@ -29,7 +29,6 @@ export type ManifestSource = (hash: string) => Uint8Array | null;
 /** The manifest source of a command that has none attached. */
 export const noManifests: ManifestSource = () => null;
 
-/** The table of manifests, one for each content of a group. No command's outcome depends on it. */
 export class Manifests {
   readonly table: Table<typeof MANIFESTS>;
   /** The manifests of the current command. */

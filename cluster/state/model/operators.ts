@@ -47,7 +47,6 @@ export class SuspendedAccount extends StateRecord {
   }
 }
 
-/** The records of operator roles and of suspended accounts. */
 export class Operators {
   readonly #records: RecordStorage;
   readonly #roles = new Map<User, Operator>();

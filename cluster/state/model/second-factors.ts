@@ -69,7 +69,6 @@ export class LoginCode extends StateRecord {
   }
 }
 
-/** The records of all users' authenticator apps and login codes. */
 export class SecondFactors {
   readonly #records: RecordStorage;
   readonly #apps = new Map<User, Authenticator>();
@@ -124,7 +123,7 @@ export class SecondFactors {
 
   removeCode(code: LoginCode): void {
     const { id, user } = code.terms;
-    const own = this.codesOf(user).filter((one) => one !== code);
+    const own = this.codesOf(user).filter((other) => other !== code);
     this.#records.delete(code);
     this.#codes.delete(id);
     if (own.length > 0) this.#codesByUser.set(user, own);

@@ -95,7 +95,6 @@ export class SharerSet {
 
 export const NO_SHARERS = new SharerSet(0, [], []);
 
-/** Interns the sets of daemons that have a version, so that each distinct set is stored once. */
 export class SharerSets {
   readonly table: Table<typeof SETS>;
   readonly #state: State;

@@ -48,7 +48,6 @@ export type Span = Stored<typeof SPANS>;
 /** The columns of a `Span`, without its rowid and checksums. */
 export type SpanFields = RowOf<typeof SPANS>;
 
-/** The table of entries' past states. With the current entries, it gives a tree at any retained revision. */
 export class Spans {
   readonly table: Table<typeof SPANS>;
   readonly #state: State;

@@ -43,7 +43,6 @@ export function talliedSize(tallies: readonly Tally[]): number {
   return Math.min(size, Number.MAX_SAFE_INTEGER);
 }
 
-/** The table of each directory's recursive totals, by kind, owner and set of sharers. */
 export class Tallies {
   readonly table: Table<typeof TALLIES>;
   /** Changes of the directories' own entries that are not written yet. */

@@ -56,6 +56,7 @@ export function limitTombstones(state: State, tree: Tree): void {
   const { counts, number } = tree.group;
   const allowed = () =>
     state.totals.tombstones > TOMBSTONES_MAX ? TOMBSTONES_PER_GROUP_MIN : TOMBSTONES_PER_GROUP_MAX;
+
   while (counts.tombstones > allowed()) {
     let known = oldestTombstones.get(tree);
     if (known?.index !== state.index || (known.tombstones[0]?.revision ?? state.index) === state.index) {
@@ -73,6 +74,7 @@ export function limitTombstones(state: State, tree: Tree): void {
       known = { index: state.index, tombstones: tombstones.sort((a, b) => compareText(b.path, a.path)) };
       oldestTombstones.set(tree, known);
     }
+
     const oldest = known.tombstones.pop()!;
     if (oldest.isDeleted) continue;
     state.entries.delete(oldest);

@@ -125,7 +125,9 @@ export class SnapshotImport {
     this.#sha256 = sha256;
     this.#found = new RecordResolver(state);
     const released = RECORD_LOADERS.filter(({ table }) => table < TABLE.daemon);
-    this.#loaders = new Map([...released, ...this.#fileLoaders()].map((one) => [one.table, one]));
+    this.#loaders = new Map(
+      [...released, ...this.#fileLoaders()].map((tableLoader) => [tableLoader.table, tableLoader]),
+    );
   }
 
   /** Imports the next chunk. @throws UnknownCommandError if a newer program wrote the snapshot. */

@@ -22,7 +22,6 @@ export interface EntryActivity {
   readonly subject: PathState | null;
 }
 
-/** Reads a group's history backwards as changes to entries, pairing the two events of each rename. */
 export class ActivityReader {
   readonly #state: State;
   readonly #group: Group;

@@ -54,6 +54,7 @@ export function browse(
   const selector = new PageSelector<Place>(query);
   let total = 0;
   let resume: string | null = null;
+
   if (query.scope === 'entry') {
     const entry = state.entries.at(group, query.text);
     total = Number(entry !== undefined);
@@ -82,6 +83,7 @@ export function browse(
     }
     resume = range.resume;
   }
+
   const { items, hasMore } = selector.page();
   const entries = items.flatMap((place) => state.entries.live(place) ?? []);
   return {
@@ -141,12 +143,14 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
   const range =
     'FROM entries INDEXED BY entries_feed WHERE retired = 0 AND tree = ? AND (revision, dir, name) >= (?, ?, ?)';
   const sorted = 'ORDER BY revision, dir, name';
+
   // The cursor names this row, so it is no tombstone, whose name may have been purged.
   const [end] = storage.query(
     `SELECT revision, dir, name ${range} AND kind <> ${REMOVED} ${sorted} LIMIT 1 OFFSET ${SEARCHED_PER_CALL}`,
     number,
     ...first,
   );
+
   const patterns = searchTermsOf(text).map((word) => `%${word.replace(/[%_\\]/g, '\\$&')}%`);
   // LIKE ignores the case of ASCII letters only, so every other name is a candidate.
   const mayMatch = [...patterns.map(() => "name LIKE ? ESCAPE '\\'"), 'octet_length(name) > length(name)'].join(' OR ');
@@ -156,6 +160,7 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
   const parameters = [number, ...first, ...last, ...patterns, RANKED_PER_CALL + 1];
   const columns = selectColumns(state, [...RANKED, 'dir', 'revision'], rows, ...parameters);
   const [names, areDirectories, values, dirs, revisions] = columns as [string[], number[], Value[], number[], number[]];
+
   const byPosition = (i: number, j: number): number =>
     revisions[i]! - revisions[j]! || dirs[i]! - dirs[j]! || compareStored(names[i]!, names[j]!);
   const beyond = names.length > RANKED_PER_CALL ? takeLast(columns, byPosition) : undefined;

@@ -125,7 +125,7 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
  */
 function stateOf({ folders }: Daemon, group: Group): FolderState | null {
   const [folder] = folders
-    .filter((one) => one.group === group && isReceivingMode(one.mode))
+    .filter((candidate) => candidate.group === group && isReceivingMode(candidate.mode))
     .sort((a, b) => b.seenAt - a.seenAt || compareText(a.id, b.id));
   if (folder === undefined) return null;
   if (folder.state !== null && folder.state !== 'up_to_date') return folder.state;
@@ -214,7 +214,7 @@ export function lastCopiesOf(
   const isLast = fingerprint === null && endsGroup;
   const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
-    .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
+    .filter((daemon) => (fingerprint === null ? !stays(daemon) : daemon.fingerprint === fingerprint));
   return soleCopiesOn(
     state,
     group,
@@ -235,7 +235,7 @@ export function soleCopiesOn(
   damagedIn: DamagedIn = () => [],
 ): SoleCopies {
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
-  const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
+  const absent = keepers.filter((keeper) => !own.includes(keeper) && isFolderMissing(keeper, group));
   return soleCopiesIn(state, group, { own, leaver, absent }, servablePiecesOf, damagedIn);
 }
 

@@ -62,6 +62,7 @@ function hasUntrustedAuthenticator(state: State, user: User): boolean {
 export function listPeople(state: State, actor: Actor, { part, ...params }: OfPart, nowMs: number) {
   const matches = idMatcherOf(part);
   requireOperator(state, actor);
+
   const nameOf = ({ id }: User) => state.displayNames.get({ kind: 'user', id });
   const users = usersFrom(state, params.after ?? '').filter(
     (user) => !user.isStore && user.id !== params.after && matches(user.id, nameOf(user)),
@@ -72,6 +73,7 @@ export function listPeople(state: State, actor: Actor, { part, ...params }: OfPa
     ({ id }) => id,
     ({ groups }) => 1 + groups.size / GROUPS_PER_ROW,
   );
+
   const people = page.map(
     (user): Person => ({
       user_id: user.id,
@@ -179,7 +181,7 @@ function withoutForeignPath(state: State, session: Session, row: TrackedComputer
 /** Returns the users by name, starting at `id`. */
 function usersFrom({ users }: State, id: string): User[] {
   const ids = [...users.keys()].filter((other) => other >= id).sort();
-  return ids.map((one) => users.get(one)!);
+  return ids.map((userId) => users.get(userId)!);
 }
 
 /** Takes one page from `items`. `next` is null unless a further item exists. */

@@ -59,6 +59,7 @@ export function listContents(
     if (page.isFull) break;
     if (file.completeCount > 0) page.add(file, file.name);
   }
+
   return {
     contents: page.rows.map((file) => {
       const holders = holdersOf(file, servablePiecesOf);
@@ -245,19 +246,22 @@ export function soleCopiesIn(
     const { own, absent } = holders;
     const isOtherCopy = ({ daemon, complete }: Sharer): boolean =>
       complete && !own.includes(daemon) && !absent.includes(daemon) && !isGuestComputer(daemon);
-    const hasCopy = own.some((one) => sharers.get(one)?.complete) || isRetiredHolder(sharers, holders.leaver);
+    const hasCopy = own.some((daemon) => sharers.get(daemon)?.complete) || isRetiredHolder(sharers, holders.leaver);
     return hasCopy && !sharers.values().some(isOtherCopy);
   };
   const talliesIn = (directory: Directory) =>
     fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
+
   const top = state.directories.rootOf(group);
   const damaged = [...new Set(damagedIn(group.id))]
     .sort(compareText)
     .flatMap((name) => state.entries.file(group, name) ?? []);
+  // The files for which missing pieces reverse what the tallies say.
   const exceptions = damaged.filter(
     (file) => isAlone(state, file, holders, servablePiecesOf) !== isOnlyCopy(file.sharers),
   );
   const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
+
   const source: Walk<Directory, File> = {
     separator: '\u2215',
     items: (directory, _prefix, from) => {
@@ -275,6 +279,7 @@ export function soleCopiesIn(
     },
     keyOf: ({ name }) => name,
   };
+
   return {
     groupId: group.id,
     count: exceptions.reduce((sum, { sharers }) => sum + (isOnlyCopy(sharers) ? -1 : 1), counted),
@@ -283,6 +288,7 @@ export function soleCopiesIn(
         counted === 0 ? [] : walk(source, top, '', from),
         exceptions.filter(({ name }) => name >= from),
       ];
+      // An exception that the walk finds too is no sole copy after all. One that it does not find is.
       for (const [file, exception] of mergeByKey(sequences, ({ name }) => name))
         if (exception === undefined) yield file!;
     },

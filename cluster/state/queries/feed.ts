@@ -163,6 +163,7 @@ function* expand(state: State, move: Move, start: Start): Generator<Item> {
   const { floor, hiddenUntil } = start;
   const moved = state.directories.get(move.dir);
   const resumed = start.phase !== 'rows' && start.revision === revision && start.dirs[0] === move.dir ? start : null;
+
   if (resumed?.phase !== 'new paths') {
     const at: Position = { floor, revision, phase: 'old paths', dirs: [moved.id], name: '' };
     const childName = (child: Directory, parent: Directory): string | null => {
@@ -182,6 +183,8 @@ function* expand(state: State, move: Move, start: Start): Generator<Item> {
       resumed,
     );
   }
+
+  // If the directory has moved again, its last move lists the new paths.
   if (moved.lastMove !== revision) return;
   const at: Position = { floor, revision, phase: 'new paths', dirs: [moved.id], name: '' };
   const childName = ({ row }: Directory, parent: Directory): string | null =>
@@ -228,6 +231,7 @@ function* subtree(
     for (const [entry] of mergeByKey(stages, ({ leaf }) => leaf))
       yield [{ ...at, name: entry!.leaf }, expansion.changeOf(entry!, prefix)];
   }
+
   const nextChild = (from: number): number => state.storage.number(NEXT_CHILD, dir.id, from, dir.id, from);
   for (let id = nextChild(resumedChild ?? 0); id > 0; id = nextChild(id + 1)) {
     const child = state.directories.get(id);

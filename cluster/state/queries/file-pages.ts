@@ -9,7 +9,6 @@ export function isVisible({ hidden }: { readonly hidden: boolean }, { isLegacy }
   return !(hidden && isLegacy);
 }
 
-/** Collects one page of a file listing. Long names count as several rows, so that the page fits its frame. */
 export class FilePage<T extends { readonly hidden: boolean }> {
   readonly rows: T[] = [];
   readonly #reader: Reader;

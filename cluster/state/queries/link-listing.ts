@@ -36,6 +36,7 @@ export function listLinks(
   const all = state.gateway
     .linksIn(group.id, params.from ?? undefined)
     .filter(({ terms }) => !isPastDate(terms, nowMs));
+
   const links: LinkRow[] = [];
   let readCount = 0;
   for (const link of all) {
@@ -49,6 +50,7 @@ export function listLinks(
     links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
     readCount += checked?.readCount ?? 0;
   }
+
   return {
     links,
     next: all[links.length]?.terms.id ?? null,

@@ -67,6 +67,7 @@ export function noSuchLink(): MtError {
 export function linkViewOf(state: State, link: Link): LinkView {
   const { id, maker, group, path, mode, revision, expiresAt, filesMax, bytesMax } = link.terms;
   requireTarget(state, link, revisionFor(link, null));
+
   const { tree } = group;
   const { isPartial, purged } = lossesOf(state, link);
   const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
@@ -164,7 +165,7 @@ export function linkContent(state: State, link: LinkScope, fileName: string, has
   requireShown(state, link, path, null);
   const records = recordsAt(state, wholeTree(state, group), path, since(revision));
   const shown = mode === 'fixed' ? [stateAt(records, revision)] : [records.now, ...records.spans];
-  const held = shown.find((one) => one?.kind === 'file' && one.content === toHex(hash));
+  const held = shown.find((candidate) => candidate?.kind === 'file' && candidate.content === toHex(hash));
   if (!held) throw outside();
   // After thinning, the span holds an older version than the one that was shared.
   const isThinned = mode === 'fixed' && (spanAt(records, revision)?.exactUntil ?? Infinity) <= revision;

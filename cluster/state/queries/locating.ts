@@ -80,12 +80,15 @@ export function resolveVersion(
 ): File {
   const group = requireGroup(state, group_id);
   requireMember(group, daemon);
+
+  // Several versions may have this content. The one with the most complete copies is chosen.
   if (manifest_hash !== undefined) {
     const all = versionsWithContent(state, group, file_name, toHex(manifest_hash)).filter((file) =>
       mayFetchVersion(state, file, daemon),
     );
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
   }
+
   const { earlier, removed } = versionsOf(state, group, file_name);
   const listed = state.entries.file(group, file_name);
   if (listed === undefined) {
@@ -95,10 +98,12 @@ export function resolveVersion(
   }
   const last = removed.at(-1);
   if (listed === undefined && last !== undefined && mayFetchVersion(state, last, daemon)) throw wasRemoved(last);
+
   const newest = listed ?? requireFile(state, group, file_name);
   if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
   const named = earlier.find((file) => file.version === version);
   if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;
+
   throw fileRefusal(
     'NO_SUCH_FILE',
     withCause(

@@ -126,13 +126,15 @@ export function planComputerRetirement(
     .of(user.id)
     .filter(({ terms }) => terms.fingerprint === fingerprint || (daemon && terms.computer === fingerprint));
   if (daemon === undefined && apps.length === 0) throw noSuchComputer(null);
+
   const name = makeNamer(viewer);
   const all = daemon ? groupsOf(user).map((group) => name(group, soleCopiesOn(state, group, { own: [daemon] }))) : [];
   const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
   const { revoked_invitations = [] } = invitationEffects(state, user, [...state.invitations.values()], viewer);
   const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
-  const browsers = computersOf(user).filter((one) => one !== daemon && one.session?.gateway);
+  const browsers = computersOf(user).filter((other) => other !== daemon && other.session?.gateway);
   const unnamed = sum(all.map((copies) => copies.unnamed ?? 0));
+
   return {
     only_copies: all.flatMap(({ only_copies }) => only_copies),
     ...(unnamed > 0 && { unnamed }),
@@ -179,8 +181,11 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
       links: linksOf(state, user, [group]).length,
     };
   });
+
   const ending = new Set(groups.filter(({ ends }) => ends).map(({ group_id }) => group_id));
-  const invitations = [...state.invitations.values()].filter((one) => !one.groups.some(({ id }) => ending.has(id)));
+  const invitations = [...state.invitations.values()].filter(
+    (invitation) => !invitation.groups.some(({ id }) => ending.has(id)),
+  );
   return {
     groups,
     ...invitationEffects(state, user, invitations, viewer),
@@ -199,14 +204,14 @@ export function invitationEffects(
 ): InvitationEffects {
   const isForOwnGroup = ({ groups }: Invitation): boolean => groups.some((group) => user.groups.has(group));
   const usable = all
-    .filter((one) => one.maker !== user && !isInvitationExhausted(one, state.elapsed, nowMs))
+    .filter((invitation) => invitation.maker !== user && !isInvitationExhausted(invitation, state.elapsed, nowMs))
     .sort((a, b) => Number(isForOwnGroup(b)) - Number(isForOwnGroup(a)) || compareText(a.id, b.id));
   const revoked = usable.filter(({ redemptions }) => redemptions.has(user.id));
   const open = usable.filter(({ redemptions }) => !redemptions.has(user.id));
   const listed = open.slice(0, INVITATIONS_LISTED_MAX);
   return {
     ...(revoked.length > 0 && { revoked_invitations: revoked.slice(0, LISTED_MAX).map(({ id }) => id) }),
-    ...(listed.length > 0 && { open_invitations: listed.map((one) => invitationRowOf(state, one)) }),
+    ...(listed.length > 0 && { open_invitations: listed.map((invitation) => invitationRowOf(state, invitation)) }),
     ...(open.length > listed.length && { unlisted_invitations: open.length - listed.length }),
   };
 }
@@ -287,7 +292,10 @@ export function isOnServer({ store }: State, { user, fingerprint, session }: Dae
 
 function hasServer(state: State, daemons: readonly Daemon[], { isServer }: Viewer): boolean {
   return daemons.some(
-    (one) => one.session !== null && isOnServer(state, one, isServer) && one.folders.some(({ mode }) => mode !== 'off'),
+    (daemon) =>
+      daemon.session !== null &&
+      isOnServer(state, daemon, isServer) &&
+      daemon.folders.some(({ mode }) => mode !== 'off'),
   );
 }
 

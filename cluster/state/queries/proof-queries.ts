@@ -28,6 +28,7 @@ export function locateHolders(
 ) {
   const group = requireGroupAsMember(state, actor, params.group_id);
   const { daemon: caller } = requireSession(state, actor);
+
   const found = new Map<Daemon, Confirmer>();
   const hashes = params.hashes.map(toHex);
   const standingOf = (hash: string) => ({
@@ -36,6 +37,7 @@ export function locateHolders(
   });
   const byHash = new Map([...new Set(hashes)].map((hash) => [hash, standingOf(hash)]));
   const standings = hashes.map((hash) => byHash.get(hash)!);
+
   for (const [index, { holders, snapshot }] of standings.entries()) {
     for (const [daemon, file] of holders) {
       if (!found.has(daemon) && !mayConfirm(state, group, daemon)) continue;
@@ -48,6 +50,7 @@ export function locateHolders(
       found.set(daemon, holder);
     }
   }
+
   const best = [...found.values()].sort(
     (a, b) => b.items.length - a.items.length || b.archived_items.length - a.archived_items.length,
   );

@@ -150,7 +150,9 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
   const versions = state.entries.versions(place);
   const here = state.spans.at(place).filter(({ kind }) => ENTRY_KINDS[kind] !== 'removed');
   const ids = new Set(here.flatMap(({ kind, id }) => (ENTRY_KINDS[kind] === 'directory' ? [] : id)));
+  // An entry that was removed here also loses its spans under its earlier names.
   const spans = [...ids].filter((id) => hasEndedAt(state, place, id)).flatMap((id) => spansOf(state, group, id));
+
   requireInNoSnapshot(group, path, [...here, ...spans]);
   for (const { content } of group.counts.pinnedSpans > 0 ? versions : []) {
     const pins = state.spans.pinsOf(group, content.manifestHash);
@@ -158,18 +160,22 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
     if (pins.length > 0 && !findContentOutside(state, group, content.manifestHash, root))
       requireInNoSnapshot(group, path, pins, true);
   }
+
   const known = [
     ...versions.map(({ content }) => ({ hash: content.manifestHash, path })),
     ...[...here, ...spans].map((span) => ({ hash: span.hash || NO_CONTENT, path: pathOf(state, span) })),
   ];
-  const knownPrefixes = new Set(known.flatMap((one) => (one.path === path ? pastPrefixOf(one.hash) : [])));
+  // Contents whose versions have expired are known only by the hash prefixes in the path's past.
+  const knownPrefixes = new Set(known.flatMap((content) => (content.path === path ? pastPrefixOf(content.hash) : [])));
   const prefixes = pastPrefixesOf(state.entries.current(place)?.past ?? '').filter(
     (hashPrefix) => !knownPrefixes.has(hashPrefix),
   );
   const all = [...known, ...prefixes.map((hash) => ({ hash, path }))];
   if (state.version >= RULES_SINCE.purgeAnyContent)
-    all.push(...all.flatMap((one) => (one.hash === NO_CONTENT ? [] : { hash: ANY_CONTENT, path: one.path })));
-  const contents = [...new Map(all.map((one) => [`${one.hash} ${one.path}`, one])).values()];
+    all.push(
+      ...all.flatMap((content) => (content.hash === NO_CONTENT ? [] : { hash: ANY_CONTENT, path: content.path })),
+    );
+  const contents = [...new Map(all.map((content) => [`${content.hash} ${content.path}`, content])).values()];
   return { path, versions, spans, contents, isFile: ids.size > 0 || contents.some(({ hash }) => hash !== NO_CONTENT) };
 }
 
@@ -215,9 +221,11 @@ export function checkPurged(
     const hash = toHex(bytes);
     const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
     if (isUsed(state, group, hash)) return { purged: false, at_path, path_purged_at: 0 };
+
     const names = params.by_mark ? [hash, pastPrefixOf(hash)] : [hash];
     const purged = at_path || names.some((name) => state.purges.hasContent(group, name));
     if (path === null) return { purged, at_path, path_purged_at: 0 };
+
     const origins = originsOf(state, directories.at(parentOf(path)), leafName(path), hash);
     const times = origins.map((origin) => purgeTimeOf(state, origin, path));
     return {
@@ -237,7 +245,8 @@ export function checkPurged(
 function isInPurgedBundle(state: State, group: Group, directories: FormerDirectories, path: string): boolean {
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
     const later = directories.at(parentOf(above)).map(({ dir }) => dir.prefix + leafName(above));
-    if ([...new Set([above, ...later])].some((one) => state.purges.timeAt(group, ANY_CONTENT, one) > 0)) return true;
+    if ([...new Set([above, ...later])].some((candidate) => state.purges.timeAt(group, ANY_CONTENT, candidate) > 0))
+      return true;
   }
   return false;
 }

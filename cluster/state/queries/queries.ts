@@ -80,6 +80,7 @@ export function listGroups(state: State, actor: Actor, { after, limit: requested
         .sort((a, b) => compareText(a.id, b.id))
         .slice(0, limit)
     : state.groupsInOrder.page(after, limit);
+
   return {
     groups: groups.map(
       (group): GroupRow => ({
@@ -201,6 +202,7 @@ export function listFiles(
     if (page.isFull) break;
     if (file.name !== after) page.add(file, file.name);
   }
+
   const files = page.rows;
   const hashes = manifest_hashes && fromHex(files.map(({ content }) => content.manifestHash).join(''));
   const columns: FileColumns = {

@@ -10,7 +10,6 @@ import type { PathState } from '../tree/path-history.ts';
 import { pathsOf, stateAt, wholeTree } from '../tree/path-history.ts';
 import { sourceOf } from './timeline-queries.ts';
 
-/** Reads a named snapshot's listing incrementally, and totals its files, size and complete copies. */
 export class SnapshotSummary {
   files = 0;
   size = 0;
@@ -31,7 +30,7 @@ export class SnapshotSummary {
   }
 
   get copies(): number {
-    return this.#holders?.filter((one) => !isGuestComputer(one)).length ?? 0;
+    return this.#holders?.filter((holder) => !isGuestComputer(holder)).length ?? 0;
   }
 
   /**

@@ -16,10 +16,10 @@ function storeProblemOf(state: State, group: Group): StoreProblem | null {
   const store = group.storeMember!.user.daemons.items().find(({ session }) => session?.online);
   if (store === undefined) return 'offline';
   const folders = store.folders.filter(({ mode }) => isReceivingMode(mode));
-  const [folder] = folders.filter((one) => one.group === group).sort((a, b) => b.seenAt - a.seenAt);
+  const [folder] = folders.filter((candidate) => candidate.group === group).sort((a, b) => b.seenAt - a.seenAt);
   // A group that is created while the disk is missing gets no folder, so the other groups' folders are the evidence.
   const evidence = folder ? [folder] : folders;
-  if (evidence.length > 0 && evidence.every((one) => one.state === 'missing')) return 'missing';
+  if (evidence.length > 0 && evidence.every((report) => report.state === 'missing')) return 'missing';
   if (folder?.state && folder.state !== 'up_to_date' && folder.state !== 'syncing') return 'attention';
   const tallies = state.tallies.of({ id: group.number }).filter(({ kind }) => kind === 'file');
   const hasAllFiles = tallies.every(({ sharers }) =>

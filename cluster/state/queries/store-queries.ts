@@ -38,7 +38,7 @@ export function onePerComputer(holders: readonly Daemon[]): readonly Daemon[] {
  * copy, because clients take 0 to mean that it cannot be fetched or restored.
  */
 export function countHolders(holders: readonly Daemon[]): number {
-  return onePerComputer(holders.filter((one) => !isGuestComputer(one))).length || Math.min(holders.length, 1);
+  return onePerComputer(holders.filter((holder) => !isGuestComputer(holder))).length || Math.min(holders.length, 1);
 }
 
 /** Counts the computers that have a complete copy, as `countHolders` does. */

@@ -77,7 +77,7 @@ export function isBundle(state: State, group: Group, { content }: PathState, sou
 }
 
 export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot {
-  const snapshot = tree?.snapshots.find((one) => one.name === name);
+  const snapshot = tree?.snapshots.find((candidate) => candidate.name === name);
   if (snapshot !== undefined) return snapshot;
   throw new MtError(
     'NO_SUCH_SNAPSHOT',
@@ -120,7 +120,7 @@ export function requireKnownRevision(group: Group, revision: number): void {
     throw new MtError('INVALID_ARGUMENT', `${id} has no revision r${revision} yet`, `Its newest is r${current}.`);
   }
   if (tree === null || revision >= tree.start) return;
-  if (!tree.snapshots.some((one) => one.revision === revision)) throw beforeHistory(group, `r${revision}`);
+  if (!tree.snapshots.some((snapshot) => snapshot.revision === revision)) throw beforeHistory(group, `r${revision}`);
 }
 
 function beforeHistory({ id, tree, createdAt }: Group, what: string): MtError {

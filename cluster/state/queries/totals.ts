@@ -40,6 +40,7 @@ export function directoryTotals(
       withCommand('List its files with: ', `mt list_files ${group.id}`),
     );
   }
+
   const directory = state.directories.find(group, path);
   const tallies = fileTallies(state, directory);
   const single = tallies.filter((tally) => copiesIn(state, tally) === 1);
@@ -52,6 +53,7 @@ export function directoryTotals(
     const { daemon } = shares.find((share) => !isGuestComputer(share.daemon)) ?? shares[0]!;
     byHolder.set(daemon, [...(byHolder.get(daemon) ?? []), tally]);
   }
+
   const caller = requireSession(state, actor).daemon;
   const holders = [...byHolder].map(([daemon, held]) => ({
     user_id: daemon.user.id,
@@ -62,6 +64,7 @@ export function directoryTotals(
     is_caller: daemon === caller,
     ...sumTallies(held),
   }));
+
   return {
     ...totalsOf(state, directory),
     no_copy: sumTallies(tallies.filter((tally) => copiesIn(state, tally) === 0)),

@@ -38,17 +38,21 @@ export function changes(
   const { tree } = group;
   const { daemon } = requireSession(state, actor);
   const member = requireMember(group, daemon);
+
   const { role, joined: memberSince } = member;
   const isReturning =
     isOlderDaemonReturning(daemon, member, request.since) ||
     (isOlderDaemon(daemon) && hasMissedReopening(group, cursor));
+  // A retired computer gets a later `joined` than its user's membership has.
   const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
+
   const isReader = role === 'reader' || (group.isArchived && !daemon.user.isStore);
   const rights = { ...(isReader && { reader: true }), ...(role === 'admin' && { admin: true }) };
   // The store may republish any member's lost file.
   const ofStore = daemon.user.isStore && { everyone_edits: true };
   const settings =
     request.after === null ? { ...settingsOf(group), ...archivedField(group), ...rights, ...ofStore } : null;
+
   const hiddenUntil = guestViewOf(state, actor, group)?.feedStart ?? 0;
   return {
     revision: tree?.revision ?? 0,
@@ -93,8 +97,10 @@ export function checkPast(state: State, actor: Actor, params: GroupParams & { re
   const directories = new FormerDirectories(state, group);
   const past = params.items.map(({ path, hash, listed_at = 0, began = 0 }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
+    // A purge outdates every copy that was listed until then.
     const purgedAt = state.purges.timeAt(group, hex, path);
     if (purgedAt > 0) return purgedAt >= listed_at;
+
     // A revision of the same millisecond may be the next one, which the caller has not seen.
     const superseded = listed_at === 0 ? 0 : state.revisions.latestBefore(group, listed_at);
     return directories.at(parentOf(path)).some(({ dir, leftAtMs }) => {
@@ -105,6 +111,7 @@ export function checkPast(state: State, actor: Actor, params: GroupParams & { re
       // The content returned to the path after this entry was made, in commits that the trackers have lost.
       if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
       if (hasLost(entry?.past ?? '', hex)) return false;
+
       const version = state.entries
         .versions(place)
         .filter(({ content }) => content.manifestHash === hex)
@@ -159,6 +166,7 @@ export function checkContents(
     }
     return standing;
   };
+
   const hashes = params.hashes.map(toHex);
   const known = new Map([...new Set(hashes)].map((hash) => [hash, standingOf(hash)]));
   const standings = hashes.map((hash) => known.get(hash)!);
@@ -189,6 +197,7 @@ export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupP
 export function listDevices(state: State, actor: Actor, { group_id }: GroupParams, nowMs = state.now) {
   const group = requireSyncedGroup(state, actor, group_id);
   const caller = requireSession(state, actor).daemon;
+
   const devices = state.keepers.of(group).map(({ daemon }) => {
     const folders = daemon.folders.filter((folder) => folder.group === group && isReceivingMode(folder.mode));
     const [newest] = folders.sort((a, b) => b.seenAt - a.seenAt || (a.id < b.id ? -1 : 1));
@@ -203,6 +212,7 @@ export function listDevices(state: State, actor: Actor, { group_id }: GroupParam
       last_seen: online ? nowMs : (newest?.seenAt ?? daemon.user.seenAt),
     };
   });
+
   // The store is about to make its folder, so whoever waits for every computer waits for it too.
   for (const daemon of group.storeMember?.user.daemons.items() ?? []) {
     if (daemon.session === null || state.keepers.get(group, daemon)) continue;
@@ -217,6 +227,7 @@ export function listDevices(state: State, actor: Actor, { group_id }: GroupParam
       last_seen: online ? nowMs : daemon.user.seenAt,
     });
   }
+
   // A frame holds one page. Those furthest behind matter most to whoever waits for them.
   if (devices.length > PAGE_ITEMS_MAX) {
     devices.sort((a, b) => Number(b.is_caller) - Number(a.is_caller) || (a.applied ?? 0) - (b.applied ?? 0));

@@ -37,6 +37,7 @@ export function listVersions(
   const deleted = listed || removed.length > 0 ? removed : displacedVersions(state, group, file_name);
   const all = listed ? [...(own ? ownEarlierVersions(state, listed) : earlier), listed] : deleted;
   if (all.length === 0) requireFile(state, group, file_name);
+
   const versions = all.map((file) => {
     // Holders of the same content are counted under the newest version that has it.
     const counted = all.filter(({ content }) => content.manifestHash === file.content.manifestHash).at(-1)!;

@@ -4,7 +4,6 @@
 /** Rows in each of the two generations: enough for several commits, in about 2 MiB. */
 const ROWS_MAX = 4_096;
 
-/** A bounded cache of a table's most recently written rows, by rowid. */
 export class RecentRows<Row extends { readonly rowid: number }> {
   #newer = new Map<number, Row>();
   #older = new Map<number, Row>();

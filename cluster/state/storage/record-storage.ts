@@ -159,6 +159,7 @@ export class RecordStorage {
         rows.checksums.push(checksum);
       }
     }
+
     this.#isLoading = true;
     for (const [table, { texts, rowids, checksums }] of waiting) {
       waiting.delete(table);

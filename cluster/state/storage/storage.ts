@@ -17,7 +17,6 @@ interface Head<T> {
   readonly sums: Record<string, readonly [number, number]>;
 }
 
-/** The state's SQLite tables, and the head row that holds the log index and each table's checksums. */
 export class Storage {
   readonly database: Database;
   readonly tables: Table[] = [];

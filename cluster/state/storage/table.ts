@@ -67,7 +67,6 @@ const SQL_TYPES: Readonly<Record<Kind, string>> = {
   bytes: 'BLOB',
 };
 
-/** A SQLite table that verifies each row's checksum on reading, and keeps running sums of the checksums. */
 export class Table<S extends Schema = Schema> {
   readonly name: string;
   /** The sum of the rows' checksums, and the same over the replicated columns only. */

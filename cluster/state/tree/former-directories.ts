@@ -29,7 +29,7 @@ export class FormerDirectories {
     const known = this.#known.get(path);
     if (known) return known;
     const found = this.at(parentOf(path)).flatMap((parent) => this.#children(parent, leafName(path)));
-    const latest = new Map(found.sort((a, b) => a.leftAtMs - b.leftAtMs).map((one) => [one.dir.id, one]));
+    const latest = new Map(found.sort((a, b) => a.leftAtMs - b.leftAtMs).map((former) => [former.dir.id, former]));
     this.#known.set(path, [...latest.values()]);
     return this.#known.get(path)!;
   }

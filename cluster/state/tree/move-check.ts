@@ -123,6 +123,7 @@ export class MoveCheck {
     const group = this.#group;
     const lockHolder = this.#locksByDirectory().get(directory.id);
     if (lockHolder !== undefined) return lockedBy(lockHolder);
+
     state.settle();
     const tallies = state.tallies.of(directory);
     for (const { kind, owner } of tallies) {
@@ -134,11 +135,13 @@ export class MoveCheck {
       });
       if (problem !== null) return problem;
     }
+
     for (const { kind, sharers: id, count } of tallies) {
       const sharers = state.sharerSets.get(id);
       if (kind === 'file' && !this.#isServed(sharers)) return UNSERVED;
       const isStranded = sharers.completeCount > 0 && !isInFolder({ sharers, group });
       if (kind === 'version' && isStranded && group.counts.pinnedSpans > 0) return PINNED;
+      // Versions with a holder that does not follow the move are handled one by one, so their number is limited.
       if (!sharers.values().every((sharer) => followsMove(sharer, group))) this.#singleCount += count;
     }
     return null;

@@ -15,7 +15,6 @@ import { hasFolder } from './folders.ts';
 import { clearPlace, descendantsOf, makeParents, stampRevision, talliesBelow, vacate } from './tree.ts';
 import { eventFileFields, forgetLost, versionsAt } from './versions.ts';
 
-/** Applies an already validated move of a file or directory. Entries keep their ids and versions. */
 export function move(tx: Transaction, root: Entry, to: string, user: User): void {
   const { state } = tx;
   const { group, path: from, name: oldName } = root;

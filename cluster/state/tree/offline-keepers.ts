@@ -21,19 +21,24 @@ export function dropOfflineKeeper(state: State, group: Group, keepers: readonly 
     // Neither a missing disk nor an outside guest's computer replaces the keeper's copy.
     const isReliable = (other: Daemon): boolean =>
       other !== daemon && !isFolderMissing(other, group) && (!other.user.isGuest || other.user === daemon.user);
-    return set.get(daemon)?.complete === true && !set.values().some((one) => one.complete && isReliable(one.daemon));
+    return (
+      set.get(daemon)?.complete === true && !set.values().some((share) => share.complete && isReliable(share.daemon))
+    );
   };
+
   const keeper = keepers
     .filter(({ daemon }) => !daemon.session?.online)
     .sort((a, b) => a.daemon.seenAt - b.daemon.seenAt)
     .find(({ daemon }) => !tallies.some((tally) => tally.kind === 'file' && isOnlyAt(daemon, tally)));
   if (keeper === undefined) return undefined;
+
   const { daemon } = keeper;
   const spare = tallies.filter((tally) => state.sharerSets.get(tally.sharers).has(daemon) && !isOnlyAt(daemon, tally));
   for (const { count, kind } of spare) state.countShares(daemon, -count, kind === 'file');
   for (const id of new Set(spare.map(({ sharers }) => sharers)))
     state.sharerSets.remove(state.sharerSets.get(id), [daemon], null);
-  for (const folder of daemon.folders.filter((one) => one.group === group)) removeFolder(state, folder);
+
+  for (const folder of daemon.folders.filter((candidate) => candidate.group === group)) removeFolder(state, folder);
   removeKeeper(state, keeper);
   recordRetirement(state, group, daemon, '');
   return daemon;

@@ -145,6 +145,7 @@ function staysOf(
   const arrival =
     own.from === 0 ? undefined : directories.moves.first('dir', 'dir = ? AND revision = ?', own.dir.id, own.from);
   const fromStamp = arrival ? stampOf(arrival) : NO_STAMP;
+
   return parents
     .filter(({ dir }) => dir.id === own.parent)
     .map((outer): DirectoryStay => {
@@ -247,6 +248,7 @@ function* branchesOf(
     });
     return [parent.group.counts.moves === 0 ? [] : left, directories.childrenOf(parent, '/', from)];
   });
+
   const nameOf = (child: Directory | Move): string => ('old_name' in child ? child.old_name : child.name);
   for (const children of mergeByKey(sequences, (child) => `${nameOf(child)}/`)) {
     const stays = children.flatMap((child) => staysOf(state, parents, child, window));

@@ -25,6 +25,7 @@ export function endSpan(state: State, entry: Entry): void {
   const { dir, kind, revision, stamp, content, mtime, group } = entry;
   const { index, now } = state;
   if (revision === index) return;
+
   addSpan(state, group, {
     dir: dir.id,
     name: entry.leaf,
@@ -46,6 +47,7 @@ export function endSpan(state: State, entry: Entry): void {
     mtime: packTime(mtime),
     executable: entry.executable,
   });
+
   if (state.spans.countAt(entry) > RETIRED_PER_FILE_MAX && mayThinNow(state, entry)) thinSpans(state, entry);
   if (hasOldRules(state)) limitSpans(state);
 }
@@ -59,7 +61,7 @@ export function addSpan(state: State, group: Group, span: SpanFields): void {
 }
 
 function isInSnapshot({ tree }: Group, { revision, ended }: SpanFields): boolean {
-  return tree!.snapshots.some((one) => revision <= one.revision && one.revision < ended);
+  return tree!.snapshots.some((snapshot) => revision <= snapshot.revision && snapshot.revision < ended);
 }
 
 /** Charges the command's budget for thinning a place. If that is used up, starts a job instead and returns false. */
@@ -95,7 +97,7 @@ export function unpin(state: State, group: Group, job: Job): boolean {
   const [ended, dir, name] = job.position<[number, number, string]>([0, 0, '']);
   const limit = state.budget;
   const spans = state.spans.table.select('age', condition, group.number, ended, dir, storedName(name), limit);
-  for (const span of spans.filter((one) => !isInSnapshot(group, one))) {
+  for (const span of spans.filter((candidate) => !isInSnapshot(group, candidate))) {
     state.spans.delete(group, span);
     addSpan(state, group, { ...span });
   }

@@ -159,6 +159,7 @@ export function publishNextVersion(
   const next = newVersion(tx, before, content, publisher);
   next.version = before.version + 1;
   next.by = by.id;
+
   if (before.retired > 0) {
     state.entries.update(before, { removed: false });
     addVersion(state, next, attributes);
@@ -168,6 +169,8 @@ export function publishNextVersion(
     retireFile(state, before, { removed: false });
     state.entries.add(next);
   }
+
+  // The earlier versions are read only if some other version has this content.
   for (const twin of state.entries.withContent(next.group, content.manifestHash)) {
     if (twin === next) continue;
     gatherCopies(state, versionsAt(state, next).earlier, next);

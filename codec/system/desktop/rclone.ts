@@ -64,7 +64,7 @@ async function sourceAt(path: string): Promise<string | null> {
   const fields = table
     .split('\n')
     .map((line) => line.split(' '))
-    .findLast((one) => unescaped(one[4]) === path);
+    .findLast((columns) => unescaped(columns[4]) === path);
   return fields ? unescaped(fields[fields.indexOf('-', 6) + 2]) : null;
 }
 
@@ -87,6 +87,7 @@ async function mount({ url, path, source, isFixed, signal }: MountRequest): Prom
     detached: true,
     stdio: ['pipe', 'ignore', 'pipe'],
   });
+
   let output = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => (output = (output + text).slice(-OUTPUT_KEPT)));
   const exited = once(child, 'close').catch(() => []);
@@ -101,6 +102,7 @@ async function mount({ url, path, source, isFixed, signal }: MountRequest): Prom
       'Mounting needs /dev/fuse. Without a directory, mt mount only prints an address for any WebDAV client.';
     return new MtError('PERMISSION', `rclone ${what} ${path}: ${child.signalCode ?? lastLine}`, advice);
   };
+
   const isMounted = async () => (await sourceAt(path)) === source;
   const close = async (): Promise<void> => {
     // Killed, since on SIGTERM it would unmount again, perhaps the next mount.
@@ -108,6 +110,7 @@ async function mount({ url, path, source, isFixed, signal }: MountRequest): Prom
     await exited;
     if (await isMounted()) await unmount(path);
   };
+
   while (!(await isMounted())) {
     if (signal.aborted || child.exitCode !== null || child.signalCode !== null) {
       await close();

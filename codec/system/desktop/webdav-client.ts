@@ -49,7 +49,7 @@ const MACOS: WebDavClient = {
   openPaths: null,
   missing: () => null,
   sourceAt: async (path) => {
-    const line = (await runTool('mount', [])).output.split('\n').find((one) => one.includes(` on ${path} (`));
+    const line = (await runTool('mount', [])).output.split('\n').find((text) => text.includes(` on ${path} (`));
     return line?.split(' on ', 1)[0] ?? null;
   },
   mount: (request) => {

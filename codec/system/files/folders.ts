@@ -48,6 +48,7 @@ export interface OpenFiles {
  */
 export function openFiles(): OpenFiles | null {
   if (!HAS_PROC_FD) return null;
+
   const byInode = new Map<string, (OpenFile & { fdPath: string })[]>();
   for (const fdPath of otherProcessFdPaths()) {
     // proc_pid_fdinfo(5). Unlike stat, it queries no file system, which might hang or be served by this very process.
@@ -58,6 +59,7 @@ export function openFiles(): OpenFiles | null {
     const handle = { fdPath, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
     if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
   }
+
   const find: OpenFiles['find'] = ({ dev, ino }) => {
     const isOnDevice = ({ fdPath }: { fdPath: string }): boolean =>
       orNull(() => statSync(fdPath, { bigint: true }).dev) === dev;

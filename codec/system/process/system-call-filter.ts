@@ -96,6 +96,7 @@ export function systemCallFilter(processor: string): Buffer | null {
     [OP.return, 0, 0, VERDICT.allow],
     [OP.return, 0, 0, VERDICT.eperm],
   ];
+
   const code = Buffer.alloc(8 * program.length);
   for (const [at, [op, ifTrue, ifFalse, operand]] of program.entries()) {
     // struct sock_filter:  op (2) | ifTrue (1) | ifFalse (1) | operand (4)

@@ -43,6 +43,7 @@ export const accountRules = {
       );
     }
     requireUserCapacity(tx.state);
+
     addUser(tx, user_id, password);
     // Trust this device: the login follows in another entry, and could have no other second factor.
     if (tx.state.policy.requiresSecondFactor) {
@@ -118,13 +119,16 @@ export function logIn(
   const { user_id: userId, remote, browser } = payload;
   const attempt = { userId, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor: browser?.visitor };
   requireNotThrottled(state, attempt);
+
   const user = state.users.get(payload.user_id);
+  // The receiving tracker has verified the password. Another version means that it was changed since.
   if (user === undefined || user.password.version !== payload.password_version) throw badCredentials();
   if (isSuspended(state, user))
     throw new MtError('FORBIDDEN', `The account ${user.id} is suspended`, 'Ask whoever runs the server.');
   requireUnexpiredPassword(user, tx.elapsed);
   if (state.sessions.has(payload.session)) throw new MtError('PROTOCOL', 'This session id is in use');
   const spendProof = isNew ? null : requireSecondFactor(tx, user, payload);
+
   if (browser) {
     const session = logInBrowser(tx, user, payload, browser);
     tx.by = user.id;
@@ -133,6 +137,7 @@ export function logIn(
     resetFailures(state, attempt);
     return { session: session.id, epoch: session.epoch };
   }
+
   const { fingerprint } = attempt;
   const previous = state.sessionsByFingerprint.get(fingerprint);
   const renewed = previous?.daemon.user === user;
@@ -145,6 +150,7 @@ export function logIn(
   const spool = user.daemons.get(fingerprint)?.session;
   if (spool) endSession(tx, spool, 'renewed');
   resetFailures(state, attempt);
+
   const { host, port } = payload.address;
   const session = new Session(payload.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
   state.addSession(session);

@@ -213,7 +213,7 @@ export function revokeInvitationsInto(tx: Transaction, group: Group, maker: User
 export function revokeInvitationsOf(
   tx: Transaction,
   maker: User,
-  isMeant: (one: Invitation) => boolean = () => true,
+  isMeant: (invitation: Invitation) => boolean = () => true,
 ): void {
   const invitations = [...maker.invitations.values()].filter(isMeant).sort((a, b) => compareText(a.id, b.id));
   for (const invitation of invitations) revokeInvitation(tx, invitation);
@@ -222,7 +222,7 @@ export function revokeInvitationsOf(
 /** Revokes those of the invitations that the user has used, since their codes would work under a new name. */
 export function revokeRedeemed(tx: Transaction, user: User, invitations: Iterable<Invitation>): void {
   const redeemed = [...invitations].filter(
-    (one) => one.redemptions.has(user.id) && !isInvitationExhausted(one, tx.elapsed),
+    (invitation) => invitation.redemptions.has(user.id) && !isInvitationExhausted(invitation, tx.elapsed),
   );
   for (const invitation of redeemed.sort((a, b) => compareText(a.id, b.id))) revokeInvitation(tx, invitation);
 }

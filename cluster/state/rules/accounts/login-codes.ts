@@ -14,7 +14,6 @@ import { LoginCode, type LoginCodeTerms } from '../../model/second-factors.ts';
 import type { State } from '../../model/state.ts';
 import { groupsOf } from '../../queries/offboarding.ts';
 
-/** The handler of the command that creates a code that serves as the second factor for one login. */
 export const loginCodeRules = {
   create_login_code(tx, code) {
     const { id: session, daemon } = tx.session();
@@ -36,10 +35,12 @@ export function addLoginCode(
 ): void {
   const { state } = tx;
   if (state.factors.code(id)) return;
+
   const own = state.factors.codesOf(user);
   if (own.length >= LOGIN_CODES_PER_USER_MAX) {
-    state.factors.removeCode(own.find((one) => !isLoginCodeUsable(state, one, tx.elapsed)) ?? own[0]!);
+    state.factors.removeCode(own.find((code) => !isLoginCodeUsable(state, code, tx.elapsed)) ?? own[0]!);
   }
+
   const terms = {
     id,
     user,

@@ -35,7 +35,6 @@ import { resumeAccount, suspendAccount } from './suspensions.ts';
 
 const BY_CLUSTER_KEY = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
 
-/** The handlers of the cluster admin's commands on accounts and groups. */
 export const adminRules = {
   /**
    * Creates an account without an invitation, such as a closed cluster's first. Idempotent for the same salted hash.

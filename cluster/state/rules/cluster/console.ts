@@ -37,7 +37,6 @@ import { resumeAccount, suspendAccount } from './suspensions.ts';
 
 const BY_OPERATOR = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: false } as const;
 
-/** The handlers of the commands that an operator's session sends. Each checks its privilege level. */
 export const operatorRules = {
   operator_confirm(tx, { code }) {
     const session = requireOperatorSession(tx);
@@ -102,6 +101,8 @@ export const operatorRules = {
       );
     }
     if (role === 'owner') requireNonGuest(user, 'an owner');
+
+    // A new owner who is no member yet joins first.
     const asMember = role === null || role === 'owner' ? 'member' : role;
     const member = group.members.get(user.id);
     if (member === undefined) addMember(tx, { group, user, role: asMember }, { author, isTrusted: true });

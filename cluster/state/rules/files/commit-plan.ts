@@ -139,7 +139,7 @@ class Plan {
     const problem = (before && this.#forbidden(before)) ?? this.#beyondLimit(added, before, contents);
     if (problem !== null) return problem;
     if (before?.kind === 'file' && node.kind !== 'file') slot.isDeleted = true;
-    for (const [i, one] of [...parents, slot].entries()) this.#set(one, added[i]);
+    for (const [i, target] of [...parents, slot].entries()) this.#set(target, added[i]);
     return null;
   }
 
@@ -198,17 +198,20 @@ class Plan {
     const limit = (message: string): Problem => ({ reason: 'limit', message });
     const { metadataPerUser, entriesTotal } = this.#state.policy;
     const { shareLimit } = this.#author;
+
     const isNewShare = added.at(-1)?.kind === 'file' && !(before && this.#isShared(before));
     const shares = Number(isNewShare) + later.files;
     if (shares > 0 && this.#user.shareCount + this.#shares + shares > shareLimit) {
       return limit(`You may share at most ${shareLimit} files. To raise it: mt trackerd limits --files-per-user N`);
     }
+
     const entries = added.length - (before ? 1 : 0) + later.entries;
     if (entries > 0 && entriesTotal > 0 && this.#state.totals.entries + this.#entries + entries > entriesTotal) {
       return limit(
         `The trackers hold at most ${entriesTotal} files, directories and links. To raise it: mt trackerd limits --entries-total N`,
       );
     }
+
     const user = added.at(-1)?.publisher;
     if (!user) return null;
     const laterBytes = later.entries * DIRECTORY_BYTES + later.pieces * PIECE_METADATA_BYTES;

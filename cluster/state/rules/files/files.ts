@@ -62,6 +62,7 @@ export const fileRules = {
       publishFirst(tx, group, daemon, payload);
       return { new_file: true };
     }
+
     if (listed.content.manifestHash !== manifestHash) {
       throw fileRefusal(
         'FILE_EXISTS',
@@ -79,6 +80,7 @@ export const fileRules = {
         withCommand('List your shares with: ', 'mt show_shares'),
       );
     }
+
     haveWhole(tx, listed, daemon);
     return { new_file: false };
   },
@@ -90,15 +92,18 @@ export const fileRules = {
     if (listed === undefined) {
       return { new_file: true, version: publishFirst(tx, group, daemon, payload).version };
     }
+
     const content = contentIn(payload);
     if (listed.content.manifestHash === content.manifestHash) {
       if (!listed.sharers.get(daemon)?.complete) haveWhole(tx, listed, daemon);
       return { new_file: false, version: listed.version };
     }
+
     requireEditor(listed, daemon, 'publish a new version of it', 'Share yours under another name.');
     if (payload.replaces !== null && toHex(payload.replaces) !== listed.content.manifestHash) throw conflict(listed);
     if (!listed.sharers.has(daemon)) requireShareQuota(tx, daemon);
     requireMetadataQuota(tx.state, listed.publisher, content, listed);
+
     const file = publishNextVersion(tx, listed, content, daemon.user, listed.publisher, {
       ...NO_ATTRIBUTES,
       executable: tx.state.version >= RULES_SINCE.freshProof && listed.executable,
@@ -108,6 +113,7 @@ export const fileRules = {
     if (!file.sharers.get(daemon)?.complete) becomeSharer(tx, file, daemon, { complete: true });
     endLatestEarlierShare(tx.state, file, daemon);
     inheritHolders(tx, file);
+
     enforceVersionLimit(tx.state, file);
     enforceMetadataQuota(tx.state, file.publisher);
     return { new_file: false, version: file.version };
@@ -393,6 +399,7 @@ export function publish(
   file.by = user.id;
   if (removed) enforceVersionLimit(state, file);
   else addVersion(state, file, attributes);
+
   const about = {
     ...eventFileFields(file),
     user_id: user.id,

@@ -22,6 +22,7 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
   const { declaration, after, hasChanged } = HOLDING_POSITION_FORMAT.parse(job.cursor);
   // A computer that has left the group, or was retired, has no folder there.
   if (daemon === undefined || (declaration.kind === 'hold' && !hasFolder(daemon, group))) return true;
+
   const mayFallBack = declaration.kind === 'release' && declaration.fallsBack;
   const page = state.entries.pageWithContent(
     group,
@@ -35,10 +36,12 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
     job.cursor = HOLDING_POSITION_FORMAT.stringify({ declaration, after: -1, hasChanged: false });
     return declaration.kind === 'hold' || !hasChanged;
   }
+
   const { files, until } = page;
   state.budget -= files.length * (mayFallBack ? ROWS_PER_FALLBACK : 1);
   const isListed = files.some(({ sharers }) => sharers.has(daemon));
   job.cursor = HOLDING_POSITION_FORMAT.stringify({ declaration, after: until, hasChanged: hasChanged || isListed });
+
   if (declaration.kind === 'release') {
     releasePage(tx, daemon, files, mayFallBack && !hasHoldJob(state, group, hash));
     return false;

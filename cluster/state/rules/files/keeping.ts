@@ -15,7 +15,6 @@ import { dropOfflineKeeper } from '../../tree/offline-keepers.ts';
 import { versionsWithContent } from '../../tree/versions.ts';
 import { dropShares, requireCallerInGroup } from './files.ts';
 
-/** The handlers of the commands by which a daemon keeps a group or evicts its copy of a file. */
 export const keeperRules = {
   /** Registers the daemon as a keeper of the group. Idempotent. */
   keep_group(tx, { group_id }) {

@@ -24,7 +24,6 @@ export const LOCKS_PER_GROUP_MAX = 1_000;
 /** Locks per page, which fits in a frame even with the longest paths. */
 const LOCKS_PER_PAGE_MAX = 100;
 
-/** The handlers of the commands that take, renew and release file locks. */
 export const lockRules = {
   /** Takes or renews a lock. An automatic request leaves the holder's manual lock unchanged. */
   lock(tx, { group_id, path, life_ms, automatic }) {
@@ -40,14 +39,17 @@ export const lockRules = {
       'lock it',
       withCommand('The owner can let everybody edit: ', `mt allow_edits ${group.id} everyone`),
     );
+
     const tree = group.tree!;
     const before = lockOf(entry);
     if (before === undefined) {
       if (tree.locks.size >= LOCKS_PER_GROUP_MAX) throw tooManyLocks(group);
+      // A new revision announces the lock in the change feed. A renewal needs none.
       touchEntry(state, entry);
       tx.emit({ type: 'file_locked', group_id, path, user_id: user.id });
     } else if (automatic && !before.automatic) return lockRowOf(state, path, before);
     else removeLock(state, before);
+
     const lock = new Lock(tree, entry.id, {
       user,
       since: before?.since ?? tx.now,

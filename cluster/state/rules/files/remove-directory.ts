@@ -17,7 +17,6 @@ import { dropFile, requireCallerInGroup } from './files.ts';
 /** Entries removed per command. Each leaves a version, a span, a tombstone and an event. */
 const ENTRIES_PER_COMMAND = JOB_ROWS_PER_COMMAND / 2;
 
-/** The handler of `remove_directory`, which deletes a bounded number of entries, deepest first. */
 export const removalRules = {
   remove_directory(tx, { group_id, path }) {
     const { state } = tx;
@@ -32,6 +31,7 @@ export const removalRules = {
       );
     }
     requireRights(state, root, daemon.user);
+
     const entries: Entry[] = [];
     for (const entry of deepestFirst(state, root)) if (entries.push(entry) === ENTRIES_PER_COMMAND) break;
     const files = entries.filter(({ kind }) => kind === 'file').length;
@@ -39,6 +39,7 @@ export const removalRules = {
       if (entry.kind === 'file') dropFile(tx, entry as File, 'removed');
       else removeEntry(state, entry);
     }
+
     const done = entries.at(-1) === root;
     if (done) pruneParents(state, root.dir);
     tx.emit({

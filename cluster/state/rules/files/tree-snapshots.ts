@@ -25,15 +25,15 @@ import { requireCallerInGroup } from './files.ts';
 /** Snapshots are limited because every change of a path checks all of its group's. */
 export const SNAPSHOTS_PER_GROUP_MAX = 256;
 
-/** The handlers of the commands that create and remove a group's named snapshots. */
 export const snapshotRules = {
   create_snapshot(tx, { group_id, name }) {
     const { state } = tx;
     requireTreeRules(state, 'A snapshot');
     const { group } = requireCallerInGroup(tx, group_id);
+
     const snapshots = group.tree?.snapshots ?? [];
     const remove = `mt remove_snapshot ${group.id} <name>`;
-    if (snapshots.some((one) => one.name === name)) {
+    if (snapshots.some((snapshot) => snapshot.name === name)) {
       const message = `${group.id} already has a snapshot named ${name}`;
       throw new MtError('SNAPSHOT_EXISTS', message, withCommand('Choose another name, or remove one with: ', remove));
     }
@@ -61,6 +61,7 @@ export const snapshotRules = {
         ),
       );
     }
+
     const tree = ensureTree(state, group);
     addSnapshot(state, new TreeSnapshot(tree, name, tree.revision, state.stamp));
     return {};
@@ -100,6 +101,7 @@ export function listSnapshotEntries(
   const group = requireSyncedGroup(state, actor, group_id);
   const { revision } = requireSnapshot(group, name);
   const guest = guestViewOf(state, actor, group);
+
   const entries: SnapshotEntry[] = [];
   let bytes = 0;
   for (const records of pathsOf(state, wholeTree(state, group), { since: revision, until: revision }, after ?? '')) {
@@ -108,6 +110,7 @@ export function listSnapshotEntries(
       return { revision, entries, next: records.path };
     bytes += 64;
     if (held === null) continue;
+
     const { path, size, content, executable } = held;
     const isFile = held.kind === 'file';
     const found = isFile ? sourceOf(state, group, held) : undefined;

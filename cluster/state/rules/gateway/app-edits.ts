@@ -22,7 +22,6 @@ import { holdDuplicateUpload, pathToAdd, requireAddition } from './app-adding.ts
 import { applyEdit, editRules, fileExistsError, moveOnto, requireStepsAllowed } from './edits.ts';
 import { unknownGateway } from './gateway-keys.ts';
 
-/** The handlers of the commands that change files under an app password, confined to its directory. */
 export const appEditRules = {
   app_upload(tx, { secret_hash, directory, name, expect, ...put }) {
     const open = requireAppPassword(tx.state, toHex(secret_hash), tx.elapsed);

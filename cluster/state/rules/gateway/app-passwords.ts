@@ -26,7 +26,6 @@ import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { unknownGateway } from './gateway-keys.ts';
 
-/** The handler of the command that creates an app password. */
 export const appPasswordRules = {
   create_app_password(tx, { group_id, path, write, add, snapshots, name, life_ms, fingerprint, secret_hash }) {
     const { state } = tx;
@@ -34,10 +33,12 @@ export const appPasswordRules = {
     const isWritable = write || isAddOnly;
     const { group, daemon } = requireCallerInGroup(tx, group_id);
     const { user } = daemon;
+
     // In a snapshot, the directory's path may have held something else.
     if (snapshots && (isWritable || path !== ''))
       throw new MtError('INVALID_ARGUMENT', 'An app password for snapshots reads the whole group, and never writes');
     const directory = path === '' ? null : requireDirectory(state, group, path);
+
     const { url } = state.gateway;
     if (url === null) {
       const advice = withCommand('Whoever runs the trackers starts one with: ', 'mt gateway');
@@ -48,6 +49,7 @@ export const appPasswordRules = {
       );
     }
     if (isWritable && !state.gateway.keys?.length) throw unknownGateway();
+
     if (state.appPasswords.of(user.id).length >= APP_PASSWORDS_PER_USER_MAX) {
       const message = `A user may have ${APP_PASSWORDS_PER_USER_MAX} app passwords`;
       throw new MtError(
@@ -61,6 +63,7 @@ export const appPasswordRules = {
       throw new MtError('PROTOCOL', 'This app password is in use');
     }
     requireUnusedKey(state, user, fingerprint);
+
     // An implicit directory would go with its last file, and the password with it.
     if (isWritable && directory?.origin === 0) touchEntry(state, directory, { origin: tx.index });
     const [endsAt, expiresAt] = life_ms === null ? [0, 0] : [tx.elapsed + life_ms, tx.now + life_ms];
@@ -82,6 +85,7 @@ export const appPasswordRules = {
     };
     state.appPasswords.add(new AppPassword(terms));
     tx.emit({ type: 'app_password_made', group_id, user_id: user.id, fingerprint, ...(snapshots && { snapshots }) });
+
     return {
       user_id: user.id,
       expires_at: expiresAt || null,

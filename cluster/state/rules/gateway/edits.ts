@@ -37,7 +37,6 @@ const CODE_OF: Readonly<Record<Refusal['reason'], ErrorCode>> = {
   unmovable: 'FORBIDDEN',
 };
 
-/** The handlers of the commands by which browsers and link visitors change a tree without a folder. */
 export const editRules = {
   /** Makes a directory, or with `to` moves an entry. */
   edit_tree(tx, { group_id, path, to }) {

@@ -47,7 +47,6 @@ import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
  */
 const LOST_IDS = 2 ** 24;
 
-/** The handlers of the commands in a public link's lifecycle. */
 export const linkRules = {
   create_link(tx, { group_id, path, mode, life_ms, password, live, ...link }) {
     const { state } = tx;
@@ -57,6 +56,7 @@ export const linkRules = {
     const maker = daemon.user;
     requireRightToLink(state, group, maker);
     const isDirectory = requireLinkable(tx, group, path, mode);
+
     const { url } = state.gateway;
     if (url === null) {
       const advice = withCommand('Whoever runs the trackers starts one with: ', 'mt gateway');
@@ -66,6 +66,7 @@ export const linkRules = {
         advice,
       );
     }
+
     const secretHash = toHex(link.secret_hash);
     const id = secretHash.slice(0, LINK_ID_LENGTH);
     if (state.gateway.links.has(id)) throw new MtError('PROTOCOL', 'This link id is in use');
@@ -87,6 +88,7 @@ export const linkRules = {
       isLive: live === true,
       computer: isRecorded ? daemon.fingerprint : '',
     };
+
     state.gateway.addLink(new Link(terms));
     tx.emit({ type: 'link_made', link_id: id, group_id, user_id: maker.id, file_name: fileNameOfPath(path) });
     return { link_id: id, expires_at: terms.expiresAt, gateway_url: url };

@@ -35,7 +35,6 @@ interface SpoolParams {
   readonly group_id: string;
 }
 
-/** The handlers of the commands by which a gateway announces and releases the uploads that it holds. */
 export const spoolRules = {
   resume_spools(tx, { address }) {
     for (const spool of tx.state.gateway.spoolsOf(tx.actor.fingerprint!)) setOnline(tx, spool, address);
@@ -225,6 +224,7 @@ export function checkSpooled(
     ...params,
     items: params.hashes.map((hash) => ({ hash: Uint8Array.from(hash), path: null })),
   });
+
   const isDisclosed = params.hashes.map(
     (hash) => !isConfined(state, daemon) || holds(state, group, daemon, toHex(hash)),
   );
@@ -242,6 +242,7 @@ export function checkSpooled(
       paths,
     };
   });
+
   const disclosed = (items: readonly number[]): number[] => items.filter((at) => isDisclosed[at]);
   const computers = holders
     .map(({ peer, items, archived_items }) => ({

@@ -11,7 +11,6 @@ import { type Group, Member, type User } from '../../model/records.ts';
 import { olderComputersOf } from '../../tree/older-daemons.ts';
 import { excludeFromInvitations } from '../accounts/invitations.ts';
 
-/** The handlers of the commands that add an existing account to a group without an invitation. */
 export const additionRules = {
   add_member(tx, { group_id, user_id, role }) {
     const { user: author } = tx.session().daemon;

@@ -28,7 +28,6 @@ import { forgetGatewayKey } from '../gateway/gateway-keys.ts';
 import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
 
-/** The handlers of the commands that name and retire computers. */
 export const computerRules = {
   name_computer(tx, { name, version = '' }) {
     requirePeopleRules(tx.state, 'Naming a computer');

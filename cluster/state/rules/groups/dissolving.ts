@@ -37,6 +37,7 @@ export function eraseGroupRows(state: State, tree: number): boolean {
     }
     return true;
   };
+
   const first = (order: string): string => `tree = ? ORDER BY ${order} ${LIMIT}`;
   const within = (limit: number): number => Math.max(1, Math.min(limit, state.budget));
   const from = (table: { delete(row: Receipt): void }) => (row: Receipt) => table.delete(row);
@@ -45,8 +46,10 @@ export function eraseGroupRows(state: State, tree: number): boolean {
     entries.table.delete(row);
     if (row.hash === '') return;
     entries.contents.delete(row);
+    // A manifest is stored once for each content, and goes with that content's last version.
     if (entries.contents.ranks(prefixOf(tree, row.hash), -1, 1).length === 0) state.manifests.delete(row.manifest);
   };
+
   const isErased =
     drain(
       (n) => entries.table.select('feed', `retired = 0 AND ${first('revision, dir, name')}`, tree, within(n)),
@@ -72,6 +75,7 @@ export function eraseGroupRows(state: State, tree: number): boolean {
       },
     );
   if (!isErased || !revisions.forget(tree, Number.MAX_SAFE_INTEGER)) return false;
+
   eraseTallies(tree);
   return true;
 }

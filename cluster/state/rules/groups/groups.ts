@@ -44,7 +44,6 @@ import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
 import { initStoreChoice, removeStoreMember } from './store.ts';
 
-/** The handlers of the commands that create, join and leave groups. */
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {
     const { state } = tx;
@@ -57,6 +56,7 @@ export const groupRules = {
         withCommand('Ask to join it with ', `mt join_group ${group_id}`, ', or choose another name.'),
       );
     }
+
     const { groupsPerUser } = state.limits;
     if (user.ownedGroups >= groupsPerUser && countOpenGroups(user) >= groupsPerUser) {
       throw new MtError(
@@ -74,6 +74,7 @@ export const groupRules = {
     }
     if (display_name !== undefined) requireFreeName(state, group_id, display_name);
     requireFreeId(state, group_id);
+
     const number = hasOldRules(state) ? oldGroupNumber(state, group_id, tx.now) : 2 * tx.index + 1;
     const group = new Group({ id: copyOfText(group_id), number, createdAt: tx.now, epoch: tx.index }, user);
     group.everyoneEdits = team === true;
@@ -156,6 +157,8 @@ export const groupRules = {
       );
     }
     requireLastCopiesKnown(tx, member, last_copies);
+
+    // Counted first, because the removal ends these links and invitations.
     const ended_links = tx.state.version >= RULES_SINCE.operators ? linksOf(tx.state, member.user, [group]).length : 0;
     const { revoked_invitations } = invitationEffects(
       tx.state,
@@ -163,6 +166,7 @@ export const groupRules = {
       invitationsInto(tx.state, group),
       NO_VIEWER,
     );
+
     removeMember(tx, member);
     return {
       ...(tx.state.version >= RULES_SINCE.closedRegistration &&

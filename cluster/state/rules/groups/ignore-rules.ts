@@ -9,7 +9,6 @@ import type { State } from '../../model/state.ts';
 import { IgnoreRule } from '../../model/tree-records.ts';
 import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 
-/** The handler of the command that edits a group's ignore patterns. */
 export const ignoreRules = {
   /** Adds and removes rules. Later rules override earlier ones, so adding an existing rule moves it to the end. */
   change_ignore_rules(tx, { group_id, add, remove }) {
@@ -18,6 +17,7 @@ export const ignoreRules = {
     const { user } = tx.session().daemon;
     const group = requireGroup(state, group_id);
     requireManager(group, user);
+
     const before = group.tree?.rules.map(({ pattern }) => pattern) ?? [];
     const patterns = new Set(before);
     for (const pattern of remove) patterns.delete(pattern);
@@ -26,6 +26,7 @@ export const ignoreRules = {
       patterns.add(pattern);
     }
     const after = [...patterns];
+
     if (after.length > IGNORE_RULES_MAX || after.join('').length > IGNORE_RULES_LENGTH_MAX) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -34,6 +35,7 @@ export const ignoreRules = {
       );
     }
     if (after.join('\n') === before.join('\n')) return {};
+
     const tree = ensureTree(state, group);
     for (const rule of tree.rules.splice(0)) state.records.delete(rule);
     for (const [position, pattern] of after.entries()) addIgnoreRule(state, new IgnoreRule(tree, position, pattern));

@@ -42,7 +42,7 @@ export function removeSharers(state: State, group: Group, all: readonly Daemon[]
   for (const { sharers, kind, count } of state.tallies.of({ id: group.number })) {
     const set = state.sharerSets.get(sharers);
     if (mayBeRetiredHolder && set.retiredHolders.includes(leaver.id)) held.add(sharers);
-    for (const daemon of daemons.filter((one) => set.has(one))) {
+    for (const daemon of daemons.filter((candidate) => set.has(candidate))) {
       state.countShares(daemon, -count, kind === 'file');
       held.add(sharers);
     }
@@ -148,6 +148,7 @@ function reassignBatch(state: State, user: User, [id, isRetired, age, dir, name]
   if (group === undefined || !state.tallies.of({ id: group.number }).some(({ owner }) => owner === user.id)) {
     return [state.groupsInOrder.page(id, 1)[0]?.id ?? '', false, 0, 0, ''];
   }
+
   const [index, rows, key] = isRetired
     ? (['versions', 'stage = 2', 'retired'] as const)
     : (['feed', 'retired = 0', 'revision'] as const);
@@ -161,7 +162,9 @@ function reassignBatch(state: State, user: User, [id, isRetired, age, dir, name]
     storedName(name),
     Math.max(1, state.budget),
   );
+
   const last: Entry | undefined = entries.at(-1);
+  // Before `setPublisher`, which changes an entry's revision.
   const next: Position = last ? [id, isRetired, last[key], last.dir.id, last.leaf] : [id, !isRetired, 0, 0, ''];
   for (const entry of entries) if (entry.publisher === user) setPublisher(state, entry, group.owner);
   state.budget -= entries.length;

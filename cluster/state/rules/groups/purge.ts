@@ -18,12 +18,12 @@ import { eventFileFields } from '../../tree/versions.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { revokePurgedLinks } from '../gateway/links.ts';
 
-/** The handler of `purge`, which permanently deletes a removed path's versions. */
 export const purgeRules = {
   purge(tx, payload) {
     const { state } = tx;
     const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
     const { places, files, versions, next } = planPurge(state, group, daemon.user, payload);
+
     changeTree(state, ensureTree(state, group), { revision: tx.index, purged: tx.index });
     state.purges.add(group, '', payload.path);
     for (const place of places) {
@@ -31,6 +31,7 @@ export const purgeRules = {
       for (const span of place.spans) state.spans.delete(group, span);
       for (const version of place.versions) state.entries.delete(version);
     }
+
     // A new epoch invalidates the tickets for the purged contents.
     state.setEpoch(group, tx.index);
     const name = fileNameOfPath(payload.path);

@@ -11,7 +11,6 @@ import { raiseRevision } from '../../tree/tree.ts';
 import { excludeFromInvitations, revokeInvitationsInto } from '../accounts/invitations.ts';
 import { releaseLocksOf } from '../files/locks.ts';
 
-/** The handlers of the commands that set a member's role in a group. */
 export const roleRules = {
   change_role(tx, payload) {
     requireTreeRules(tx.state, 'A role');

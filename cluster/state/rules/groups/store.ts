@@ -29,7 +29,6 @@ const LISTED_MAX = 10;
 /** The store's placeholder password, which is never checked. */
 const NO_PASSWORD = { n: 0, r: 0, p: 0, salt: '', hash: '', version: 0 };
 
-/** The handlers of the commands that log in the server's store and choose which groups it stores. */
 export const storeRules = {
   /** Replaces the store's login code, creating its account if needed. Idempotent for the same id. */
   store_code(tx, { invitation_id, secret_hash, life_ms, beside = '' }) {
