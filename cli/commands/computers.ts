@@ -1,5 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { countLines } from '../../codec/tracker/departure-text.ts';
@@ -70,6 +71,7 @@ Your own computer is also logged out. The owner and admins can retire another me
       return this.printResult({ computers }, () =>
         computersTable(computers, { withUser: group_id !== null, withFolder: group_id !== null }),
       );
+
     const own = group_id === null ? computers : (await this.rpc('list_computers', { group_id: null })).computers;
     const listCommand = group_id === null ? 'mt computers' : `mt computers ${group_id}`;
     const hint = group_id === null ? "For another member's computer, name the group. " : '';
@@ -81,24 +83,17 @@ Your own computer is also logged out. The owner and admins can retire another me
       hint,
       ifUnlisted: flags.stolen ? STEPS_AFTER_RETIREMENT : [],
     });
+
     const { computer_id, user_id, name } = computer;
-    const isOwn = own.some((one) => one.computer_id === computer_id);
+    const isOwn = own.some((row) => row.computer_id === computer_id);
     const shown = `${escapeForTerminal(computerLabelOf(computer))}${isOwn ? '' : ` of ${user_id}`}`;
-    if (flags.stolen && !isOwn) {
-      throw new MtError(
-        'FORBIDDEN',
-        `Only ${user_id} or an operator can report that computer as stolen`,
-        withCommand(
-          'Leave out --stolen to retire it from this group. Or an operator runs: ',
-          `mt operator forget ${user_id} ${computer_id} --stolen`,
-        ),
-      );
-    }
+    if (flags.stolen && !isOwn) throw notOwnComputerError(computer);
 
     if (computer.app_password && !flags.stolen) {
       const result = await this.rpc('forget_computer', { group_id, computer_id });
       return this.done({ computer_id, user_id, name, ...result }, `The app password ${shown} has ended.`);
     }
+
     let previewed: readonly string[] = [];
     if (this.isAtTerminal && !flags.yes && !computer.app_password) {
       const { only_copies } = await this.rpc('list_only_copies', { group_id, computer_id }, { unbounded: true });
@@ -116,13 +111,11 @@ Your own computer is also logged out. The owner and admins can retire another me
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
       : `Retired ${shown} from ${group_id}. It cannot read the group until ${returnConditionText(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
     const named = onlyCopiesLines(result.only_copies, computer);
-    const lines = [
-      sentence,
-      ...(named.join() === previewed.join() ? [] : named),
-      ...(result.logged_out ? [] : [otherGroupsSentence(user_id, result.still_in)]),
-      ...revokedAppPasswordLines(result.ended_app_passwords),
-      ...retiredLinkLines(result.suspended_links),
-    ];
+    const lines = [sentence];
+    const wasPreviewed = named.join() === previewed.join();
+    if (!wasPreviewed) lines.push(...named);
+    if (!result.logged_out) lines.push(otherGroupsSentence(user_id, result.still_in));
+    lines.push(...revokedAppPasswordLines(result.ended_app_passwords), ...retiredLinkLines(result.suspended_links));
     if (theft) {
       lines.push(
         ...countLines([
@@ -134,4 +127,15 @@ Your own computer is also logged out. The owner and admins can retire another me
     }
     this.done({ computer_id, user_id, name, still_in: [], ...result }, lines.join('\n'));
   }
+}
+
+function notOwnComputerError({ user_id, computer_id }: ComputerRow): MtError {
+  return new MtError(
+    'FORBIDDEN',
+    `Only ${user_id} or an operator can report that computer as stolen`,
+    withCommand(
+      'Leave out --stolen to retire it from this group. Or an operator runs: ',
+      `mt operator forget ${user_id} ${computer_id} --stolen`,
+    ),
+  );
 }

@@ -5,7 +5,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
-import type { Params } from '../../codec/wire/rpc.ts';
+import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { downloadInPlace } from '../common/download-in-place.ts';
@@ -96,12 +96,16 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     refuseStdout(args.destination_path, `${group_id} ${printable}`);
     const destination = this.absolutePath(args.destination_path ?? '.');
     const version = flags.version === undefined ? null : parseVersion(flags.version);
+
     const typed = await this.readPath(group_id, args.file_name, { includeRemoved: version !== null });
     const { path, fileName: file_name } = typed;
     const { force, update, detach, json, quiet, progress } = flags;
-    const root = (await this.folders()).find((one) => one.group_id === group_id && one.mode === 'two-way')?.path;
+
+    const root = (await this.folders()).find(
+      (folder) => folder.group_id === group_id && folder.mode === 'two-way',
+    )?.path;
     const isInFolder = root !== undefined && pathBelow([root], destination) !== null;
-    if (isInFolder && args.destination_path === undefined && version === null) {
+    if (isInFolder && !isNamed && version === null) {
       if (peer !== null) this.warning('A folder fetches from every member who has the file, so --peer has no effect.');
       const answer = await downloadInPlace(this.rpc.bind(this), {
         group_id,
@@ -112,6 +116,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       });
       if (answer !== null) return this.done(answer.json, escapeForTerminal(answer.text));
     }
+
     const bar = new ProgressBar(path, json || quiet || detach);
     const events = new DownloadEvents({ bar, progress, json, warn: (sentence) => this.urgentWarning(sentence) });
     const common: Omit<Params<ControlApi, 'download_subdirectory'>, 'path' | 'is_named'> = {
@@ -124,11 +129,14 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     };
     if (update) common.update = true;
     if (isExact) common.no_target_directory = true;
+
+    // Try the path as a subdirectory first. If there is none, it may be a directory that was shared as one item.
     const request: Params<ControlApi, 'download_subdirectory'> = { ...common, path };
     if ((await this.client()).protocolVersion >= PROTOCOL_SINCE.downloadRecords) request.is_named = isNamed;
     const outcome =
       typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, events) : 'none';
     if (outcome === 'fetched') return;
+
     try {
       const params = version === null ? { ...common, file_name } : { ...common, file_name, version };
       const result = await this.rpc('download_file', params, { unbounded: true, onEvent: events.onEvent });
@@ -137,19 +145,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
       }
       for (const warning of warningsOf(result)) this.warning(warning);
-      const place = escapeForTerminal(result.destination);
-      const sha1 = `SHA-1 ${shortHash(result.sha1)}`;
-      let sentence = `Fetched ${place} (${formatSize(result.size)}${savedOf(result)}, ${sha1}).`;
-      if (result.up_to_date) sentence = `${place} is up to date (${formatSize(result.size)}, ${sha1}).`;
-      if (result.state !== 'complete')
-        sentence = 'The download runs in the background. Watch it with: mt show_downloads --watch';
-      this.done(events.withWarning(result), sentence);
+      this.done(events.withWarning(result), describeDownload(result));
     } catch (error) {
       bar.stop();
-      if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) {
-        const advice = 'Restart the daemon: mt daemon stop, then mt daemon start';
-        throw new MtError('DAEMON_VERSION', 'The running daemon is too old to fetch a subdirectory', advice);
-      }
+      if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) throw oldDaemonError();
       throw isMtError(error, 'INTERRUPTED') ? stillRunningError(group_id, path) : error;
     }
   }
@@ -166,6 +165,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent: events.onEvent });
     const answer = await unlessTooOld(fetching).finally(() => bar.stop());
     if (!answer?.fetched) return answer ? 'none' : 'old daemon';
+
     const { state, destination, files, size, up_to_date } = answer.fetched;
     for (const warning of warningsOf(answer.fetched)) this.warning(warning);
     const place = escapeForTerminal(destination);
@@ -177,6 +177,21 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     this.done(events.withWarning(answer.fetched), sentence);
     return 'fetched';
   }
+}
+
+function describeDownload(result: Result<ControlApi, 'download_file'>): string {
+  if (result.state !== 'complete')
+    return 'The download runs in the background. Watch it with: mt show_downloads --watch';
+
+  const destination = escapeForTerminal(result.destination);
+  const sha1 = `SHA-1 ${shortHash(result.sha1)}`;
+  if (result.up_to_date) return `${destination} is up to date (${formatSize(result.size)}, ${sha1}).`;
+  return `Fetched ${destination} (${formatSize(result.size)}${savedOf(result)}, ${sha1}).`;
+}
+
+function oldDaemonError(): MtError {
+  const advice = 'Restart the daemon: mt daemon stop, then mt daemon start';
+  return new MtError('DAEMON_VERSION', 'The running daemon is too old to fetch a subdirectory', advice);
 }
 
 function stillRunningError(group: string, file: string): MtError {

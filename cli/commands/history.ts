@@ -48,6 +48,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     const options = { allowTop: true, includeRemoved: true };
     const typed = args.file_name === undefined ? null : await this.readPath(group_id, args.file_name, options);
     const path = typed?.path ?? '';
+
     const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= PROTOCOL_SINCE.teams;
     let hasUnnamed = false;
     const read = async (file_name: string | null, after: string | null): Promise<Page> => {
@@ -63,9 +64,11 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
         cursor = page.cursor;
       }
     };
+
     let file_name = typed === null || typed.isDirectory ? null : typed.fileName;
     let page = await read(file_name, HISTORY_START);
     if (file_name !== null && page.events.length === 0) {
+      // The path may be a directory that was typed without its slash.
       file_name = null;
       page = await read(null, HISTORY_START);
     }
@@ -86,6 +89,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
       );
     if (!flags.follow)
       return this.printResult({ events: first.map(jsonRowOf), history_since }, () => linesOf(first).join('\n'));
+
     for (;;) {
       const { events } = page;
       const lines = this.globals.json ? events.map((event) => this.jsonOf(jsonRowOf(event))) : linesOf(events);

@@ -2,11 +2,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { stripBom } from '../../codec/text/typed-text.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -66,6 +68,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     const group_id = requireId('group', args.group_id);
     const typed = args.pattern ?? [];
     const { remove, local, why } = flags;
+
     if (flags.gitignore) {
       const on = flags.gitignore === 'on';
       if (typed.length === 0 && !remove && !(local && on) && why === undefined)
@@ -83,29 +86,35 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     if (remove && typed.length === 0) {
       throw new MtError('USAGE', '--remove needs a rule', `List them: mt ignore ${group_id}`);
     }
+
     const patterns = await this.#rulesOf(group_id, typed, remove);
     const change = remove ? { add: [], remove: patterns } : { add: patterns, remove: [] };
+    // Removing a rule and adding a negation both let ignored files be published.
     const lifted = patterns.filter((rule) => rule.startsWith('!') === !remove).map((rule) => rule.replace(/^!/, ''));
     if (lifted.length > 0 && !local && !flags.yes)
       await this.confirm([escapeForTerminal(ruleRemovalWarning(group_id, lifted))], 'Change the rules?');
+
     const listing = await this.rpc('ignore', { group_id, ...change, local });
     const { rules } = listing;
-    if (patterns.length === 0) {
-      const rows = rules.map(({ pattern, source }) => [pattern, source]);
-      if (listing.gitignore) this.note(`The .gitignore files in the folders of ${group_id} count as rules.`);
-      this.printResult(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
-      if (listing.gitignore) await this.#warnOfOuterGitignore(group_id);
-      return;
-    }
+    if (patterns.length === 0) return await this.#printRules(group_id, listing);
+
     const scope = local ? 'on this computer' : 'for every member';
     if (remove)
       return this.done({ rules }, `Removed in ${group_id}, ${scope}: ${escapeForTerminal(patterns.join(' '))}`);
+
     // The rules are in force already, so a count that fails is only left out.
     const counted = await this.rpc('count_matches', { group_id, patterns }, { unbounded: true }).catch(() => null);
     const matches = patterns.map((pattern, at) => ({ pattern, paths: counted?.counts[at] ?? null }));
     const added = matches.map(({ pattern, paths }) => pattern + matchesText(paths)).join(', ');
     this.done({ rules, matches }, `Added in ${group_id}, ${scope}: ${escapeForTerminal(added)}`);
     for (const { pattern, paths } of matches) if (paths === 0) this.warning(escapeForTerminal(noMatchText(pattern)));
+  }
+
+  async #printRules(group_id: string, listing: Result<ControlApi, 'ignore'>): Promise<void> {
+    const rows = listing.rules.map(({ pattern, source }) => [pattern, source]);
+    if (listing.gitignore) this.note(`The .gitignore files in the folders of ${group_id} count as rules.`);
+    this.printResult(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
+    if (listing.gitignore) await this.#warnOfOuterGitignore(group_id);
   }
 
   async #useGitignore(group_id: string, on: boolean): Promise<void> {

@@ -107,19 +107,25 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const { args, flags } = await this.parseLine(Join);
     const fromStdin = flags['password-stdin'];
     if (fromStdin && args.password !== undefined) throw passwordGivenTwice();
+
     const { code: text, password } = await this.#readCode(args.code, fromStdin);
     const invitation = text === null ? null : decodeInvitation(text);
     const code = text === null ? null : extractInvitation(text);
     const cluster = invitation ?? (await ownCluster(process.env));
     const typedName = args.user_id === undefined ? undefined : requireId('user', args.user_id);
+
     const here = await this.#userHere(cluster, flags['data-dir']);
+    // There are three kinds of code. An invitation admits an account, a login code replaces the second factor of an
+    // existing one, and a server code only locates the server, for an ordinary login.
     const isLogin = invitation !== null && isServerCode(invitation);
     // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
     if (isLogin) await this.rpc('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
     const opened = code === null || isLogin ? null : await this.rpc('open_invitation', { code });
+
     const name = typedName ?? (opened?.is_login_code ? opened.user_id : undefined);
     const isHere = here !== null && (name ?? here) === here;
     if (opened?.store) return this.#joinAsStore(code!);
+
     if (!isHere && name === undefined) {
       const isOnServer = code === null && cluster !== null;
       requireTerminal(
@@ -131,6 +137,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     if (opened?.is_login_code) requireOwnLoginCode(opened, name, isHere);
     else if (opened) this.#announce(opened, isHere || name !== undefined);
     const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin }, isLogin);
+
     const join = async (proven: Credentials | null) => {
       if (code !== null && !isLogin) return this.rpc('join', { code, user: proven });
       if (proven) await (isLogin ? this.rpc('login', proven) : this.#enter(proven, cluster));
@@ -141,22 +148,31 @@ It starts the daemon, creates your account and makes you a member of the invitat
           this.withSecondFactor({ ...user, password }, flags.otp, join),
         )
       : join(null));
-    const { user_id, group_id } = joined;
-    const group_ids = groupIdsOf(joined);
-    const there = this.globals.socket === undefined ? '' : ` --socket ${shellWord(this.globals.socket)}`;
-    const next =
-      group_id === null ? [] : await nextFolderLines(flags.json ? null : this.rpc.bind(this), group_ids, there);
-    this.done(
-      { ...joined, group_ids },
-      group_id === null
-        ? `You are in, as ${user_id}. ${await this.#nextStep()}${there}`
-        : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\n${next.join('\n')}`,
-    );
+
+    await this.#printJoined(joined);
     if (isHere && opened?.is_login_code && !opened.is_over) this.note(CODE_UNUSED);
     if (this.#role) this.#printOperatorRole(this.#role.url);
+
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
     if (!flags.json) await monitorIfAtDesktop(this.rpc.bind(this), this.socket!, (text) => this.note(text));
     await offerAtLogin({ after: 'join', flags, status: () => this.rpc('status', {}), signal: this.signal });
+  }
+
+  /** Prints the account, its new groups and the next commands to type. */
+  async #printJoined(joined: Result<ControlApi, 'join'>): Promise<void> {
+    const { user_id, group_id } = joined;
+    const { json, socket } = this.globals;
+    const group_ids = groupIdsOf(joined);
+    const socketFlag = socket === undefined ? '' : ` --socket ${shellWord(socket)}`;
+    if (group_id === null)
+      return this.done({ ...joined, group_ids }, `You are in, as ${user_id}. ${await this.#nextStep()}${socketFlag}`);
+
+    const next = await nextFolderLines(json ? null : this.rpc.bind(this), group_ids, socketFlag);
+    const files = group_ids.length > 1 ? `the files of ${group_id}` : 'its files';
+    this.done(
+      { ...joined, group_ids },
+      `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${files}: mt list_files ${group_id}${socketFlag}\n${next.join('\n')}`,
+    );
   }
 
   /** Logs in as the store, with a code of `mt trackerd store_code`, which needs no name or password. */
@@ -195,6 +211,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
       if (!isMtError(error, 'FORBIDDEN') || !(await isOfOwn())) throw error;
       isCreated = (await addAccount(user, this.signal).catch(nullOn('USER_EXISTS'))) !== null;
     }
+
     const byCode = async () =>
       void (await this.rpc('join', { code: await issueLoginCode(user.user_id, this.signal), user }));
     if (isCreated && (await isOfOwn())) this.#role = await makeFirstOperator(user.user_id, this.signal).catch(nullOn());
@@ -278,6 +295,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
         `There is no account "${user_id}", and this code creates none`,
         'Check the name, or ask for an invitation.',
       );
+
     const prompt = isNew
       ? `A password for ${user_id}${found ? '' : ' (yours, if you have an account)'}: `
       : `${user_id} has an account. Its password: `;

@@ -23,7 +23,7 @@ import {
 } from '../../codec/tracker/link-api.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { ignoredUploadsOf } from '../client/folders.ts';
-import { BaseCommand } from '../common/base-command.ts';
+import { BaseCommand, type ParsedLine } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, optionalPathArg } from '../input/arguments.ts';
 import { readPassword } from '../input/passwords.ts';
@@ -59,6 +59,8 @@ const COLUMNS = [
 const UPLOAD_BARE_BYTES_MIN = 1_000;
 const OF_NEW_LINK = ['days', 'newest', 'live', 'upload', 'password-stdin', 'max-files', 'max-size', 'qr'] as const;
 const WITHOUT_PATH = ['revoke', 'resume', 'extend', 'allow'] as const;
+
+type LinkFlags = ParsedLine<typeof Link>['flags'];
 
 export default class Link extends BaseCommand<'link'> {
   static override description = `Makes a link for somebody without an account.
@@ -126,6 +128,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Link);
     const group_id = requireId('group', args.group_id);
+
     const misplaced = (args.path === undefined ? OF_NEW_LINK : WITHOUT_PATH).find(
       (name) => flags[name] !== undefined && flags[name] !== false && !(name === 'days' && flags.extend !== undefined),
     );
@@ -133,31 +136,24 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       const message = `--${misplaced} ${args.path === undefined ? 'needs a' : 'takes no'} path`;
       throw new MtError('USAGE', message, withCommand('See: ', 'mt link --help'));
     }
+
     if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
     if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
     if (flags.extend !== undefined) return await this.#extend(group_id, linkIdOf(group_id, flags.extend), flags.days!);
     if (flags.allow !== undefined) return await this.#allow(group_id, flags.allow as LinkMakers);
     if (args.path === undefined) return await this.#list(group_id);
+    await this.#create(group_id, args.path, flags);
+  }
 
-    const {
-      days = `${LINK_DAYS_DEFAULT}`,
-      'max-files': files = `${LINK_UPLOAD_FILES_DEFAULT}`,
-      'max-size': size,
-    } = flags;
-    const terms = {
-      mode: flags.upload ? 'upload' : flags.newest || flags.live ? 'newest' : 'fixed',
-      ...(flags.live && { live: true as const }),
-      life_ms: parseDays('--days', days, LINK_TTL_MS_MAX),
-      files_max: parseCount('--max-files', files, { max: LINK_UPLOAD_FILES_MAX }),
-      bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseQuota('--max-size', size, UPLOAD_BARE_BYTES_MIN),
-    } as const;
-    if (terms.bytes_max === 0) throw new MtError('INVALID_ARGUMENT', 'With --max-size 0 the link would take nothing');
-    const { path } = await this.readPath(group_id, args.path, { allowTop: true });
+  async #create(group_id: string, typedPath: string, flags: LinkFlags): Promise<void> {
+    const terms = termsOf(flags);
+    const { path } = await this.readPath(group_id, typedPath, { allowTop: true });
     const password = flags['password-stdin'] ? await this.#readPassword() : null;
     const request = { group_id, path, password, ...terms, timeout_ms: this.timeoutMs };
     const link = await this.rpc('create_link', request, { unbounded: true });
     this.printVerbatim(link, link.url);
     if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(link.url));
+
     const what = path === '' ? `all of ${group_id}` : escapeForTerminal(path);
     const may = {
       upload: `add ${plural(terms.files_max, 'file')} (${formatSize(terms.bytes_max)}) to ${path === '' ? group_id : what}`,
@@ -203,6 +199,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     const { allow, ...listed } = await this.rpc('list_links', request, { unbounded: true });
     const ignored_uploads = mayCheck ? await ignoredUploadsOf(this.rpc.bind(this), group_id) : [];
     const links = listed.links.map(withKindAndState);
+
     if (links.length === 0) this.note(`${group_id} has no links.`);
     if (allow !== 'members') this.note(`${LINK_MAKER_LABELS[allow]} may make links.`);
     const rowOf = (link: LinkRow) => [
@@ -217,6 +214,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.printResult({ links, ...(ignored_uploads.length > 0 && { ignored_uploads }) }, () =>
       table(links.some(({ upload }) => upload) ? COLUMNS : COLUMNS.slice(0, -1), links.map(rowOf)),
     );
+
     for (const link of links) {
       const problem = describeLinkProblem(link) ?? (link.partly_checked && 'not all of its files were checked');
       if (problem) this.note(`${link.link_id}  ${problem}`);
@@ -247,6 +245,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     const { entry, is_directory, ...shown } = await this.rpc('preview_link', request, { unbounded: true });
     const link = (await this.rpc('list_links', { group_id })).links.find((one) => one.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
+
     const { path } = link;
     const what =
       path === '' ? `all of ${group_id}` : `the ${is_directory ? 'directory' : 'file'} ${escapeForTerminal(path)}`;
@@ -256,12 +255,14 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       const advice = withCommand('Bring it back first: ', `mt restore_file ${group_id} ${quoteForShell(path)}`);
       throw new MtError('NO_SUCH_FILE', `${group_id} has nothing at "${printable(path)}", where the link led`, advice);
     }
+
     const effect = link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(shown)} now`;
     const warnings = disclosureWarnings(shown).map(escapeForTerminal);
     if (this.isAtTerminal && !isConfirmed) {
       const about = `The link of ${link.user_id} is ${describeLinkProblem(link)}. Its visitors will be able to ${effect}.`;
       await this.confirm([about, ...warnings], 'Resume it?', { mayAsk: true });
     } else for (const line of warnings) this.warning(line);
+
     await this.rpc('resume_link', { group_id, link_id, entry });
     this.done(json, `The link ${link_id} works again. Its visitors can ${effect}.`);
   }
@@ -270,6 +271,24 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     await this.rpc('allow_links', { group_id, allow });
     this.done({ group_id, allow }, `${LINK_MAKER_LABELS[allow]} may make links in ${group_id} now.`);
   }
+}
+
+/** Reads a new link's mode, lifetime and upload limits from the flags. @throws MtError INVALID_ARGUMENT */
+function termsOf(flags: LinkFlags) {
+  const {
+    days = `${LINK_DAYS_DEFAULT}`,
+    'max-files': files = `${LINK_UPLOAD_FILES_DEFAULT}`,
+    'max-size': size,
+  } = flags;
+  const terms = {
+    mode: flags.upload ? 'upload' : flags.newest || flags.live ? 'newest' : 'fixed',
+    ...(flags.live && { live: true as const }),
+    life_ms: parseDays('--days', days, LINK_TTL_MS_MAX),
+    files_max: parseCount('--max-files', files, { max: LINK_UPLOAD_FILES_MAX }),
+    bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseQuota('--max-size', size, UPLOAD_BARE_BYTES_MIN),
+  } as const;
+  if (terms.bytes_max === 0) throw new MtError('INVALID_ARGUMENT', 'With --max-size 0 the link would take nothing');
+  return terms;
 }
 
 /** Returns a link's id. @param typed the id, or one of the link's URLs. @throws MtError NO_SUCH_LINK */

@@ -99,12 +99,13 @@ The publisher of the file, the owner and admins can do this, as long as somebody
       await this.#restore(group_id, { path: moved_to, isDirectory }, null);
       return true;
     }
-    const counts = [
-      ...(files.length > 0 ? [plural(files.length, 'file')] : []),
-      ...(links.length > 0 ? [plural(links.length, 'link')] : []),
-      ...(directories.length > 0 ? [plural(directories.length, 'empty directory', 'empty directories')] : []),
-    ];
+
+    const counts: string[] = [];
+    if (files.length > 0) counts.push(plural(files.length, 'file'));
+    if (links.length > 0) counts.push(plural(links.length, 'link'));
+    if (directories.length > 0) counts.push(plural(directories.length, 'empty directory', 'empty directories'));
     if (counts.length === 0) return false;
+
     if (refused)
       this.warning(`${plural(refused.count, 'file')} did not come back. The first reason: ${refused.first_reason}`);
     const what = links.includes(path)

@@ -66,14 +66,15 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     const by = flags.by === undefined ? null : requireId('user', flags.by);
     const to = await readMoment(this.rpc.bind(this), group_id, flags.to);
     const request = { group_id, path: await this.#pathOf(group_id, args.path), to, by, timeout_ms: this.timeoutMs };
-    const rewind = (dry_run: boolean, until: number | null) =>
-      this.rpc('rewind', { ...request, dry_run, until }, { unbounded: true }).catch((error: unknown) => {
+    const rewind = ({ dryRun, until = null }: { dryRun: boolean; until?: number | null }) =>
+      this.rpc('rewind', { ...request, dry_run: dryRun, until }, { unbounded: true }).catch((error: unknown) => {
         throw 'at' in to ? withTime(error, group_id, to.at) : error;
       });
-    if (flags['dry-run']) return this.#report(request, await rewind(true, null), true);
-    if (flags.yes) return this.#report(request, await rewind(false, null), false);
 
-    const preview = await rewind(true, null);
+    if (flags['dry-run']) return this.#reportPreview(request, await rewind({ dryRun: true }));
+    if (flags.yes) return this.#report(request, await rewind({ dryRun: false }));
+
+    const preview = await rewind({ dryRun: true });
     if (!this.isAtTerminal) {
       throw new MtError(
         'USAGE',
@@ -81,9 +82,11 @@ It shows what it will do and asks first. It adds new versions and erases no hist
         'Add --yes to do it, or --dry-run to see the files.',
       );
     }
-    if (isEmpty(preview)) return this.#report(request, preview, false);
-    await this.confirm([describe(request, preview, true)], 'Rewind for every member?', { mayAsk: true });
-    await this.#report(request, await rewind(false, preview.undo), false);
+    if (isEmpty(preview)) return this.#report(request, preview);
+
+    await this.confirm([describe(request, preview, 'preview')], 'Rewind for every member?', { mayAsk: true });
+    // Changes that arrived while the user read the preview were not confirmed, so they are left alone.
+    await this.#report(request, await rewind({ dryRun: false, until: preview.undo }));
   }
 
   async #pathOf(groupId: string, typed: string | undefined): Promise<string | null> {
@@ -91,25 +94,26 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     return (await this.readPath(groupId, typed, { allowTop: true, includeRemoved: true })).path || null;
   }
 
-  async #report(scope: Scope, result: RewindResult, dry_run: boolean): Promise<void> {
-    const suspended = dry_run
-      ? null
-      : await suspendedLinksAround(this.rpc.bind(this), scope.group_id, scope.path ?? '');
-    const { examples, undo, ...counts } = result;
-    const json = {
-      group_id: scope.group_id,
-      path: scope.path,
-      ...('at' in scope.to && scope.to),
-      ...counts,
-      undo: `r${undo}`,
-      dry_run,
-      ...(dry_run && { examples }),
-      ...suspended?.json,
-    };
-    const text = [describe(scope, result, dry_run), ...(suspended?.lines ?? [])].join('\n');
-    if (dry_run || result.unavailable.length + result.skipped.length > 0) this.printResult(json, () => text);
+  #reportPreview(scope: Scope, preview: RewindResult): void {
+    const json = { ...summaryOf(scope, preview), dry_run: true, examples: preview.examples };
+    this.printResult(json, () => describe(scope, preview, 'preview'));
+  }
+
+  async #report(scope: Scope, result: RewindResult): Promise<void> {
+    const suspended = await suspendedLinksAround(this.rpc.bind(this), scope.group_id, scope.path ?? '');
+    const json = { ...summaryOf(scope, result), dry_run: false, ...suspended?.json };
+    const text = [describe(scope, result, 'done'), ...(suspended?.lines ?? [])].join('\n');
+
+    // An incomplete rewind is printed even with --quiet.
+    const isIncomplete = result.unavailable.length + result.skipped.length > 0;
+    if (isIncomplete) this.printResult(json, () => text);
     else this.done(json, text);
   }
+}
+
+/** Returns the --json fields that a preview and a rewind share. */
+function summaryOf({ group_id, path, to }: Scope, { examples: _, undo, ...counts }: RewindResult) {
+  return { group_id, path, ...('at' in to && to), ...counts, undo: `r${undo}` };
 }
 
 function isEmpty({ restored, removed, directories }: RewindResult): boolean {
@@ -128,7 +132,7 @@ function targetOf({ group_id, path, to }: Scope, { revision }: RewindResult): st
   return `${what} to ${name === null ? `r${revision}` : `${name} (r${revision})`}`;
 }
 
-function describe(scope: Scope, result: RewindResult, isPreview: boolean): string {
+function describe(scope: Scope, result: RewindResult, stage: 'preview' | 'done'): string {
   const target = targetOf(scope, result);
   const { restored, removed, undo, history_since = null } = result;
   const section = (title: string, lines: readonly string[], count = lines.length): string[] => {
@@ -140,19 +144,21 @@ function describe(scope: Scope, result: RewindResult, isPreview: boolean): strin
   const changes = result.examples.map(
     ({ action, path, from }) => `${action.padEnd(7)} ${path}${from ? ` (now ${from})` : ''}`,
   );
-  const head = isEmpty(result)
-    ? [`Nothing to change: rewinding ${target} has no effect.`]
-    : isPreview
-      ? [`Rewinding ${target} will ${effectOf(result)}.`, ...section('', changes, restored + removed).slice(1)]
-      : [`Rewound ${target}: ${plural(restored, 'file')} restored, ${removed} removed.`];
-  return [
-    ...head,
+
+  const lines: string[] = [];
+  if (isEmpty(result)) lines.push(`Nothing to change: rewinding ${target} has no effect.`);
+  else if (stage === 'done') lines.push(`Rewound ${target}: ${plural(restored, 'file')} restored, ${removed} removed.`);
+  else
+    lines.push(`Rewinding ${target} will ${effectOf(result)}.`, ...section('', changes, restored + removed).slice(1));
+
+  lines.push(
     ...section('Unavailable, since no computer has the earlier content:', result.unavailable),
     ...section('Left alone, since they were changed later:', result.skipped),
     ...section('The exact version was thinned out, so these get an older one:', result.thinned),
-    ...(history_since === null ? [] : [historyStartText(scope.group_id, history_since)]),
-    ...(isPreview || isEmpty(result) ? [] : [`To undo it: mt rewind ${scope.group_id} --to r${undo}`]),
-  ].join('\n');
+  );
+  if (history_since !== null) lines.push(historyStartText(scope.group_id, history_since));
+  if (stage === 'done' && !isEmpty(result)) lines.push(`To undo it: mt rewind ${scope.group_id} --to r${undo}`);
+  return lines.join('\n');
 }
 
 /**

@@ -36,6 +36,7 @@ A stored group's files and earlier versions are available while members' compute
     const group_id = requireId('group', args.group_id);
     const changed =
       args.choice && (await this.rpc('store_group', { group_id, on: args.choice === 'on', force: flags.yes }));
+
     const { stored, store_problem, was_stored, is_team } = await this.rpc('list_members', { group_id });
     if (is_team === undefined) {
       const advice = withCommand('Update them, and restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
@@ -46,15 +47,13 @@ A stored group's files and earlier versions are available while members' compute
         { group_id, stored: 'off' },
         () => `${group_id} is no team group, so the server does not store it.`,
       );
+
     const { only_copies: copies = [], unnamed } = changed || {};
-    const lines = [
-      storedSentence(group_id, stored, store_problem),
-      ...(was_stored ? ["The server's earlier copy stays until its operator deletes it."] : []),
-      ...(copies.length > 0
-        ? ['Only that copy has these files:', ...onlyCopyListLines(copies, 'which --json names')]
-        : []),
-      ...(unnamed ? [`  and ${unnamed} more`] : []),
-    ];
+    const lines = [storedSentence(group_id, stored, store_problem)];
+    if (was_stored) lines.push("The server's earlier copy stays until its operator deletes it.");
+    if (copies.length > 0)
+      lines.push('Only that copy has these files:', ...onlyCopyListLines(copies, 'which --json names'));
+    if (unnamed) lines.push(`  and ${unnamed} more`);
     this.printResult({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>
       lines.join('\n'),
     );

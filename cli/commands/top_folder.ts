@@ -41,17 +41,19 @@ To move the top folder, use --move. Moving it to another disk by hand can delete
       throw new MtError('USAGE', '--off takes neither a directory nor --ask-above');
     if (flags.move && args.directory === undefined)
       throw new MtError('USAGE', '--move needs a directory', 'For example: mt top_folder /mnt/data/Acme --move');
-    const change = {
-      ...(flags.move && { move: true }),
-      ...(flags.off && { path: null }),
-      ...(args.directory !== undefined && { path: this.absolutePath(args.directory) }),
-      ...(limit !== undefined && { ask_above: meansNoLimit(limit) ? null : parseSize('--ask-above', limit) }),
-    };
+
+    const change: { move?: true; path?: string | null; ask_above?: number | null } = {};
+    if (flags.move) change.move = true;
+    if (flags.off) change.path = null;
+    if (args.directory !== undefined) change.path = this.absolutePath(args.directory);
+    if (limit !== undefined) change.ask_above = meansNoLimit(limit) ? null : parseSize('--ask-above', limit);
+
     if (Object.keys(change).length === 0) {
       const shown = await this.rpc('show_top_folder', { is_current: true });
       const text = await this.#describe(shown);
       return this.printResult(shown, () => text);
     }
+
     const top = await this.rpc('set_top_folder', change, { unbounded: true });
     this.done(
       top,

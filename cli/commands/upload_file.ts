@@ -78,6 +78,7 @@ In the end it says how many others have all of it, so you know when you can clos
     requireFileName(basename(path));
     const group_id = requireId('group', args.group_id);
     const copies = flags.copies === undefined ? null : parseCount('--copies', flags.copies);
+
     const isNewer = flags.replace || flags.force;
     const shared = await this.rpcWithProgress(`Reading ${basename(path)}`, 'upload_file', {
       path,
@@ -86,6 +87,7 @@ In the end it says how many others have all of it, so you know when you can clos
       // Lets the user repeat the same command after a timeout.
       ...(copies !== null && { or_known: true }),
     });
+
     if (this.globals.json) {
       const found = copies === null ? {} : { copies: (await this.#wait(shared, copies, this.timeoutMs)).copies };
       return this.printResult({ ...shared, ...found }, () => '');

@@ -3,35 +3,32 @@ import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import { describeAppPassword, presenceOf } from '../render/computers.ts';
-import { table } from '../render/table.ts';
+import { type Column, table } from '../render/table.ts';
 import { formatTime } from '../render/units.ts';
 
 export function computersTable(
   computers: readonly ComputerRow[],
   { withUser, withFolder }: { withUser: boolean; withFolder: boolean },
 ): string {
-  const hasApps = computers.some(({ app_password }) => app_password);
-  const hasVersions = computers.some(({ version }) => version);
-  const rows = computers.map((one) => [
-    one.computer_id,
-    ...(withUser ? [one.store ? '(the server)' : one.user_id] : []),
-    one.name || '-',
-    one.this_computer ? 'this one' : presenceOf(one),
-    ...(withFolder ? [one.status?.replaceAll('_', ' ') ?? '-'] : []),
-    one.online || one.last_seen === 0 ? '-' : formatTime(one.last_seen),
-    ...(hasVersions ? [one.version ?? '-'] : []),
-    ...(hasApps ? [accessOf(one)] : []),
-  ]);
-  const columns = [
-    { left: 'computer', whole: true },
-    ...(withUser ? ['user'] : []),
-    'name',
-    { left: 'state', whole: true },
-    ...(withFolder ? [{ left: 'folder', whole: true, spare: 1 }] : []),
-    { left: 'last seen', whole: true, spare: 2 },
-    ...(hasVersions ? [{ left: 'version', whole: true, spare: 3 }] : []),
-    ...(hasApps ? ['access'] : []),
-  ];
+  const columns: Column[] = [];
+  const rows = computers.map((): string[] => []);
+  const addColumn = (column: Column, cellOf: (computer: ComputerRow) => string): void => {
+    columns.push(column);
+    for (const [index, computer] of computers.entries()) rows[index]!.push(cellOf(computer));
+  };
+
+  addColumn({ left: 'computer', whole: true }, ({ computer_id }) => computer_id);
+  if (withUser) addColumn('user', ({ store, user_id }) => (store ? '(the server)' : user_id));
+  addColumn('name', ({ name }) => name || '-');
+  addColumn({ left: 'state', whole: true }, (computer) => (computer.this_computer ? 'this one' : presenceOf(computer)));
+  if (withFolder)
+    addColumn({ left: 'folder', whole: true, spare: 1 }, ({ status }) => status?.replaceAll('_', ' ') ?? '-');
+  addColumn({ left: 'last seen', whole: true, spare: 2 }, ({ online, last_seen }) =>
+    online || last_seen === 0 ? '-' : formatTime(last_seen),
+  );
+  if (computers.some(({ version }) => version))
+    addColumn({ left: 'version', whole: true, spare: 3 }, ({ version }) => version ?? '-');
+  if (computers.some(({ app_password }) => app_password)) addColumn('access', accessOf);
   return table(columns, rows);
 }
 
@@ -64,6 +61,7 @@ export function chooseComputer(
   const byId = [...listed, ...own].find(({ computer_id }) => computer_id === wanted);
   const named = listed.filter(({ name }) => name !== '' && name.normalize().toLowerCase() === wanted);
   if (byId || named.length === 1) return byId ?? named[0]!;
+
   if (named.length === 0) {
     throw new MtError(
       'NO_SUCH_COMPUTER',
@@ -71,6 +69,7 @@ export function chooseComputer(
       [`${hint}List them with: ${listCommand}`, ...ifUnlisted].join('\n'),
     );
   }
+
   const choices = named.map((one) => {
     const seen = one.this_computer ? 'this computer' : one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
     return `  ${forgetCommand} ${one.computer_id}  # ${one.user_id}, ${seen}`;

@@ -45,7 +45,6 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
     flags: Interfaces.InferredFlags<typeof INVITE_FLAGS>,
     request: (params: Params<ControlApi, 'invite'>) => Promise<Result<ControlApi, 'invite'>>,
   ): Promise<void> {
-    const { json, quiet } = this.globals;
     const [group_id = null, ...further_groups] = new Set(args.group_id?.map((typed) => requireId('group', typed)));
     if (further_groups.length >= INVITATION_GROUPS_MAX)
       throw new MtError('INVALID_ARGUMENT', `An invitation is for at most ${INVITATION_GROUPS_MAX} groups`);
@@ -53,23 +52,28 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old to invite to several groups', suggestion);
     }
+
     const isForReader = flags.role === 'reader';
     if (isForReader && group_id === null)
       throw new MtError('USAGE', '--role needs a group', 'Name it: mt invite <group_id> --role reader');
     if (flags.guest && group_id === null)
       throw new MtError('USAGE', '--guest needs a group', 'Name it: mt invite <group_id> --guest');
-    const {
-      here_only,
-      unanswered,
-      url = null,
-      ...invitation
-    } = await request({
+
+    const created = await request({
       group_id,
       ...(further_groups.length > 0 && { further_groups }),
       ...(isForReader && { role: 'reader' as const }),
       uses: parseCount('--uses', flags.uses, { max: INVITATION_USES_MAX }),
       life_ms: parseDays('--days', flags.days, INVITATION_TTL_MS_MAX),
     });
+    await this.#print(created, flags);
+  }
+
+  async #print(
+    { here_only, unanswered, url = null, ...invitation }: Result<ControlApi, 'invite'>,
+    flags: Interfaces.InferredFlags<typeof INVITE_FLAGS>,
+  ): Promise<void> {
+    const { json, quiet } = this.globals;
     const { code, uses, expires_at } = invitation;
     // Scripts read the code from stdout, so the address goes to stderr.
     this.printVerbatim({ ...invitation, group_ids: groupIdsOf(invitation), url }, code);
@@ -82,12 +86,14 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
       // A note would be wrapped at the terminal's width.
       process.stderr.write(`${url}\n`);
     }
+
     if (flags.guest) {
       const preview = await this.rpc('preview_guest', { group_ids: groupIdsOf(invitation) }).catch(nullOnFailure);
       this.note(guestPastLine(preview));
       if (preview?.open_registration)
         this.warning(`${OPEN_REGISTRATION_TEXT} To stop that: mt trackerd limits --registration invited`);
     }
+
     if (here_only) {
       const what = url === null ? 'the code' : 'mt join';
       this.warning(`your trackers can be reached from this computer only, and so ${what} works here only.`);

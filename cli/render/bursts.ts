@@ -112,15 +112,18 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
 export function describeBurst(burst: Burst, isCut = false, verbs: typeof VERBS = {}): string {
   const { type, count, path, from, act, rows, version } = burst;
   if (act !== undefined) return act;
+
   const verb = verbs[type] ?? VERBS[type] ?? type;
+  const isAboutLink = type === 'linked' || type === 'unlinked';
   if (path === null && type === 'purged') return 'deleted something for good';
-  if (path === null) return type === 'linked' || type === 'unlinked' ? `${verb} the whole group` : verb;
+  if (path === null) return isAboutLink ? `${verb} the whole group` : verb;
   if (count === 1 && from !== null) return `${verb} ${from} to ${path}`;
   if (count === 1) return `${verb} ${path}${version === null || version === 1 ? '' : ` (version ${version})`}`;
+
   const files = `${isCut ? 'at least ' : ''}${count} ${rows.some(({ is_directory }) => is_directory) ? 'items' : 'files'}`;
   const directory = (name: string): string => (name === '' ? 'the top directory' : `${name}/`);
   if (from !== null && from !== path) return `moved ${files} from ${directory(from)} to ${directory(path)}`;
-  return `${type === 'linked' || type === 'unlinked' ? verb.replace('a link', 'links') : verb} ${files}${path === '' ? '' : ` in ${path}/`}`;
+  return `${isAboutLink ? verb.replace('a link', 'links') : verb} ${files}${path === '' ? '' : ` in ${path}/`}`;
 }
 
 const VERBS: Partial<Record<Burst['type'], string>> = {

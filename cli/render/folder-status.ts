@@ -14,12 +14,11 @@ export const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
 
 /** Returns a summary such as `syncing, 12 pending, 1 conflict copy`. */
 export function statusSummary({ status, pending, conflicts, troubles }: FolderRow): string {
-  return [
-    STATUS_NAMES[status],
-    ...(pending > 0 ? [`${pending} pending`] : []),
-    ...(troubles.length > 0 ? [plural(troubles.length, 'problem')] : []),
-    ...(conflicts > 0 ? [plural(conflicts, 'conflict copy', 'conflict copies')] : []),
-  ].join(', ');
+  const parts = [STATUS_NAMES[status]];
+  if (pending > 0) parts.push(`${pending} pending`);
+  if (troubles.length > 0) parts.push(plural(troubles.length, 'problem'));
+  if (conflicts > 0) parts.push(plural(conflicts, 'conflict copy', 'conflict copies'));
+  return parts.join(', ');
 }
 
 export function folderProblemText({ file, message }: FolderRow['troubles'][number]): string {

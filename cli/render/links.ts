@@ -73,22 +73,23 @@ export function disclosureWarnings(shown: Pick<CreatedLink, keyof Disclosure | '
     unhosted_count = 0,
     unpublished,
   } = shown;
-  return [
-    ...(unpublished
-      ? [`Visitors do not see this computer's unpublished changes, such as those of: ${unpublished.join(', ')}.`]
-      : []),
-    ...(hidden_count > 0 ? [`Visitors can also read hidden or ignored files: ${named(hidden, hidden_count)}.`] : []),
-    ...(unhosted_count > 0
-      ? [
-          `Until the server or a keeper has these files, visitors get them only while a member's computer that has them is online: ${named(unhosted, unhosted_count)}.`,
-        ]
-      : []),
-    ...(unkept_count > 0
-      ? [
-          `No copy was kept of these files, so an edit or a deletion may take them out of the link: ${named(unkept, unkept_count)}.`,
-        ]
-      : []),
-  ];
+
+  const warnings: string[] = [];
+  if (unpublished)
+    warnings.push(
+      `Visitors do not see this computer's unpublished changes, such as those of: ${unpublished.join(', ')}.`,
+    );
+  if (hidden_count > 0)
+    warnings.push(`Visitors can also read hidden or ignored files: ${named(hidden, hidden_count)}.`);
+  if (unhosted_count > 0)
+    warnings.push(
+      `Until the server or a keeper has these files, visitors get them only while a member's computer that has them is online: ${named(unhosted, unhosted_count)}.`,
+    );
+  if (unkept_count > 0)
+    warnings.push(
+      `No copy was kept of these files, so an edit or a deletion may take them out of the link: ${named(unkept, unkept_count)}.`,
+    );
+  return warnings;
 }
 
 /** Describes who can open the link, as the subject of a sentence. */

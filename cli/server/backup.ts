@@ -117,8 +117,10 @@ interface RestoredFiles {
 export async function restoreServer(file: string, daemon: RunningDaemonInfo | null, files?: RestoredFiles) {
   requireNoServerData();
   refuseDirectory(file);
+
   const here = keysIn(daemon?.data_dir ?? defaultPeerDir(process.env));
   const restored = await runMt<Restored>(['trackerd', 'restore', file, `--server=${here.join()}`]);
+
   const { options: saved = {}, certificates = {} } = restored.server ?? {};
   const options = Object.fromEntries(Object.entries(saved).filter(([name]) => !NOT_RESTORED.includes(name)));
   if (files?.storeDirectory) options.store = files.storeDirectory;
@@ -139,6 +141,7 @@ export async function restoreServer(file: string, daemon: RunningDaemonInfo | nu
       `Correct that, delete ${ownTrackerDir(process.env)}, and restore again.`,
     );
   }
+
   const steps = remainingSteps(restored, options, daemon, files);
   const { counts, alone, suspended_links, warning } = restored;
   const text = [
@@ -185,43 +188,56 @@ function remainingSteps(
   here: RunningDaemonInfo | null,
   files: RestoredFiles | undefined,
 ): string[] {
-  const address = orNull(() => readFileSync(ownTrackerInfoPath(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
-  const name = options.domain ?? orNull(() => new URL(options.url as string).hostname);
-  const missing = NAMED_FILES.filter(
-    (option) => typeof options[option] === 'string' && options[option] !== STORE_OFF && !existsSync(options[option]),
-  );
   const isNew = ({ group_id }: { group_id: string }): boolean =>
     !here?.folders.some((one) => one.group_id === group_id);
   const stepsOf = (folder: ServerBackup['folders'][number]): readonly string[] =>
     (folder.mode !== 'send' && files?.folderSteps.get(folder.group_id)) ||
     (isNew(folder) ? [folderCommand(folder)] : []);
+
+  // Before the server starts.
+  const steps = [addressStep(options), ...missingFileSteps(options)];
+  if (server) steps.push(...storeSteps(server, storeDirectoryOf(options), files?.storeDirectory !== undefined));
+  steps.push(`mt server start${server ? '' : ', with the options that the gateway had: this backup has none'}`);
+
+  // This computer's login and folders.
+  if (!here?.user_id) steps.push(`mt login ${server?.user_id ?? '<user_id>'}`);
+  if (server?.folders.length || server?.has_store) steps.push(...server.folders.flatMap(stepsOf));
+  else steps.push('mt sync <group_id> <directory>, for each group whose files this computer should have');
+  if (server && !files) steps.push(...unknownFolderSteps(server), ...offsiteSteps(server));
+
+  // The old server, and what has happened since the backup.
+  if (!server || !alone)
+    steps.push('Retire the old server, so that nobody waits for it: mt computers --forget <computer>');
+  if (suspended_links !== 0)
+    steps.push(
+      `Resume the links that show later content or take uploads (${suspended_links} suspended), if they are still wanted: mt link <group_id> lists them, and --resume <link_id> resumes one.`,
+    );
   return [
-    `Keep the old server off. ${name && !/^[\d.]+$|^\[/.test(String(name)) ? `Point ${name} to this computer, or give` : 'Give'} this computer the address at which members look for the tracker: ${address}. With another address, each member runs mt join with a new code, and old links work only with the new address in them.`,
-    ...missing.map(
-      (option) =>
-        `Provide ${options[option]}${option === 'backup' ? ' (mt server mark makes it)' : ''}, or add another --${option} or --unset ${option === 'key' ? 'cert' : option} to mt server start.`,
-    ),
-    ...(server ? storeSteps(server, storeDirectoryOf(options), files?.storeDirectory !== undefined) : []),
-    `mt server start${server ? '' : ', with the options that the gateway had: this backup has none'}`,
-    ...(here?.user_id ? [] : [`mt login ${server?.user_id ?? '<user_id>'}`]),
-    ...(server?.folders.length || server?.has_store
-      ? server.folders.flatMap(stepsOf)
-      : ['mt sync <group_id> <directory>, for each group whose files this computer should have']),
-    ...(server && !files ? [...unknownFolderSteps(server), ...offsiteSteps(server)] : []),
-    ...(server && alone
-      ? []
-      : ['Retire the old server, so that nobody waits for it: mt computers --forget <computer>']),
-    ...(suspended_links === 0
-      ? []
-      : [
-          `Resume the links that show later content or take uploads (${suspended_links} suspended), if they are still wanted: mt link <group_id> lists them, and --resume <link_id> resumes one.`,
-        ]),
+    ...steps,
     'Uploads that no other computer had fetched are only on the old server. If it has survived, run mt gateway --spooled --copy-to uploads there, and put those files into their groups again. Review them first: some may have been deleted or replaced since.',
     'Browsers log in again, and WebDAV apps need new app passwords.',
     ...access_steps,
     'Repeat what else has withdrawn access since the backup: removals from groups, roles, passwords, revoked links and invitations, purges.',
     'Retire again each computer that was retired since the backup, such as a stolen one. Until then it has its access back.',
   ];
+}
+
+function addressStep(options: ServerOptions): string {
+  const address = orNull(() => readFileSync(ownTrackerInfoPath(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
+  const name = options.domain ?? orNull(() => new URL(options.url as string).hostname);
+  const isDnsName = name && !/^[\d.]+$|^\[/.test(String(name));
+  return `Keep the old server off. ${isDnsName ? `Point ${name} to this computer, or give` : 'Give'} this computer the address at which members look for the tracker: ${address}. With another address, each member runs mt join with a new code, and old links work only with the new address in them.`;
+}
+
+/** Returns a step for each restored option that names a path which this computer lacks. */
+function missingFileSteps(options: ServerOptions): string[] {
+  const missing = NAMED_FILES.filter(
+    (option) => typeof options[option] === 'string' && options[option] !== STORE_OFF && !existsSync(options[option]),
+  );
+  return missing.map(
+    (option) =>
+      `Provide ${options[option]}${option === 'backup' ? ' (mt server mark makes it)' : ''}, or add another --${option} or --unset ${option === 'key' ? 'cert' : option} to mt server start.`,
+  );
 }
 
 /**

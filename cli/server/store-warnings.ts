@@ -180,6 +180,7 @@ function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInp
       ),
     ];
   }
+
   const isFull = ({ folder, error }: Shown['groups'][number]): boolean =>
     error?.code === 'DISK_FULL' ||
     (folder?.troubles ?? []).some((one) => hasCause(one, 'disk_full', 'no_space', 'server_full'));
@@ -189,26 +190,18 @@ function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInp
   const problems = others.flatMap((group) => problemOf(group, socket) ?? []);
   const behind = others.filter((group) => problemOf(group, socket) === null && isBehind(group));
   const lacking = [...unknown, ...behind.map(({ group_id }) => group_id)];
-  return [
-    ...(full.length > 0
-      ? [
-          notStored(
-            `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART_COMMANDS} --store DIR`,
-          ),
-        ]
-      : []),
-    ...problems.slice(0, LISTED_MAX).map(notStored),
-    ...(lacking.length > 0
-      ? [
-          {
-            ...notStored(
-              `The store does not have all files of ${namesOf(lacking)} yet. They arrive while a computer that has them is online.`,
-            ),
-            is_passing: true as const,
-          },
-        ]
-      : []),
-  ];
+
+  const warnings: ServerWarning[] = [];
+  if (full.length > 0) {
+    const message = `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART_COMMANDS} --store DIR`;
+    warnings.push(notStored(message));
+  }
+  warnings.push(...problems.slice(0, LISTED_MAX).map(notStored));
+  if (lacking.length > 0) {
+    const message = `The store does not have all files of ${namesOf(lacking)} yet. They arrive while a computer that has them is online.`;
+    warnings.push({ ...notStored(message), is_passing: true });
+  }
+  return warnings;
 }
 
 /**

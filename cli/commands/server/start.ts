@@ -11,6 +11,7 @@ import { requireNotShorter } from '../../../codec/undo-period.ts';
 import { ownCluster, shouldSwitchCluster } from '../../client/joining.ts';
 import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { askYesOrNo } from '../../common/at-login.ts';
+import type { ParsedLine } from '../../common/base-command.ts';
 import { ServerCommand } from '../../common/server-command.ts';
 import { askLine } from '../../input/passwords.ts';
 import {
@@ -100,14 +101,8 @@ It returns when they are ready. The store keeps every team group. The first star
     const running = await currentStatus();
     const before = running ? (stored ?? {}) : withStorePeriod(stored ?? {});
     const merged = mergeOptions(before, typed, unset);
-    if (running) {
-      if ((atLogin === undefined && (!registration || foreground)) || !matchesStoredOptions(merged))
-        throw serverRunningError(running);
-      const lines = [`The server is already running (process ${running.pid}).`];
-      if (registration) lines.push(await setRegistration(registration, this.signal));
-      if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
-      return this.done(await this.#withStoreWarnings((await currentStatus()) ?? running), lines.join('\n'));
-    }
+    if (running) return await this.#changeRunning(running, merged, flags);
+
     // For --store off, the tracker guards the long-term versions.
     if (!flags.yes && storeDirectoryOf(merged) !== null)
       requireNotShorter({ fromDays: undoDaysIn(before), toDays: undoDaysIn(merged) });
@@ -115,6 +110,7 @@ It returns when they are ready. The store keeps every team group. The first star
     if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
       await requireIntactPackages(new PackageDirectory(typed.packages));
     const options = await this.#withAgreement(merged);
+
     const isFirst = !hasDocument('last-start');
     // A container or a script repeats its options at every boot, also when the disk is not mounted.
     if (typeof typed.backup === 'string' && (typed.backup !== stored?.backup || isFirst))
@@ -126,6 +122,7 @@ It returns when they are ready. The store keeps every team group. The first star
         'The options of mt gateway --at-login are not taken over. If it had any, give them to mt server start.',
       );
     await this.#chooseRegistration(registration);
+
     const isNew = isFounding();
     const launch = { options, ...(flags.yes && { is_confirmed: true }) };
     if (foreground) {
@@ -134,12 +131,14 @@ It returns when they are ready. The store keeps every team group. The first star
       this.exitNumber = await launchInForeground(launch, this.globals.json);
       return;
     }
+
     if (waitsForNetwork(options)) this.note(WAITING_FOR_NETWORK);
     const { status: launched, text } = await launchInBackground(launch, this.signal);
     const status = await this.#withStoreWarnings(launched);
     const isBroken = ({ name, state }: ProgramStatus): boolean =>
       state === 'failed' || (name === 'tracker' && state !== 'running');
     if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+
     const ofServer = isFirst ? await this.#offerSecondFactor(status.warnings) : status.warnings;
     // On a new server, the next step gives it its operator.
     const warnings = [...ofServer.filter(({ code }) => !isNew || code !== 'NO_OPERATOR'), ...(await packageWarnings())];
@@ -147,11 +146,30 @@ It returns when they are ready. The store keeps every team group. The first star
     for (const { message } of warnings) this.warning(message);
     if (typed['undo-days'] && !status.store) this.warning('--undo-days has no effect without a store: --store DIR');
     await this.#warnOfDaemon();
+
     // The server runs, so nothing here makes the command fail.
     await this.#chooseAtLogin(atLogin, isFirst).catch((error: unknown) => {
       if (!isMtError(error)) throw error;
       this.warning(`It will not start at login. ${errorSentenceOf(error)}`);
     });
+  }
+
+  /**
+   * Applies --registration and --at-login, the only flags that need no restart.
+   * @throws MtError if the command asks for neither, or changes an option.
+   */
+  async #changeRunning(
+    running: ServerStatus,
+    options: ServerOptions,
+    { foreground, registration, 'at-login': atLogin }: ParsedLine<typeof ServerStart>['flags'],
+  ): Promise<void> {
+    const hasChange = atLogin !== undefined || (registration && !foreground);
+    if (!hasChange || !matchesStoredOptions(options)) throw serverRunningError(running);
+
+    const lines = [`The server is already running (process ${running.pid}).`];
+    if (registration) lines.push(await setRegistration(registration, this.signal));
+    if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
+    this.done(await this.#withStoreWarnings((await currentStatus()) ?? running), lines.join('\n'));
   }
 
   #withStoreWarnings(status: ServerStatus): Promise<ServerStatus> {

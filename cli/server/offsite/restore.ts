@@ -97,9 +97,12 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
     request.daemon?.folders.map(({ path }) => path),
     'A restored copy',
   );
+
+  // An interrupted restore has left its copy's id. Only then may the directory contain files.
   const begun = orNull(() => readFileSync(join(progress, 'copy'), 'utf8'));
   if (begun === null) requireUnused(directory);
   if (!isFilesOnly && !hasUnfinishedServer(progress)) requireNoServerData();
+
   const catalog = await readCatalog(new Restic({ variables, signal }));
   const copy = chooseCopy(catalog, request.copyId ?? begun ?? undefined);
   if (begun !== null && begun !== copy.id) {
@@ -111,9 +114,11 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
     );
   }
   for (const warning of warningsOf(catalog, copy, isFilesOnly)) request.warn(warning);
+
   // Creates the destination first. Otherwise it would be made private, as the parent of `progress`.
   orNull(() => mkdirSync(directory, { recursive: true }));
   const restored = await withLock(progress, request, async (scratch) => {
+    // Checked again under the lock, since another restore may have finished here meanwhile.
     if (!existsSync(join(progress, 'copy'))) requireUnused(directory);
     const restic = new Restic({ variables, signal, cacheDir: join(progress, 'cache') });
     const job = { ...request, restic, scratch, document: await fetchDocument(restic, copy, scratch) };
@@ -121,14 +126,17 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
       requireTopFolderLocation(directory, [], homeDir(process.env));
     unmarkDeletedGroups(job);
     requireFreeSpace(job);
+
     using inventory = new Inventory(scratch);
     await inventory.load(signal);
     replaceFileSync(join(progress, 'copy'), copy.id, { isDurable: true });
     const groups: RestoredGroup[] = [];
     for (const group of job.document.groups) groups.push(await restoreGroup(job, inventory, group));
     await syncWholeDisk(directory);
+
     const steps = isFilesOnly ? [] : await installServer(job, variables.RESTIC_REPOSITORY!);
     rmSync(join(progress, 'copy'));
+
     const total = (field: 'missing' | 'set_aside'): number => groups.reduce((sum, group) => sum + group[field], 0);
     return {
       copy_id: shortId(copy),
@@ -145,22 +153,22 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
 
 /** Formats the result of `mt offsite restore`, with the steps that remain. */
 export function restoredText({ copy_id, at, groups, steps }: OffsiteRestoreResult, columns: number): string {
-  const linesOf = ({ group_id, path, missing, set_aside, set_aside_in }: RestoredGroup): string[] => [
-    `${group_id} ${path ? `is in ${path}` : 'has no folder in this copy'}.`,
-    ...(missing > 0
-      ? [`  ${plural(missing, 'file is', 'files are')} missing. A member's computer or another copy may have more.`]
-      : []),
-    ...(set_aside > 0
-      ? [`  ${plural(set_aside, 'private or changed file is', 'private or changed files are')} in ${set_aside_in}.`]
-      : []),
-  ];
-  return [
-    `Restored the copy ${copy_id} of ${formatTime(at)}.`,
-    ...groups.flatMap(linesOf),
-    ...(steps.length > 0
-      ? ['', 'The remaining steps:', ...steps.flatMap((step, index) => stepLines(`${index + 1}. `, step, columns))]
-      : []),
-  ].join('\n');
+  const lines = [`Restored the copy ${copy_id} of ${formatTime(at)}.`];
+  for (const { group_id, path, missing, set_aside, set_aside_in } of groups) {
+    lines.push(`${group_id} ${path ? `is in ${path}` : 'has no folder in this copy'}.`);
+    if (missing > 0)
+      lines.push(
+        `  ${plural(missing, 'file is', 'files are')} missing. A member's computer or another copy may have more.`,
+      );
+    if (set_aside > 0)
+      lines.push(
+        `  ${plural(set_aside, 'private or changed file is', 'private or changed files are')} in ${set_aside_in}.`,
+      );
+  }
+
+  if (steps.length > 0) lines.push('', 'The remaining steps:');
+  for (const [index, step] of steps.entries()) lines.push(...stepLines(`${index + 1}. `, step, columns));
+  return lines.join('\n');
 }
 
 /** Wraps a numbered step. A command or a path stays on one line, so that users can copy it. */
@@ -200,6 +208,7 @@ async function restoreFolder(
     await syncWholeDisk(unpublished);
     replaceFileSync(fetched, '', { isDurable: true });
   }
+
   job.note(`Comparing ${group_id} with the group's hashes.`);
   const counts = await rebuildFolder({
     ...job,
@@ -209,6 +218,7 @@ async function restoreFolder(
     unpublished,
     ignoredPaths: folder.ignored?.paths ?? [],
   });
+
   if (place.isStore) {
     // Other users of the server must not read what it stores.
     orNull(() => chmodSync(root, 0o700));
@@ -306,11 +316,13 @@ async function installServer(job: Job, address: string): Promise<string[]> {
     renameSync(trackerDir, `${trackerDir}.interrupted-${Date.now()}`);
   requireNoServerData();
   replaceFileSync(join(progress, 'server'), trackerDir, { isDurable: true });
+
   const folderSteps = new Map(
     groups.filter(({ folder }) => folder).map((group) => [group.group_id, stepsOf(job, group)]),
   );
   const storeDirectory = groups.some(({ store_folder }) => store_folder) ? job.directory : undefined;
   const { json } = await restoreServer(join(job.scratch, BACKUP_FILE), job.daemon, { folderSteps, storeDirectory });
+
   const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
   return [
     ...json.steps,
