@@ -42,6 +42,7 @@ const RELEASED_KEYS: Record<string, string> = {
 };
 
 const COLUMNS_MAX = 120;
+const SQL = /\b(SELECT|INSERT INTO|UPDATE|(CREATE|ALTER) TABLE|AND)\b|^`\w+ = '|^`(\w+,\s+){3,}\w+`$/;
 const COMMENT_OR_STRING =
   /\/\*[\s\S]*?\*\/|(?<![:\\])\/\/.*|'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`/g;
 
@@ -55,6 +56,20 @@ export function privateWordsIn(source: string, file = ''): string[] {
     .replace(/\b[a-z]+(_[a-z\d]+)*\b/g, (name) => (name.includes('_') || name === RELEASED_KEYS[file] ? '' : name))
     .replace(/(?<=[a-z])(?=[A-Z])|_/g, ' ')
     .toLowerCase();
+  return adviceFor(words);
+}
+
+/**
+ * Returns the private words in a file's help texts, messages and log lines, each with its replacement. A string without
+ * a space is a key, and SQL names columns: both may be stored, so they are exempt.
+ */
+export function privateWordsInMessages(source: string): string[] {
+  const isMessage = (text: string): boolean => !text.startsWith('/') && text.includes(' ') && !SQL.test(text);
+  const messages = source.match(COMMENT_OR_STRING)?.filter(isMessage) ?? [];
+  return adviceFor(messages.join('\n').toLowerCase());
+}
+
+function adviceFor(words: string): string[] {
   return Object.entries(PRIVATE_WORDS).flatMap(([pattern, term]) => {
     const found = new RegExp(`\\b(${pattern})\\b`).exec(words);
     return found ? `"${found[0]}": write ${term}` : [];

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findCycle, hasLayer, importsIn, importsUpward, isExempt } from './layers.ts';
-import { privateWordsIn, STYLE_RULES } from './style.ts';
+import { privateWordsIn, privateWordsInMessages, STYLE_RULES } from './style.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -223,6 +223,15 @@ test("names and comments use the field's terms", () => {
   assert.is(privateWordsIn("const bestHeir = CODE_LIFE_MS; // It's news\nsend({ life_ms, text: 'door' });").length, 3);
   assert.equal(
     layered.flatMap((file) => privateWordsIn(read(file), file).map((advice) => `${file}: ${advice}`)),
+    [],
+  );
+});
+
+test("help texts and messages use the field's terms", () => {
+  const sample = "help('Wait for so many copies', `Nobody is\ntold`); get('door'); sql('SELECT fate FROM archive');";
+  assert.equal(privateWordsInMessages(sample), ['"told": write notified, reported', '"so many": write this many']);
+  assert.equal(
+    layered.flatMap((file) => privateWordsInMessages(read(file)).map((advice) => `${file}: ${advice}`)),
     [],
   );
 });

@@ -104,7 +104,7 @@ function writeTrackerInfo(
   const folder = dataDir === defaultPeerDir(env) ? stateDir(env) : dataDir;
   const path = join(folder, `trackers-${fingerprint.slice(0, 8)}.txt`);
   const lines = [
-    '# Where the trackers are, as mt join was told.',
+    '# The addresses of the trackers, written by mt join.',
     ...trackers.map(formatAddress),
     `key ${fingerprint}`,
   ];

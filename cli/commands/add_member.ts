@@ -12,7 +12,7 @@ import { olderComputersWarning } from '../render/older-computers.ts';
 export default class AddMember extends BaseCommand<'add_member'> {
   static override description = `Adds somebody who has an account to a group. The owner and admins can do this.
 
-The person is a member at once, and is told who added them. Somebody without an account needs an invitation: mt invite.
+The person is a member at once, and sees who added them. Somebody without an account needs an invitation: mt invite.
 
 If anybody can create an account on the server, only its operator adds people who have not asked: mt trackerd groups add_member.`;
   static override examples = ['mt add_member lab cat', 'mt add_member lab dan --role reader'];

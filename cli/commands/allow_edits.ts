@@ -10,7 +10,7 @@ const PUBLISHERS = 'publishers';
 export default class AllowEdits extends BaseCommand<'allow_edits'> {
   static override description = `Says who may edit, rename, remove and restore the files of a group.
 
-"publishers": who shared a file, the owner and admins. "everyone": every member, as in a folder that a team has in common. The owner and admins can change it. Without the last word, it shows what holds now.`;
+"publishers": who shared a file, the owner and admins. "everyone": every member, as in a folder that a team has in common. The owner and admins can change it. With only a group, it shows the current setting.`;
   static override examples = [
     'mt allow_edits lab everyone',
     { description: 'See who may:', command: 'mt allow_edits lab' },

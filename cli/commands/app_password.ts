@@ -29,7 +29,7 @@ It opens one group, or one directory of it, through the gateway (mt gateway), an
     write: Flags.boolean({ description: 'Let the app add, change and delete files' }),
     snapshots: Flags.boolean({ description: "Also read the group's snapshots, with curl or rclone" }),
     name: Flags.string({ description: 'Its name in mt computers', helpValue: 'NAME' }),
-    days: Flags.string({ description: 'How long it works; fractions too (default: no end)', helpValue: 'N' }),
+    days: Flags.string({ description: 'Days until it expires, such as 0.5 (default: no end)', helpValue: 'N' }),
   };
   static override errors = [
     ...CHANGE_ERRORS,

@@ -16,10 +16,10 @@ const RETRY_MS = 1_000;
 export default class Changes extends BaseCommand<'changes'> {
   static override description = `Lists the paths that have changed since a cursor, for programs.
 
-Each row is a path's present state, so several edits may be one row. Without a cursor, or with one that the trackers can no longer continue from, the answer is a reset: it lists the whole group. A row does not mean that this computer has the file; mt wait does.`;
+Each row is a path's present state, so several edits may be one row. Without a cursor, or with one that the trackers can no longer continue from, the answer is a reset: it lists the whole group. A listed file may not be on this computer yet; mt wait waits for it.`;
   static override examples = [
     'mt changes lab --json',
-    { description: 'And what comes, until Ctrl-C:', command: 'mt changes lab --follow' },
+    { description: 'Keep printing changes, until Ctrl-C:', command: 'mt changes lab --follow' },
   ];
   static override args = { group_id: groupArg };
   static override flags = {

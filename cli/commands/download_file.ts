@@ -25,7 +25,7 @@ A progress bar shows how far it is. The download belongs to the daemon: it conti
 
 If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy.
 
-A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory; one that you have an earlier version of is replaced as a whole, and with --force also one that you changed: that stays beside it as <name>.old.
+A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory: an earlier version is replaced as a whole. If you changed it, add --force, which keeps yours as <name>.old.
 
 Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection.
 

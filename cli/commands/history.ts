@@ -27,7 +27,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
   static override examples = [
     'mt history lab',
     { description: 'Of one file:', command: 'mt history lab report.pdf' },
-    { description: 'And what comes, until Ctrl-C:', command: 'mt history lab --follow' },
+    { description: 'Keep printing new events, until Ctrl-C:', command: 'mt history lab --follow' },
   ];
   static override args = {
     group_id: groupArg,
@@ -35,7 +35,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
   };
   static override flags = {
     fetches: Flags.boolean({ description: 'Also show who fetched files' }),
-    follow: Flags.boolean({ description: 'Go on with what happens from now on; with --json one document a line' }),
+    follow: Flags.boolean({ description: 'Keep printing new events; with --json one document a line' }),
   };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
   static override subject = 'UNDO' as const;

@@ -69,9 +69,9 @@ It starts the daemon, creates your account and makes you a member of the invitat
     code: Args.string({
       ignoreStdin: true,
       description:
-        'The code or web address that you were sent, or a text that contains it; - reads it from stdin. Not needed beside your own tracker',
+        'The code or web address that you were sent, or a text that contains it; - reads it from stdin. Not needed on the computer that runs the tracker',
     }),
-    user_id: Args.string({ ignoreStdin: true, description: 'Your name here; without it you are asked' }),
+    user_id: Args.string({ ignoreStdin: true, description: 'Your user name; without it you are asked' }),
     password: passwordArg,
   };
   static override flags = {

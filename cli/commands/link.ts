@@ -70,32 +70,32 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     'mt link lab report.pdf',
     { description: 'Always the newest files, for a month:', command: 'mt link lab Results/ --live --days 30' },
     { description: 'For sending files in:', command: 'mt link lab Inbox/ --upload' },
-    { description: 'Let one work for 30 days from now:', command: 'mt link lab --extend 3f2a9c01b7de --days 30' },
-    { description: 'End one:', command: 'mt link lab --revoke 3f2a9c01b7de' },
+    { description: 'Extend a link to 30 days from now:', command: 'mt link lab --extend 3f2a9c01b7de --days 30' },
+    { description: 'Revoke a link:', command: 'mt link lab --revoke 3f2a9c01b7de' },
   ];
   static override args = { group_id: groupArg, path: optionalPathArg('The file or directory; / is the whole group') };
   static override flags = {
     days: Flags.string({
-      description: `How long it works; fractions too (default: ${LINK_DAYS_DEFAULT})`,
+      description: `Days until it expires, such as 0.5 (default: ${LINK_DAYS_DEFAULT})`,
       helpValue: 'N',
     }),
-    newest: Flags.boolean({ description: 'Show it as it is when the link is opened', exclusive: ['upload'] }),
+    newest: Flags.boolean({ description: 'Always show the newest version', exclusive: ['upload'] }),
     live: Flags.boolean({
       description: 'As --newest or --upload, but it follows renames, and a deletion only suspends it',
     }),
     'password-stdin': Flags.boolean({ description: 'Read a password for the link from stdin' }),
     upload: Flags.boolean({ description: 'Visitors add files to the directory, and see none' }),
     'max-files': Flags.string({
-      description: `The files that an upload link takes (default: ${LINK_UPLOAD_FILES_DEFAULT})`,
+      description: `The most files that an upload link accepts (default: ${LINK_UPLOAD_FILES_DEFAULT})`,
       helpValue: 'N',
       dependsOn: ['upload'],
     }),
     'max-size': Flags.string({
-      description: `The bytes that it takes in all (default: ${LINK_UPLOAD_BYTES_DEFAULT / 2 ** 30}G)`,
+      description: `The total size that it accepts (default: ${LINK_UPLOAD_BYTES_DEFAULT / 2 ** 30}G)`,
       helpValue: 'SIZE',
       dependsOn: ['upload'],
     }),
-    qr: Flags.boolean({ description: 'Draw the address for a camera too' }),
+    qr: Flags.boolean({ description: 'Also print the address as a QR code' }),
     revoke: Flags.string({
       description: 'End the link with this id or address',
       helpValue: 'LINK_ID',

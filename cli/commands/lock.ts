@@ -16,7 +16,7 @@ It returns once you hold the lock and the newest version is in this computer's f
   static override args = lockArgs;
   static override flags = {
     hours: Flags.string({
-      description: 'How long it lasts; fractions too',
+      description: 'Hours until the lock expires, such as 0.5',
       default: String(LOCK_HOURS_DEFAULT),
       helpValue: 'N',
     }),

@@ -10,7 +10,7 @@ export default class LoginCode extends BaseCommand<'login_code'> {
 There you type mt join <code> or open its web address, and give your password. It replaces the code of an authenticator app. It works once, for one hour, and only for your account. It ends when you log out here or change your password.`;
   static override examples = ['mt login_code', { description: 'For a phone:', command: 'mt login_code --qr' }];
   static override flags = {
-    qr: Flags.boolean({ description: 'Draw the web address, or else the code, for a camera too' }),
+    qr: Flags.boolean({ description: 'Also print a QR code of the web address, or else of the code' }),
   };
   static override errors = [...CHANGE_ERRORS, 'PROTOCOL_VERSION'] as const;
   static override subject = 'ACCOUNT' as const;

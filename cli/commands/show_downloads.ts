@@ -7,7 +7,7 @@ import { downloadLine } from '../render/downloads.ts';
 import { columnsOf } from '../render/screen.ts';
 
 export default class ShowDownloads extends BaseCommand<'show_downloads'> {
-  static override description = `Lists your downloads, and says why one does not move.
+  static override description = `Lists your downloads, and says why any is stalled.
 
 [D] is downloading, [C] complete, [P] paused, and [E] has failed. 1 MB is 1,048,576 bytes.`;
   static override examples = ['mt show_downloads', 'mt show_downloads --watch'];

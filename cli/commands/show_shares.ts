@@ -18,7 +18,7 @@ shared: all is well. pending: the trackers do not know about it yet. missing or 
     { description: 'Files that only this computer has:', command: 'mt show_shares --only-here' },
   ];
   static override flags = {
-    'only-here': Flags.boolean({ description: 'Only files that no other computer has whole' }),
+    'only-here': Flags.boolean({ description: 'Only files without a complete copy on another computer' }),
   };
   static override errors = READ_ERRORS;
   static override subject = 'FILES' as const;

@@ -11,7 +11,7 @@ import { storedSentence } from '../render/stored.ts';
 export default class Store extends BaseCommand<'store'> {
   static override description = `Says whether the server stores a team group.
 
-A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. Without the last word, it shows what holds now.`;
+A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. With only a group, it shows the current setting.`;
   static override examples = ['mt store lab', { description: 'Keep it off the server:', command: 'mt store lab off' }];
   static override args = {
     group_id: groupArg,

@@ -26,13 +26,13 @@ The trackers get its name, size and checksums, never its content. A directory is
 
 If the group already has the same file, you become one more source for it. If it has a different file of this name, yours is refused, unless --replace makes it the new version. Only the one who first shared the file, the owner and admins may do that, unless the group lets everyone edit; a version that you have not had yet is replaced only with --force.
 
-In the end it says how many others have all of it, so you know when you can close this computer. They can go on fetching it in the background while it is on. Where members keep the group's files (mt keep), that takes a moment.`;
+It then says how many others have a complete copy, so you know when you can turn this computer off. They can go on fetching it in the background while it is on. Where members keep the group's files (mt keep), that takes a moment.`;
   static override examples = [
     'mt upload_file ./node.tar lab',
     "mt upload_file 'holiday photos.zip' family",
     { description: 'A directory with everything in it:', command: 'mt upload_file ./photos family' },
     {
-      description: 'Wait up to an hour until two others have it, then close the lid:',
+      description: 'Wait up to an hour until two other computers have it:',
       command: 'mt upload_file ./film.mkv lab --copies 2 --timeout 3600',
     },
     { description: 'After you changed it:', command: 'mt upload_file ./report.pdf lab --replace' },
@@ -48,9 +48,9 @@ In the end it says how many others have all of it, so you know when you can clos
   };
   static override flags = {
     replace: Flags.boolean({ description: 'Publish it as the new version of the file that the group has' }),
-    force: Flags.boolean({ description: 'Replace a version that this computer has not had, too' }),
+    force: Flags.boolean({ description: 'Replace even a version that this computer never had' }),
     copies: Flags.string({
-      description: 'Return when so many other computers have all of it, or after --timeout',
+      description: 'Wait until N other computers have a complete copy, or until --timeout',
       helpValue: 'N',
     }),
   };

@@ -29,7 +29,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     port: Flags.string({ description: 'The port of the page (default: any free one)', helpValue: 'N' }),
     host: Flags.string({ description: 'The name under which a proxy shows the page', helpValue: 'NAME' }),
     open: Flags.boolean({ description: 'Open the page in your browser', default: true, allowNo: true }),
-    always: Flags.boolean({ description: 'Keep the address of the page for the next time, as a service needs it' }),
+    always: Flags.boolean({ description: 'Reuse the address of the page at the next start, for a service' }),
     desktop: Flags.boolean({
       description: 'Start the daemon and the page in the background, and open the browser',
       exclusive: ['port', 'host', 'always'],

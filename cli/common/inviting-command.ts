@@ -27,14 +27,14 @@ export const INVITE_ARGS = {
 };
 
 export const INVITE_FLAGS = {
-  uses: Flags.string({ description: 'How many people it brings in', default: '1', helpValue: 'N' }),
-  days: Flags.string({ description: 'How long it works; fractions too', default: '7', helpValue: 'N' }),
+  uses: Flags.string({ description: 'How many people can join with it', default: '1', helpValue: 'N' }),
+  days: Flags.string({ description: 'Days until it expires, such as 0.5', default: '7', helpValue: 'N' }),
   role: Flags.string({
     description: 'A reader fetches and seeds, and changes nothing',
     options: ['member', 'reader'],
   }),
   guest: Flags.boolean({ description: 'The new account sees only its own groups, and invites nobody' }),
-  qr: Flags.boolean({ description: 'Draw the web address, or else the code, for a camera too' }),
+  qr: Flags.boolean({ description: 'Also print a QR code of the web address, or else of the code' }),
 };
 
 /** The base class of the commands that create and print an invitation. */

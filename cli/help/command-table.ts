@@ -62,7 +62,7 @@ const TASKS: Readonly<Record<HelpSection, { readonly title: string; readonly fam
       'join',
       ['create_user change_password display_name', 'Your account'],
       ['login logout whoami', 'Your login on this computer'],
-      ['second_factor login_code', 'A second proof beside your password'],
+      ['second_factor login_code', 'Two-factor authentication'],
       'computers',
       ['sessions revoke_session', 'Your logins on other computers'],
     ],

@@ -36,7 +36,7 @@ export async function usageError(error: CLIError, { name, command, argv }: Resol
   if (args?.length) {
     const missing = args.filter((arg) => typeof arg === 'object').map((arg) => `<${arg.name}>`);
     if (missing.length > 0) return new MtError('USAGE', `${name} needs ${missing.join(' ')}`, help);
-    const what = isSecret ? 'so many arguments' : shown(args as readonly string[]);
+    const what = isSecret ? 'this many arguments' : shown(args as readonly string[]);
     return new MtError('USAGE', `${name} does not take ${what}`, `A name with spaces needs quotes. ${help}`);
   }
   const lacking = Object.entries(command.flags).find(([flag, { required }]) => required && !hasFlag(argv, `--${flag}`));

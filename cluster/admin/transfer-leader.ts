@@ -5,7 +5,7 @@ import type { Subcommand } from './subcommand.ts';
 
 export const transferLeader: Subcommand = {
   usage: `[NUMBER]   ${CLUSTER_USAGE}`,
-  summary: 'let another tracker lead: this one, or the fittest',
+  summary: 'let another tracker lead: this one, or the most up to date',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, CLUSTER_OPTIONS);
     if (positionals.length > 1) throw usage('Too many arguments');

@@ -72,7 +72,7 @@ const TEAM_GROUPS_REPORTED_MAX = 2_000;
 const HISTORY_CHECK_MS = 60_000;
 const FULL_GROUPS_NAMED_MAX = 20;
 const NO_OPERATOR =
-  "No account is an operator, so nobody is told of the server's warnings. To choose one: mt trackerd users operator <user_id>";
+  "No account is an operator, so nobody is notified of the server's warnings. To choose one: mt trackerd users operator <user_id>";
 
 /**
  * Reports to the supervisor which team groups are stored or waiting, and whether there is an operator, so that its

@@ -21,7 +21,7 @@ export function tickLeader(s: RaftState): void {
     sendHeartbeats(s);
     for (const peer of s.peers.values()) watchSnapshot(s, peer);
   }
-  if (!isQuorumActive(s)) becomeFollower(s, s.term, null, 'heard from no majority for an election timeout');
+  if (!isQuorumActive(s)) becomeFollower(s, s.term, null, 'no response from a majority for an election timeout');
 }
 
 /** Reports whether a majority of the voters was active within the election timeout (scenario 8). */

@@ -18,6 +18,6 @@ export async function notifySystemd(log: Logger, ...state: string[]): Promise<vo
   try {
     await run(systemProgram('systemd-notify'), [`--pid=${process.pid}`, ...state], { timeout: NOTIFY_MS_MAX });
   } catch (error) {
-    log.warn({ err: error }, 'systemd could not be told how this service is');
+    log.warn({ err: error }, 'systemd could not be notified of the service state');
   }
 }

@@ -37,12 +37,11 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
     }),
     config: Flags.string({ description: 'The configuration file of mt-peerd', helpValue: 'FILE' }),
     wait: Flags.boolean({
-      description: 'Stay until the daemon ends, and fail if it crashed, as launchd needs',
+      description: 'Wait until the daemon exits, and fail if it crashed; for launchd',
     }),
     'data-dir': Flags.string({ description: 'The data directory of the daemon', helpValue: 'DIR' }),
     'map-port': Flags.boolean({
-      description:
-        'Ask the router to pass the port for other members on to this computer (from then on; --no-map-port ends that)',
+      description: 'Ask the router to forward the peer port to this computer (from then on; --no-map-port ends that)',
       allowNo: true,
     }),
     web: Flags.boolean({

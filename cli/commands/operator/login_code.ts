@@ -5,7 +5,7 @@ import { userArg } from '../../input/arguments.ts';
 export default class OperatorLoginCode extends OperatorCommand<'operator login_code'> {
   static override description = `Makes a login code for somebody who has no second factor at hand.
 
-The account keeps its password, its app and its logins. Make sure who asks, before you hand the code over.`;
+The account keeps its password, its app and its logins. Verify the person's identity before you hand the code over.`;
   static override examples = ['mt operator login_code cat'];
   static override args = { user_id: userArg };
   static override flags = OTP_FLAG;

@@ -19,7 +19,7 @@ It prints the password once, and its user chooses another at the next login. The
   static override examples = ['mt operator reset_password cat'];
   static override args = { user_id: userArg };
   static override flags = {
-    'password-stdin': Flags.boolean({ description: 'Set the password from stdin, and draw none' }),
+    'password-stdin': Flags.boolean({ description: 'Read the password from stdin instead of generating one' }),
     ...YES_FLAG,
     ...OTP_FLAG,
   };

@@ -50,7 +50,7 @@ export default class ServerStart extends ServerCommand<'server start'> {
   static override description =
     `Starts the tracker, your daemon, the gateway and the store, and restarts a program that ends.
 
-It returns when they are ready. The store keeps every team group. The first start founds a cluster; mt join follows. Options are stored, so a start without options repeats them.`;
+It returns when they are ready. The store keeps every team group. The first start creates a cluster; then run mt join. Options are stored, so a start without options repeats them.`;
   static override examples = [
     { description: 'For the local network:', command: 'mt server start' },
     {
@@ -59,7 +59,7 @@ It returns when they are ready. The store keeps every team group. The first star
     },
   ];
   static override flags = {
-    foreground: Flags.boolean({ description: 'Stay, and log to stderr, as a container or a service needs' }),
+    foreground: Flags.boolean({ description: 'Run in the foreground and log to stderr, for a container or a service' }),
     'at-login': Flags.boolean({
       description: 'Start it whenever you log in, too; --no-at-login ends that',
       allowNo: true,

@@ -121,7 +121,10 @@ export class StateCheck {
     try {
       await channels.byNode(node)?.rpc?.call('majority_hash', { index, hash }, { timeoutMs: CALL_TIMEOUT_MS });
     } catch (error) {
-      log.debug({ error: toMtError(error).message }, 'told a tracker that its state is wrong');
+      log.debug(
+        { error: toMtError(error).message },
+        'no response from a tracker that was notified of its diverged state',
+      );
     }
   }
 
