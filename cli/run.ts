@@ -37,6 +37,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
     printVersion('mt', VERSION);
     return 0;
   }
+
   const typed = commandNamed(first);
   if (!typed) throw unknownCommand(first, { next: rest[0] ?? '' });
   const wantsHelp = HELP_FLAGS.some((flag) => hasFlag(rest, flag));
@@ -47,6 +48,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
     await printHelp(name.split(' '));
     return 0;
   }
+
   const instance = new command([...argv], oclifConfig());
   const pipeClosed = new AbortController();
   const onPipeClosed = (): void => pipeClosed.abort();

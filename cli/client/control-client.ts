@@ -54,6 +54,7 @@ export class ControlClient {
     } catch (error) {
       throw unreachable(socketPath, error as NodeJS.ErrnoException);
     }
+
     const failed = new Promise<never>((_, reject) => {
       own.socket.once('error', (error: NodeJS.ErrnoException) => reject(unreachable(socketPath, error)));
     });
@@ -65,6 +66,7 @@ export class ControlClient {
       valueBytesMax: CONTROL_PAYLOAD_BYTES_MAX,
     });
     const client = new ControlClient(socketPath, connection as RpcConnection<ControlApi>);
+
     try {
       const greeted = Promise.race([connection.ready, failed]);
       const hello = await withDeadline(greeted, options.signal, options.timeoutMs + RESPONSE_GRACE_MS);
@@ -161,6 +163,7 @@ export class ControlClient {
         );
       return new MtError('DAEMON_UNREACHABLE', `${what} (at ${this.#socketPath})`, HOW_TO_START);
     }
+
     // A method or a field that the other side does not know: two builds of one protocol version.
     if (isMtError(error, 'PROTOCOL') && this.#daemonVersion !== VERSION) {
       return versionError(

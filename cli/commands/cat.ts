@@ -51,6 +51,7 @@ Only the pieces that it needs are fetched, and every byte is verified first. The
     const which = flags.version === undefined ? {} : { version: parseVersion(flags.version) };
     const includeRemoved = flags.at !== undefined || flags.version !== undefined;
     const { path } = await this.readPath(group_id, args.path, { allowTop: true, includeRemoved });
+
     const revision = await applyTreeFlags(group_id, flags, this.rpc.bind(this));
     const file = await this.rpc('find_path', { group_id, path, revision, ...which }, { unbounded: true });
     if (file.kind === 'directory') {
@@ -62,6 +63,7 @@ Only the pieces that it needs are fetched, and every byte is verified first. The
       );
     }
     if (file.thinned) this.warning('The history no longer has the version of that moment. This is the one before it.');
+
     const tree = new RemoteTree(new DaemonClient(this.socket!, this.timeoutMs), group_id, revision);
     try {
       await tree.read(file, clampRangeToFile(file, range), this.#stdout(), this.signal);

@@ -23,6 +23,7 @@ export default class Completion extends BaseCommand<'completion'> {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Completion);
+    // The completion scripts call back with these two words in place of a shell's name.
     if (args.shell === 'candidates' || args.shell === 'bash-line') {
       const [{ candidatesFor }, { bashReplies }, { daemonLists }] = await Promise.all([
         import('../help/candidates.ts'),
@@ -38,6 +39,7 @@ export default class Completion extends BaseCommand<'completion'> {
       process.stdout.write((paths ? [':paths'] : found).map((line) => `${line}\n`).join(''));
       return;
     }
+
     const { COMPLETION_SCRIPTS: SCRIPTS } = await import('../shell/completion-scripts.ts');
     const script = Object.hasOwn(SCRIPTS, args.shell) ? SCRIPTS[args.shell as keyof typeof SCRIPTS] : undefined;
     if (!script || args.words) {

@@ -65,6 +65,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       const problem = failed('daemon', error);
       return [...(await network(false)), ...(await server(false, this.signal)), problem];
     }
+
     const cluster = this.rpc('tracker_status', {});
     const quorum = await attempt('quorum', async () => checks.checkQuorum(await cluster));
     const trackers = await cluster.catch(nullOnFailure);
@@ -78,6 +79,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       gatewayUrl: gateway?.url ?? null,
       server: await querySupervisor().catch(nullOnFailure),
     };
+
     return [
       ...(await network(status.tracker.connected)),
       ...(await server(true, this.signal)),

@@ -67,6 +67,7 @@ Run the command again to change a limit. With another directory it moves the fol
       versions: flags.versions === undefined ? 0 : parseCount('--versions', flags.versions, { min: 0, max: COUNT_MAX }),
       ...(undoDays !== null && { undo_days: undoDays, yes: flags.yes === true }),
     });
+
     if (undoDays !== null && kept.undo_days !== undoDays) {
       throw new MtError(
         'DAEMON_VERSION',
@@ -74,6 +75,7 @@ Run the command again to change a limit. With another directory it moves the fol
         'Run mt daemon stop, then mt daemon start, and repeat this command.',
       );
     }
+
     const undo = kept.undo_days ? `, with undo for ${kept.undo_days} days` : '';
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
     const what = `${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}${undo}`;

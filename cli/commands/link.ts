@@ -231,7 +231,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
 
   async #extend(group_id: string, link_id: string, days: string): Promise<void> {
     const life_ms = parseDays('--days', days, LINK_TTL_MS_MAX);
-    const link = (await this.rpc('list_links', { group_id })).links.find((one) => one.link_id === link_id);
+    const link = (await this.rpc('list_links', { group_id })).links.find((row) => row.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
     const { expires_at } = await this.rpc('extend_link', { group_id, link_id, life_ms });
     this.done({ group_id, link_id, expires_at }, `The link ${link_id} now lasts until ${formatTime(expires_at)}.`);
@@ -243,7 +243,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   async #resume(group_id: string, link_id: string, isConfirmed: boolean): Promise<void> {
     const request = { group_id, link_id, timeout_ms: this.timeoutMs };
     const { entry, is_directory, ...shown } = await this.rpc('preview_link', request, { unbounded: true });
-    const link = (await this.rpc('list_links', { group_id })).links.find((one) => one.link_id === link_id);
+    const link = (await this.rpc('list_links', { group_id })).links.find((row) => row.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
 
     const { path } = link;

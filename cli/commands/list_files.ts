@@ -101,7 +101,10 @@ function cellsOf({ file_name, kind, size, content_size, seeders, version, outdat
 
 function removalCells({ file_name }: FilesPage, removals: Removals): string[][] {
   const found = file_name.map((name) => removals.get(name));
-  return [found.map((one) => one?.user_id ?? '-'), found.map((one) => (one ? formatTime(one.at) : '-'))];
+  return [
+    found.map((removal) => removal?.user_id ?? '-'),
+    found.map((removal) => (removal ? formatTime(removal.at) : '-')),
+  ];
 }
 
 /**

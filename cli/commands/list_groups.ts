@@ -23,7 +23,9 @@ export default class ListGroups extends BaseCommand<'list_groups'> {
           : `No group has "${args.part}" in its name.`,
       );
     }
-    for (const one of announcementsOf(groups)) if (isRecent(one, Date.now())) this.note(one.text);
+    for (const announcement of announcementsOf(groups))
+      if (isRecent(announcement, Date.now())) this.note(announcement.text);
+
     const rows = groups.map(({ group_id, owner, members, standing, admin, archived }) => [
       group_id,
       owner,

@@ -17,8 +17,8 @@ export default class ListRequests extends BaseCommand<'list_requests'> {
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListRequests);
-    const one = args.group_id === undefined ? {} : { group_id: requireId('group', args.group_id) };
-    const { requests } = await this.rpc('list_requests', one);
+    const filter = args.group_id === undefined ? {} : { group_id: requireId('group', args.group_id) };
+    const { requests } = await this.rpc('list_requests', filter);
     if (requests.length === 0) this.note('There are no requests.');
     const rows = requests.map(({ group_id, user_id, at }) => [group_id ?? args.group_id!, user_id, formatTime(at)]);
     this.printResult({ requests: withDisplayNames(requests) }, () =>

@@ -43,8 +43,10 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
     const groupId = requireId('group', args.group_id);
     const place = args.directory === undefined ? null : this.#placeOf(args.directory);
     const revision = await applyTreeFlags(groupId, flags, this.rpc.bind(this));
+    // Fails before anything is mounted if the group cannot be read.
     await this.rpc('find_path', { group_id: groupId, path: '', revision });
     const point = place === null ? null : await prepareMountPoint(place, { client, folders: await this.folders() });
+
     const { LoopbackServer } = await import('../read/loopback-server.ts');
     const server = await LoopbackServer.start((error) => this.#warnOf(error));
     const daemon = new DaemonClient(this.socket!, this.timeoutMs);
@@ -52,6 +54,7 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
     try {
       const tree = new RemoteTree(daemon, groupId, revision);
       drive = point && (await this.#mount({ server, tree, point, groupId, isFixed: revision !== null }));
+
       const url = server.add(tree, groupId);
       const what = revision === null ? groupId : `${groupId}, as it was at r${revision},`;
       const directory = drive && point!.path;
@@ -59,6 +62,7 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
       if (directory === null) this.printVerbatim(json, url);
       else this.done(json, `${what} is mounted read-only at ${escapeForTerminal(directory)}.`);
       this.note(drive ? 'Press Ctrl-C to unmount it.' : `${what} is at this WebDAV address until you press Ctrl-C.`);
+
       const error = await Promise.race([this.#interruption(), ...(drive ? [drive.ended] : [])]);
       if (error) throw error;
     } finally {

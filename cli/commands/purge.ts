@@ -47,6 +47,7 @@ Content that another path still uses stays, and is named. So do copies outside t
     const target = `${escapeForTerminal(path)} from ${group_id}`;
     // A rule for directories matches only a path below a directory that no longer exists.
     const { rule: ignored_by } = await this.rpc('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
+
     let shown: readonly string[] = [];
     if (!flags.yes) {
       const preview = await this.rpc('preview_purge', request, { unbounded: true });
@@ -55,6 +56,7 @@ Content that another path still uses stays, and is named. So do copies outside t
       shown = remainsOf(preview, ignored_by);
       await this.confirm([`${effect}.`, ...shown], 'Purge it?', { mayAsk: true });
     }
+
     const purged = await this.rpc('purge', request, { unbounded: true });
     const remains = remainsOf(purged, ignored_by);
     const about = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
@@ -70,6 +72,8 @@ Content that another path still uses stays, and is named. So do copies outside t
       // Only the server knows whether there are any.
       `${hasDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,
     ];
+
+    // What remains is printed even with --quiet.
     const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0 && ignored_by === null;
     const json = { group_id, path, ...purged, ignored_by };
     if (isComplete) this.done(json, lines.join('\n'));

@@ -35,6 +35,7 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
         { group_id, file_name, ...more },
         `Removed ${escapeForTerminal(what)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(typed)}`,
       );
+
     try {
       // Also with a slash: a directory that was shared as one item is a file to the group.
       await this.rpc('remove_file', { group_id, file_name });
@@ -48,6 +49,7 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
         );
         throw new MtError('NO_SUCH_FILE', `"${path}" is a directory in ${group_id}`, advice);
       }
+
       const request = { group_id, path, timeout_ms: this.timeoutMs };
       const { files } = await this.rpc('remove_directory', request, { unbounded: true });
       report({ path, files }, `${path}/ (${plural(files, 'file')})`, `${path}/`);

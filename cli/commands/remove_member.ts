@@ -24,6 +24,7 @@ The files that no other computer has are named, and at a terminal it asks first.
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     if (!flags.yes) await this.confirmLeaving({ group_id, user_id }, `Remove ${user_id}?`);
+
     const {
       only_copies,
       was_last_group,
@@ -33,6 +34,7 @@ The files that no other computer has are named, and at a terminal it asks first.
     } = await this.rpc('remove_member', { group_id, user_id }, { unbounded: true });
     const listing = await this.rpc('list_invitations', { group_id }).catch(nullOnFailure);
     const open_invitations = listing?.invitations ?? null;
+
     const result = {
       group_id,
       user_id,
@@ -50,6 +52,7 @@ The files that no other computer has are named, and at a terminal it asks first.
       ...(still_in.length > 0 ? [`${user_id} is still in your groups: ${still_in.join(', ')}`] : []),
     ];
     this.printDeparture(result, lines.join('\n'), { isMember: true, yes: flags.yes });
+
     const warning = openInvitationsWarning(group_id, user_id, listing);
     if (warning !== null && !this.globals.json) this.warning(warning);
     if (was_last_group && !this.globals.json) this.warning(lastGroupSentence(user_id));

@@ -66,11 +66,13 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   ];
   if (gatewayUrl !== null) lines.push(['gateway', gatewayUrl]);
   if (status.router) lines.splice(3, 0, ['router', describePortMapping(status.router)]);
+
   if (status.listening === null)
     lines.push(['problem', `this computer does not have the address ${status.address} now`]);
   if (tracker.error) lines.push(['problem', tracker.error.message]);
   if (tracker.outbox > 0) lines.push(['updates', describePendingUpdates(tracker.outbox)]);
   if (status.requests > 0) lines.push(['requests', describePendingRequests(status.requests)]);
+
   // A folder's files are not shares to its user.
   const { shares, outdated } = status.singles ?? status;
   if (shares > 0 || status.shares === 0) {
@@ -78,6 +80,7 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   }
   const alone = describeOnlyHere(status);
   if (alone !== null) lines.push(['copies', alone]);
+
   lines.push(
     [
       'downloads',

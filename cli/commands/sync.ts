@@ -213,14 +213,19 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (this.globals.quiet && !mayAsk) return null;
     const preview = await unlessTooOld(this.rpc('preview_sync', { group_id, path }, { unbounded: true }));
     if (!preview?.first) return null;
+
+    // What this computer will fetch.
     const fetch = await unlessTooOld(this.rpc('preview_fetch', request, { unbounded: true }));
     const selection = fetch && !fetch.fits ? await this.#offerSelection(group_id, path, fetch, mayAsk) : null;
     const sizes = fetch?.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
     if (sizes && mayAsk) this.note(sizes);
+
+    // What it will publish.
     const first = mayAsk ? await this.#offerGitignore(group_id, path, preview.first) : preview.first;
     await this.#warnOfOuterGitignore(group_id, path);
     const otherSync = otherSyncAt(path);
     if (otherSync) this.warning(describeOtherSync(otherSync));
+
     if (!isConfirmed && first && first.files > 0) {
       // A script that fills an empty group need not wait for a second walk.
       const isAllNew = !mayAsk && request.selection === null && fetch?.files === 0;
@@ -252,7 +257,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const problem = firstFetchText(group_id, fetch);
     const advice = `See the sizes with mt ls ${group_id} /, and choose with --only or --skip. mt mount reads a group without syncing it.`;
     const flags = (['only', 'skip'] as const).flatMap((flag) =>
-      (offer?.selection[flag] ?? []).map((one) => `--${flag}${one.startsWith('-') ? '=' : ' '}${quoteForShell(one)}`),
+      (offer?.selection[flag] ?? []).map(
+        (selected) => `--${flag}${selected.startsWith('-') ? '=' : ' '}${quoteForShell(selected)}`,
+      ),
     );
     const fitting = offer && escapeForTerminal(selectionOfferText(offer));
     if (!mayAsk) {
@@ -286,7 +293,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   async #list(): Promise<void> {
     const folders = (await this.rpc('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
     if (folders.length === 0) this.note('No folder is synced. Start with: mt sync <group_id> <directory>');
-    const copies = this.globals.json ? [] : await Promise.all(folders.map((one) => copiesOf(this.rpc.bind(this), one)));
+    const copies = this.globals.json
+      ? []
+      : await Promise.all(folders.map((folder) => copiesOf(this.rpc.bind(this), folder)));
     this.printResult({ synced: folders.map(syncedRow) }, () => folderList(folders, copies));
   }
 
@@ -318,7 +327,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const context = { groupId: group, roots, rpc: this.rpc.bind(this), outsideCode: 'INVALID_ARGUMENT' } as const;
     const pathsOf = async (typed: readonly string[]): Promise<string[]> => {
       const paths = new Set<string>();
-      for (const one of typed) paths.add((await readGroupPath(one, context)).path);
+      for (const text of typed) paths.add((await readGroupPath(text, context)).path);
       return [...paths];
     };
     return { only: await pathsOf(only), skip: await pathsOf(skip) };

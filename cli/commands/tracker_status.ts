@@ -20,6 +20,7 @@ term, last, commit and applied are numbers of the trackers' common log. lag says
       ...[row.term, row.last_index, row.commit_index, row.applied_index, row.lag].map((value) => `${value ?? '-'}`),
     ]);
     const counts = ['term', 'last', 'commit', 'applied'].map((right, at) => ({ right, spare: 4 - at }));
+
     if (status.leader === null)
       this.note(
         'The trackers have no leader, because too few of them reach each other. Until more are back, nothing can be changed.',

@@ -41,6 +41,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
+
     const {
       isPageRunning: isOpen,
       readPermanentPage: readKept,
@@ -53,10 +54,12 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
       return kept && (await isOpen(kept)) ? kept : await this.#start(flags, () => ended.abort());
     };
     const page = await (flags.always ? withStartLock(socket, this.signal, findOrStart) : findOrStart());
+
     if (!('close' in page)) {
       await this.#show(page, flags.open);
       return this.note('The page is always there: it was started with the daemon, or as a service.');
     }
+
     const goBack = enterOwnDirectory();
     try {
       await this.#show(page, flags.open);
@@ -107,6 +110,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     } = await import('../desktop/address/permanent-page.ts');
     const { startPage } = await import('../desktop/web/server.ts');
     const { DaemonClient } = await import('../client/daemon-client.ts');
+
     const socket = socketPath(this.globals.socket, process.env);
     const kept = flags.always ? readKept(socket) : null;
     const daemon = new DaemonClient(socket, this.timeoutMs);
@@ -114,6 +118,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const isIconShown = (): boolean => monitor?.isIconShown ?? false;
     const open = (port: number) =>
       startPage({ daemon, port, host: flags.host, files: builtFiles(), key, onClose, isIconShown });
+
     const wanted = flags.port === undefined ? (kept?.port ?? 0) : parsePort(flags.port);
     // A new port gets a new key, since another program at the old port may have been sent the old one.
     let key = kept?.port === wanted ? kept.key : newKey();
@@ -125,6 +130,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
       key = newKey();
       return open(0);
     });
+
     if (flags.always) keep(socket, { port: page.port, key, withDaemon: kept?.withDaemon ?? false });
     if (flags.always) (await import('../desktop/memory.ts')).keepProcessSmall();
     if (flags.always) monitor = new (await import('../desktop/monitor.ts')).Monitor({ daemon, page, onQuit: onClose });

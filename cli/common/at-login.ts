@@ -84,11 +84,13 @@ export async function offerAtLogin({ after, flags, status, signal }: Offer): Pro
   if (!isPerson || flags.json || flags.quiet || flags['no-input']) return;
   // A server starts its own daemon, and has its own prompt.
   if (hasDocument('options')) return;
+
   try {
     const daemon = await status();
     const asked = join(stateDir(process.env), `${loginEntryName(daemon.socket)}.asked-at-${after}`);
     // A daemon in a container or of another user has its data where this user cannot start it.
     if (existsSync(asked) || !existsSync(daemon.data_dir) || startsAtLogin(daemon.socket)) return;
+
     const isWanted = await askYesOrNo('Start mini-torrent whenever you log in? [Y/n]', signal);
     makePrivateDirectory(stateDir(process.env));
     writeFileSync(asked, '');
@@ -99,6 +101,7 @@ export async function offerAtLogin({ after, flags, status, signal }: Offer): Pro
         `After a restart, run: mt daemon start${there}\nAdd --at-login to change your mind.`,
       );
     }
+
     const { text, warning } = startAtLogin(daemon);
     print(process.stderr, warning === null ? text : `${text}\nWarning: ${warning}`);
   } catch (error) {

@@ -173,10 +173,12 @@ export abstract class BaseCommand<N extends CommandName> extends Command {
     const needed = definitions.filter(({ required }) => required).length;
     const fits = words.length <= definitions.length || definitions.some(({ multiple }) => multiple);
     if (words.length < needed || !fits) return;
+
     const [first] = words;
     const line = { name: this.id!, first, takesPath: GROUP_PATH_ARGUMENTS.has(Object.keys(others)[0] ?? '') };
     const mayBeGroup = words.length > needed && v.is(idSchema, first);
     if (mayBeGroup && !line.takesPath) return;
+
     // Parse the flags first, since they select the daemon.
     await this.#parse(command, null);
     const { groupForPathLine, groupForShortLine } = await import('../input/implied-group.ts');
@@ -185,6 +187,7 @@ export abstract class BaseCommand<N extends CommandName> extends Command {
       if (implied !== null) this.argv = [implied, ...this.argv];
       return;
     }
+
     const groupId = await groupForShortLine(line, this.rpc.bind(this)).catch((error: unknown) => {
       // With enough words, the first is more likely a mistyped group, which the command reports.
       if (words.length > needed && isMtError(error, 'USAGE') && !/[/\\]/.test(first!)) return null;

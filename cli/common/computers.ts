@@ -70,9 +70,13 @@ export function chooseComputer(
     );
   }
 
-  const choices = named.map((one) => {
-    const seen = one.this_computer ? 'this computer' : one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
-    return `  ${forgetCommand} ${one.computer_id}  # ${one.user_id}, ${seen}`;
+  const choices = named.map((computer) => {
+    const seen = computer.this_computer
+      ? 'this computer'
+      : computer.online
+        ? 'online'
+        : `last seen ${formatTime(computer.last_seen)}`;
+    return `  ${forgetCommand} ${computer.computer_id}  # ${computer.user_id}, ${seen}`;
   });
   throw new MtError(
     'INVALID_ARGUMENT',

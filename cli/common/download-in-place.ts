@@ -33,6 +33,7 @@ export async function downloadInPlace(
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
   const [entry] = (await unlessTooOld(rpc('list_entries', { group_id, ...query })))?.entries ?? [];
   if (entry === undefined) return null;
+
   const destination = entry.local_path ?? join(request.root, path);
   if (entry.state === 'ignored') {
     const advice = 'Name a destination outside the folder, or change the rule with mt ignore.';
@@ -42,12 +43,14 @@ export async function downloadInPlace(
     const message = `You already have "${path}" from ${group_id}: it is at "${destination}"`;
     throw new MtError('ALREADY_DOWNLOADED', message, 'For a second copy, name a destination and add --force.');
   }
+
   const { files, size } = await rpc(
     'pin',
     { group_id, paths: [path], detach, timeout_ms: NO_SOURCE_MS_MAX },
     { unbounded: true },
   );
   if (files === 0 && entry.kind === 'file') return null; // it is only on this disk
+
   const details = entry.file ? { version: entry.file.version, sha1: entry.file.sha1 } : { files };
   const json: Answer<'download_file'> = {
     group_id,

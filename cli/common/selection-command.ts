@@ -37,7 +37,7 @@ export abstract class SelectionCommand<N extends CommandName> extends BaseComman
     if (typed.length > SELECTED_PATHS_MAX)
       throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');
     const paths = new Set<string>();
-    for (const one of typed) paths.add((await this.readPath(groupId, one, { allowTop: true })).path);
+    for (const text of typed) paths.add((await this.readPath(groupId, text, { allowTop: true })).path);
     const [first] = paths;
     return {
       paths: [...paths],

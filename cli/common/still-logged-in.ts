@@ -16,9 +16,9 @@ export function otherLoggedInComputers(
 export function describeOtherLogins(others: readonly ComputerRow[] | null): string[] {
   if (others === null) return ['Any other computer of yours stays logged in. See them with: mt sessions'];
   if (others.length === 0) return [];
-  const lines = others.map((one) => {
-    const seen = one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
-    return `  ${one.computer_id}  ${escapeForTerminal(one.name) || '-'} (${seen})`;
+  const lines = others.map((computer) => {
+    const seen = computer.online ? 'online' : `last seen ${formatTime(computer.last_seen)}`;
+    return `  ${computer.computer_id}  ${escapeForTerminal(computer.name) || '-'} (${seen})`;
   });
   const count = plural(others.length, 'other computer stays', 'other computers stay');
   return [`${count} logged in:`, ...lines, 'To log one out: mt computers --forget <computer_id>'];

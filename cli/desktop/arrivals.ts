@@ -43,13 +43,16 @@ export function arrivalNotices(
   announced: readonly string[],
 ): { due: string[]; announced: string[] } {
   if (state !== 'ok') return { due: [], announced: [...announced] };
+
   const top = basename(path!);
   // A daemon that has just started lists no waiting group yet, so only loose files are forgotten once they are gone.
   const known = new Set(announced.filter((key) => !key.startsWith(LOOSE) || loose.includes(key.slice(LOOSE.length))));
   const isNew = (key: string): boolean => !known.has(key) && known.add(key).has(key);
+
   const renames = renamed
     .map(({ group_id, from, path }) => ({ group_id, from: basename(from), to: basename(path) }))
     .filter(({ group_id, from, to }) => from !== to && isNew(`renamed ${group_id} ${from}/${to}`));
+  // A renamed directory is not announced as an arrival too.
   for (const { group_id, to } of renames) known.add(`arrived ${group_id} ${to}`);
   const names = arrived
     .filter((folder) => isNew(`arrived ${folder.group_id} ${basename(folder.path)}`))
@@ -59,6 +62,7 @@ export function arrivalNotices(
     .filter(({ error }) => error === null || LASTING.includes(error.code))
     .filter(({ group_id, cause }) => isNew(`waiting ${group_id} ${cause}`));
   const hasNewLoose = loose.filter((name) => isNew(LOOSE + name)).length > 0;
+
   const due = [
     ...renames.map(({ from, to }) => `${from} is now called ${to} on this computer, and keeps syncing.`),
     ...(names.length > LISTED_MAX

@@ -38,6 +38,7 @@ export function iconViewOf(
   const summary = summarize(observation, undecided);
   const { state, text } =
     isStale && summary.state === 'up_to_date' ? ({ state: 'syncing', text: 'Checking' } as const) : summary;
+
   const folders = foldersOf(observation);
   const menu: MenuItem[] = [
     { label: text },
@@ -52,6 +53,7 @@ export function iconViewOf(
   if (update)
     menu.push({ label: `Version ${update.version} is available`, action: { kind: 'open_url', url: update.url } });
   menu.push(null, ...pauseItems(folders), { label: 'Quit', action: { kind: 'quit' } });
+
   // This computer's own stall takes precedence.
   const isOfServer = serverTitles.length > 0 && ['up_to_date', 'syncing', 'no_folder'].includes(state);
   return isOfServer ? { shape: 'warning', text: serverTitles[0]!, menu } : { shape: SHAPES[state], text, menu };

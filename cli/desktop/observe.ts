@@ -26,7 +26,9 @@ async function withBlockedNetwork(rpc: DaemonRpc, folders: readonly FolderRow[])
   const { error } = (await rpc('status', {})).tracker;
   if (!hasCause(error, 'local_network')) return folders;
   const problem = { file: null, code: error!.code, ...pickReason(error!) };
-  return folders.map((one) => (one.status === 'offline' ? { ...one, troubles: [problem, ...one.troubles] } : one));
+  return folders.map((folder) =>
+    folder.status === 'offline' ? { ...folder, troubles: [problem, ...folder.troubles] } : folder,
+  );
 }
 
 /** Returns the groups that wait beside an existing directory, which their user may believe to be syncing. */

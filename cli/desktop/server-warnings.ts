@@ -27,7 +27,7 @@ export function announceWarnings(
   const due = new Set<string>();
   const known: KnownWarning[] = [];
   for (const { code, is_passing: isPassing = false } of warnings) {
-    const isSame = (one: KnownWarning): boolean => one.code === code && one.isPassing === isPassing;
+    const isSame = (other: KnownWarning): boolean => other.code === code && other.isPassing === isPassing;
     if (known.some(isSame)) continue;
     const { announcedMs = null, sinceMs: firstMs = nowMs } = before.find(isSame) ?? {};
     // Math.min and Math.abs allow for a clock that was set back.

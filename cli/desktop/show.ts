@@ -19,15 +19,18 @@ export async function showOnPage(
   const stat = orNull(() => lstatSync(absolute));
   if (stat === null)
     throw new MtError('PATH_NOT_FOUND', 'There is no such file or folder', 'It may have been moved or deleted.');
+
   const status = await rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE'));
   if (status === null)
     throw new MtError('DAEMON_UNREACHABLE', 'mini-torrent is not running', 'Open it from the menu, and try again.');
   if (status.user_id === null) {
     throw new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Open mini-torrent, and log in.');
   }
+
   const [folder] = foldersContaining(await folderRoots(rpc), absolute);
   if (!folder)
     throw new MtError('NO_SUCH_SHARE', 'This is not in a folder that mini-torrent syncs', 'Move it into one first.');
+
   const { group_id } = folder;
   const path = pathBelow([folder.path], absolute)!.normalize('NFC');
   const names = path.split('/').filter(Boolean).map(encodeURIComponent);

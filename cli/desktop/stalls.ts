@@ -48,7 +48,7 @@ export class Stalls {
   /** Makes the stalls announced since `awayAtMs` due again, if they persist, because the user was away. */
   repeatSince(awayAtMs: number): void {
     const isMissed = ({ announcedMs }: Stall): boolean => announcedMs !== null && announcedMs >= awayAtMs;
-    this.#known = this.#known.map((one) => (isMissed(one) ? { ...one, announcedMs: null } : one));
+    this.#known = this.#known.map((stall) => (isMissed(stall) ? { ...stall, announcedMs: null } : stall));
   }
 
   /** Records an observation, and returns the notifications that are due. */

@@ -67,6 +67,7 @@ async function gatewayUrlOf(rpc: DaemonRpc): Promise<string | null> {
  */
 async function fetchOffer(gatewayUrl: string, rpc: DaemonRpc): Promise<Update | null> {
   if (!gatewayUrl.startsWith('https://')) return null;
+
   // Loaded on demand. The cached bundle of `mt` cannot use import() for Node's own modules.
   const { Agent, get } = process.getBuiltinModule('node:https');
   const url = `${gatewayUrl}/get/`;
@@ -77,6 +78,7 @@ async function fetchOffer(gatewayUrl: string, rpc: DaemonRpc): Promise<Update | 
     const request = get(url + PACKAGE_INDEX_NAME, { agent, signal }).on('error', () => {});
     return (await once(request, 'response', { signal }))[0];
   };
+
   const proxy: NodeJS.ProcessEnv = await rpc('proxy_variables', {}).catch(() => process.env);
   const address = proxy.https_proxy || proxy.HTTPS_PROXY;
   const response = await open(address ? proxy : {}).catch(async (error: { statusCode?: number }) => {
@@ -85,6 +87,7 @@ async function fetchOffer(gatewayUrl: string, rpc: DaemonRpc): Promise<Update | 
     // A laptop keeps its proxy setting when it leaves that network.
     return open({});
   });
+
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) {
     text += chunk;

@@ -103,6 +103,7 @@ async function valuesOf(
     const isOfShares = name === 'stop_share' || name === 'relocate' || name === 'scrub';
     return isOfShares ? ofGroup(await lists.shares()) : await lists.files(group);
   };
+
   switch (argument) {
     case 'group_id':
       return lists.groups();

@@ -173,7 +173,7 @@ export type NamedCommand = readonly [name: string, command: MtCommandClass];
 /** Loads a command's actions; most have none. */
 export async function loadActions(name: string): Promise<NamedCommand[]> {
   const names = (await loadCommand(name)).actions.map((action) => `${name} ${action}`);
-  return Promise.all(names.map(async (one) => [one, await loadCommand(one)] as const));
+  return Promise.all(names.map(async (fullName) => [fullName, await loadCommand(fullName)] as const));
 }
 
 /** Loads every command, each followed by its actions. */

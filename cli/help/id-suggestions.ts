@@ -38,7 +38,9 @@ export async function withIdSuggestion(
     if (error.code !== MISSING[kind] && !(error.code === 'INVALID_NAME' && !v.is(idSchema, typed))) continue;
     const all = await known[kind](typed);
     const isTyped = (text: string | null | undefined) => text?.toLowerCase() === typed.normalize().trim().toLowerCase();
-    const ids = new Set(all.filter((one) => isTyped(one.name) || isTyped(one.id)).map(({ id }) => id));
+    const ids = new Set(
+      all.filter((candidate) => isTyped(candidate.name) || isTyped(candidate.id)).map(({ id }) => id),
+    );
     if (ids.size !== 1 || ids.has(typed)) continue;
     const meant = argv.with(argv.indexOf(typed), [...ids][0]!).filter((word) => word !== '--json');
     return new MtError(

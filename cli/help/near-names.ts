@@ -35,14 +35,16 @@ export async function withNameSuggestion(
 ): Promise<MtError> {
   const at = Object.keys(command.args).indexOf(ARGUMENT_OF[error.code] ?? '');
   const given = positionals(argv, command);
+
   // A command about a local folder does not check whether its group exists.
   const mayLackGroup =
     ['NO_SUCH_GROUP', 'NO_SUCH_SHARE'].includes(error.code) && fitsBehindGroup(command, given.length);
   const group = mayLackGroup ? groupOfFolder(await folders()) : undefined;
   if (group !== undefined && didYouMean(given[0]!, [group, ...(await lists().groups())]) === undefined) {
-    const meant = [group, ...argv.filter((one) => !FOR_READERS.has(one))].map(quoteForShell);
+    const meant = [group, ...argv.filter((argument) => !FOR_READERS.has(argument))].map(quoteForShell);
     return new MtError(error.code, error.reason, withCommand('Did you mean: ', `mt ${name} ${meant.join(' ')}`));
   }
+
   const typed = given[at];
   // The command may have corrected the line itself.
   if (typed === undefined || error.command?.startsWith(`mt ${name} `)) return error;
@@ -52,14 +54,15 @@ export async function withNameSuggestion(
   const isPath = ARGUMENT_OF[error.code] === 'file_name' && typed.includes('/') && !typed.endsWith('/');
   const code = isPath ? 'INVALID_NAME' : error.code;
   if (near === undefined || near === typed) return new MtError(code, error.reason, error.advice);
+
   const word = argv.findIndex((_, i) => positionals(argv.slice(0, i + 1), command).length === at + 1);
   // A name that begins with a dash needs `--`, and the flags must come before that.
   const needsEnd = near.startsWith('-') && !argv.slice(0, word).includes('--');
   const isFlagWord = (_: string, i: number) =>
     positionals(argv.slice(0, i + 1), command).length === positionals(argv.slice(0, i), command).length;
-  const flags = argv.filter(isFlagWord).filter((one) => one !== '--');
+  const flags = argv.filter(isFlagWord).filter((argument) => argument !== '--');
   const line = needsEnd ? [...given.slice(0, at), ...flags, '--', near, ...given.slice(at + 1)] : argv.with(word, near);
-  const meant = line.filter((one) => one === near || !FOR_READERS.has(one)).map(quoteForShell);
+  const meant = line.filter((argument) => argument === near || !FOR_READERS.has(argument)).map(quoteForShell);
   return new MtError(code, error.reason, withCommand('Did you mean: ', `mt ${name} ${meant.join(' ')}`));
 }
 

@@ -24,6 +24,7 @@ export async function usageError(error: CLIError, { name, command, argv }: Resol
   const help = `See how to use it with: mt help ${name}`;
   // A surplus word may be part of a password (with a leading dash or a space), so it is not echoed.
   const isSecret = 'password-stdin' in (command.flags ?? {});
+
   if (flags?.length) {
     const known = Object.keys({ ...BaseCommand.baseFlags, ...visible(command.flags) }).map((flag) => `--${flag}`);
     const near = didYouMean(flags[0]!, known);
@@ -33,12 +34,14 @@ export async function usageError(error: CLIError, { name, command, argv }: Resol
     if (owner) return new MtError('USAGE', `${name} has no ${what}`, `Give it to: mt ${owner}`);
     return new MtError('USAGE', `${name} has no ${what}`, near ? `Did you mean: ${near}` : asName + help);
   }
+
   if (args?.length) {
     const missing = args.filter((arg) => typeof arg === 'object').map((arg) => `<${arg.name}>`);
     if (missing.length > 0) return new MtError('USAGE', `${name} needs ${missing.join(' ')}`, help);
     const what = isSecret ? 'this many arguments' : shown(args as readonly string[]);
     return new MtError('USAGE', `${name} does not take ${what}`, `A name with spaces needs quotes. ${help}`);
   }
+
   const lacking = Object.entries(command.flags).find(([flag, { required }]) => required && !hasFlag(argv, `--${flag}`));
   if (lacking) return new MtError('USAGE', `${name} needs --${lacking[0]}`, help);
   const message = error.message.replace(/\nSee more help with --help$/, '').replaceAll(/\s*\n\s*/g, ' ');

@@ -90,6 +90,7 @@ async function readBarePath(text: string, context: PathContext): Promise<string>
   const fromTop = cleanPath(text);
   // A flat name comes from a JSON listing, and is always complete.
   if (pathOfFileName(text) !== text) return fromTop;
+
   const here = workingDirectory();
   const inFolder = here !== null && pathBelow(context.roots, here) !== null;
   if (!inFolder) {
@@ -97,11 +98,14 @@ async function readBarePath(text: string, context: PathContext): Promise<string>
     const isLocalOnly = context.includeRemoved && existsSync(text) && !(await entryExists(fromTop, context));
     return (isLocalOnly && (await sharedAt(resolve(text), context))) || fromTop;
   }
+
+  // Inside the folder, the path may start at the working directory or at the top. The one that exists is meant.
   const below = pathBelow(context.roots, resolve(here, text));
   const fromHere = below === null ? fromTop : cleanPath(below);
   if (fromTop.split('/').includes('..')) return fromHere;
   if (fromHere === fromTop || !(await entryExists(fromHere, context))) return fromTop;
   if (!(await entryExists(fromTop, context))) return fromHere;
+
   // `/Team/x` is a path on disk if the folder is /Team.
   const top = pathBelow(context.roots, resolve(`/${fromTop}`)) === null ? '' : context.roots[0]!;
   const slash = text.endsWith('/') ? '/' : '';
@@ -147,7 +151,7 @@ export function workingDirectory(): string | null {
 /** Returns `absolute` relative to one of the roots, with `/` as separator: '' for a root itself, null outside them. */
 export function pathBelow(roots: readonly string[], absolute: string): string | null {
   for (const path of spellingsOf(absolute)) {
-    for (const root of roots.flatMap((one) => [one, withoutSymlinks(one)])) {
+    for (const root of roots.flatMap((spelling) => [spelling, withoutSymlinks(spelling)])) {
       const names = relative(root, path).split(sep);
       if (names[0] !== '..' && !isAbsolute(names.join(sep))) return names.join('/');
     }

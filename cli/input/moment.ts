@@ -94,18 +94,22 @@ function localTimeOf(text: string, nowMs: number): number | null {
     .slice(dayText.length)
     .replace(/^noon$/, '12:00')
     .replace(/^midnight$/, '0:00');
+
   const date = new Date(nowMs);
   if (word === 'yesterday') date.setDate(date.getDate() - 1);
   if (word === 'yesterday' && clockText === '') return date.getTime();
+
   const clock = dayText !== '' && clockText === '' ? CLOCK.exec('0:00') : CLOCK.exec(clockText);
   const [, hour, minute, second = '00', fraction = '', half, zone] = clock ?? [];
   // A number alone could be an hour, an age or a revision.
   if (hour === undefined || (minute === undefined && half === undefined)) return null;
   if (half !== undefined && (Number(hour) < 1 || Number(hour) > 12)) return Number.NaN;
+
   const two = (value: string | number): string => String(value).padStart(2, '0');
   const isoDay = `${year ?? date.getFullYear()}-${two(month ?? date.getMonth() + 1)}-${two(day ?? date.getDate())}`;
   // `Date` would move 30 February into March.
   if (day !== undefined && new Date(isoDay).getUTCDate() !== Number(day)) return Number.NaN;
+
   const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'p' ? 12 : 0);
   const offset = zone === undefined ? '' : /^[zu]/.test(zone) ? 'Z' : zone.replace(/(\d\d):?(\d\d)/, '$1:$2');
   return Date.parse(

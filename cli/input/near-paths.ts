@@ -18,7 +18,7 @@ export function withPathSuggestion(
 ): (error: unknown) => Promise<never> {
   return async (error) => {
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
-    for (const path of paths.filter((one) => one !== '')) {
+    for (const path of paths.filter((candidate) => candidate !== '')) {
       const near = await nearPath(rpc, groupId, path).catch(nullOnFailure);
       if (near === null) break;
       if (near !== path) throw new MtError(error.code, error.reason, `Did you mean ${quoteForShell(near)}?`);

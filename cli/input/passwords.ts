@@ -106,7 +106,7 @@ export async function readPasswordChange(
     return {
       oldPassword: passwordOf(
         lines[0]!,
-        former.map((one) => one.split(/\r?\n/)[0]!),
+        former.map((variant) => variant.split(/\r?\n/)[0]!),
       ),
       newPassword: passwordOf(lines[1]!),
     };
@@ -127,7 +127,7 @@ export async function readPasswordAndLines(
   const { text, former } = await readStdin((1 + count) * PASSWORD_BYTES_MAX);
   const [first, ...lines] = text.split(/\r?\n/).map(stripBom);
   if (lines.length !== count) throw new MtError('USAGE', needed);
-  const formerFirst = former.map((one) => one.split(/\r?\n/)[0]!);
+  const formerFirst = former.map((variant) => variant.split(/\r?\n/)[0]!);
   return { password: passwordOf(first!, formerFirst), lines };
 }
 
@@ -138,7 +138,7 @@ export async function readCodeAndPassword(): Promise<{ code: string; password: P
   if (end === -1) throw twoLinesNeeded('the code, then the password');
   const password = passwordOf(
     stripBom(text.slice(end + 1)),
-    former.map((one) => one.slice(one.lastIndexOf('\n') + 1)),
+    former.map((variant) => variant.slice(variant.lastIndexOf('\n') + 1)),
   );
   return { code: text.slice(0, end), password };
 }
@@ -165,7 +165,7 @@ export async function tryPassword<T>(first: Password, request: (password: string
 }
 
 function passwordOf(text: string, former: readonly string[] = []): Password {
-  const others = [...new Set(former)].filter((one) => one !== text && v.is(passwordSchema, one));
+  const others = [...new Set(former)].filter((variant) => variant !== text && v.is(passwordSchema, variant));
   return { text: requirePassword(text), former: others };
 }
 

@@ -75,6 +75,8 @@ export function ar(files: readonly (readonly [name: string, content: Buffer])[],
 /** Writes a zip archive of one file. */
 export function zip(name: string, content: Buffer): Buffer {
   const packed = deflateRawSync(content, { level: 9 });
+
+  // The fields that the local header and the central directory's entry share.
   const common = Buffer.alloc(26);
   common.writeUInt16LE(ZIP_VERSION, 0);
   common.writeUInt16LE(ZIP_DEFLATE, 4);
@@ -83,6 +85,7 @@ export function zip(name: string, content: Buffer): Buffer {
   common.writeUInt32LE(packed.length, 14);
   common.writeUInt32LE(content.length, 18);
   common.writeUInt16LE(name.length, 22);
+
   const local = Buffer.concat([Buffer.from('PK\x03\x04'), common, Buffer.from(name), packed]);
   const central = Buffer.concat([
     Buffer.from('PK\x01\x02'),
@@ -91,6 +94,7 @@ export function zip(name: string, content: Buffer): Buffer {
     Buffer.alloc(14), // no comment, the first disk, no attributes, at offset 0
     Buffer.from(name),
   ]);
+
   const end = Buffer.alloc(22);
   end.write('PK\x05\x06');
   end.writeUInt16LE(1, 8);

@@ -80,6 +80,7 @@ export async function bundlePrograms(): Promise<Bundles> {
     ...OPTIONS,
     entryPoints: { ...threads, ...DAEMONS, main: 'cli/packaging/inside/main.ts' },
   });
+
   const assets = new Map<string, Buffer>();
   const sourceMaps = new Map<string, Buffer>();
   for (const { path, contents } of outputFiles!) {
@@ -93,6 +94,7 @@ export async function bundlePrograms(): Promise<Bundles> {
   for (const path of globSync('dist/{cli,cluster,daemon}/*.map', { cwd: ROOT }).sort()) {
     sourceMaps.set(path, readFileSync(join(ROOT, path)));
   }
+
   const wrapped = ['mt', 'supervisor', ...Object.keys(DAEMONS)];
   const all = [...assets].map(
     ([name, text]) => [`${name}.cjs`, wrapped.includes(name) ? wrapAsModule(text) : text] as const,

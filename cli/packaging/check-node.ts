@@ -27,8 +27,8 @@ export function checkPins(
   });
 }
 
-function newerOf(one: string, other: string): string {
-  return isNewerVersion(other, one) ? other : one;
+function newerOf(version: string, other: string): string {
+  return isNewerVersion(other, version) ? other : version;
 }
 
 function publishedVersions(packageName: string): string[] {

@@ -58,6 +58,7 @@ Description: group file sharing that teams run themselves
  This package has all three programs: mt, mt-peerd and mt-trackerd. Where mt
  is the program for tape drives, type mini-torrent instead.
 `;
+
   const sums = files.flatMap(({ path, content }) =>
     Buffer.isBuffer(content) ? [`${hash('md5', content)}  ${path}\n`] : [],
   );
@@ -67,6 +68,7 @@ Description: group file sharing that teams run themselves
     { path: 'md5sums', content: Buffer.from(sums.join('')), mode: 0o644 },
     ...Object.entries(MAINTAINER_SCRIPTS).map(([path, text]) => ({ path, content: Buffer.from(text), mode: 0o755 })),
   ];
+
   return ar(
     [
       ['debian-binary', Buffer.from('2.0\n')],
@@ -91,11 +93,13 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
   // On Debian, `mt` may be the tape program.
   const unitOfMt = (source: string) =>
     readFileSync(join(ROOT, source), 'utf8').replace('/usr/bin/env mt ', `${EXECUTABLE} `);
+
   const pages = readdirSync(join(ROOT, 'dist/man')).map((name) => {
     const text = readFileSync(join(ROOT, 'dist/man', name));
     const path = name === 'mt.1' ? MANUAL_PAGE.slice(1) : `usr/share/man/man${name.at(-1)}/${name}.gz`;
     return file(path, gzipSync(text, { level: 9 }));
   });
+
   return [
     { path: EXECUTABLE.slice(1), content: executable, mode: 0o755 },
     symlink('usr/bin/mt-peerd'),

@@ -38,12 +38,14 @@ export function windowsExecutable(node: Buffer, blob: Buffer, icon: Buffer): Buf
   const fuse = node.indexOf(`${FUSE}:0`);
   if (fuse === -1) throw new Error('This node.exe has no fuse for a single executable');
   node.write(`${FUSE}:1`, fuse);
+
   const executable = NtExecutable.from(node, { ignoreCert: true });
   const resources = NtExecutableResource.from(executable);
   const images = Data.IconFile.from(icon).icons.map(({ data }) => data);
   for (const { id, lang } of Resource.IconGroupEntry.fromEntries(resources.entries)) {
     Resource.IconGroupEntry.replaceIconsForResource(resources.entries, id, lang, images);
   }
+
   const info = Resource.VersionInfo.fromEntries(resources.entries)[0]!;
   info.setFileVersion(manifest.version, ENGLISH.lang);
   info.setProductVersion(manifest.version, ENGLISH.lang);
@@ -56,6 +58,7 @@ export function windowsExecutable(node: Buffer, blob: Buffer, icon: Buffer): Buf
     LegalCopyright: `${AUTHORS}, and Node.js contributors. MIT licence.`,
   });
   info.outputToResourceEntries(resources.entries);
+
   resources.entries.push({ type: RT_RCDATA, id: BLOB_NAME, lang: 0, codepage: 0, bin: new Uint8Array(blob).buffer });
   resources.outputResource(executable);
   return Buffer.from(executable.generate());

@@ -57,6 +57,7 @@ const Group = isGateway ? GatewayGroup : GroupView;
 function Page() {
   if (!hasKey || connectionProblem.value?.code === 'NO_KEY') return <NoKey />;
   if (isLoading.value) return <p class="empty">Loading …</p>;
+
   const hasGeneratedPassword = generatedPassword.value?.userId === userId.value;
   if (userId.value === null || firstRun.value !== null || hasGeneratedPassword) {
     return (
@@ -68,6 +69,7 @@ function Page() {
       </main>
     );
   }
+
   const [view = 'groups', group] = currentRoute.value;
   return (
     <div class={`frame at-${view}`}>
@@ -180,10 +182,12 @@ function LandingView() {
   const isOnly = own?.length === 1;
   const isForHome = currentRoute.value.length === 0 && own !== undefined && own.length > 1;
   const isDecided = own !== undefined || isServerDown.value || groupsProblem.value !== null;
+
   useEffect(() => {
     const opens = matchMedia('(min-width: 861px)').matches || (isOnly && arrivedId !== userId.value);
     if (first && opens && isDecided) location.replace(isForHome ? hrefTo('home') : hrefTo('group', first));
   }, [first, isOnly, isForHome, isDecided]);
+
   if (groups.value === null || first) return <h1 class="hidden">Your groups</h1>;
   return (
     <section class="home-hint">

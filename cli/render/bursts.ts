@@ -64,10 +64,10 @@ export function burstsOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Ro
     const unnamed = run.reduce((sum, { path, count }) => sum + (path === '' ? count : 0), 0);
     const count = new Set(run.flatMap(({ path }) => path || [])).size + unnamed;
     if (count < BURST_FILES_MIN) continue;
-    const path = commonDirectory(run.map((one) => one.path!));
-    const from = run[0]!.from === null ? null : commonDirectory(run.map((one) => one.from!));
-    for (const one of run) merged.set(one, null);
-    merged.set(run[0]!, { ...run[0]!, count, path, from, version: null, rows: run.flatMap((one) => one.rows) });
+    const path = commonDirectory(run.map((change) => change.path!));
+    const from = run[0]!.from === null ? null : commonDirectory(run.map((change) => change.from!));
+    for (const change of run) merged.set(change, null);
+    merged.set(run[0]!, { ...run[0]!, count, path, from, version: null, rows: run.flatMap((change) => change.rows) });
   }
   return singles.flatMap((single) => (merged.has(single) ? (merged.get(single) ?? []) : single));
 }
@@ -82,6 +82,7 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
   const open = new Map<string, number>();
   const lastChange = new Map<string, number>();
   const keyOf = ({ user_id, type }: Burst): string => `${user_id} ${type}`;
+
   for (const single of singles) {
     const paths = single.type === 'fetched' ? [] : [single.path, single.from].filter((path) => path !== null);
     const earlier = paths.flatMap((path) => lastChange.get(path) ?? []);
@@ -95,6 +96,8 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
       open.set(keyOf(single), index);
     }
     runs[index]!.push(single);
+
+    // Another run that changed one of these paths is closed, so that the lines stay in the order of the changes.
     for (const other of earlier) {
       const key = keyOf(runs[other]![0]!);
       if (other !== index && open.get(key) === other) open.delete(key);

@@ -64,6 +64,7 @@ export function folderDetails(folder: FolderDetails, copies: CopyCounts | null):
     ...copyWarnings(copies).map((warning): Fact => ['copies', warning]),
     ...when(copyWarnings(copies).length > 0, ['', copyAdvice(group_id)]),
   ]);
+
   const tables = [
     table(
       ['member', 'computer', { left: 'status', whole: true }, { left: 'last seen', whole: true, spare: 1 }],

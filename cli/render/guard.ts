@@ -22,6 +22,8 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   const where = escapeForTerminal(answer.path);
   const publishing = released ? [`Publishing the held changes (${formatHeldChanges(released)}).`] : [];
   if (action === 'on' || action === 'off') return [`The guard of ${where} is ${action}.`, ...publishing].join('\n');
+
+  // An undo without a hold.
   if (!released && answer.refetched)
     return [
       `Fetching ${plural(answer.refetched, 'moved path')} again. To wait for that: mt wait ${group_id}`,
@@ -32,11 +34,13 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
       `Undoing your changes. To wait for the group's files: mt wait ${group_id}`,
       ...archivedLines(group_id, archived),
     ].join('\n');
+
   if (answer.confirmed) publishing.push(...waitingLines('Publishing', answer.confirmed));
   else if (answer.uncovered)
     publishing.push(`Publishing ${plural(answer.uncovered, 'path')} that a .gitignore no longer covers.`);
   if (action === 'confirm' && publishing.length > 0) return publishing.join('\n');
   if (!released) return `Nothing is held in ${where}.`;
+
   const { overwritten, added, published, revision } = released;
   const lines = [
     `Undoing the held changes (${formatHeldChanges(released)}). To wait for the files: mt wait ${group_id}`,

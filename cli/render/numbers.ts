@@ -32,6 +32,6 @@ export function timeLeftMs(done: number, size: number, bytesPerSecond: number): 
  * Formats a count with its noun: `1 update`, `3 updates`. Use `plural(n, 'update is', 'updates are')` where more than
  * the noun changes.
  */
-export function plural(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
+export function plural(count: number, singular: string, many = `${singular}s`): string {
+  return `${count} ${count === 1 ? singular : many}`;
 }

@@ -85,6 +85,7 @@ export class TableBuilder {
     const { shown, widths } = isFree
       ? { shown: this.#columns, widths: this.#columns.map(freeWidth) }
       : fit(this.#columns, availableWidth);
+
     const cell = (column: number, text: string, size: number) => {
       const width = widths[column]!;
       const isWhole = isFree || size <= width;
@@ -93,6 +94,7 @@ export class TableBuilder {
       const length = width + fitting.length - (isWhole ? size : widthOf(fitting));
       return shown[column]!.isRight ? fitting.padStart(length) : fitting.padEnd(length);
     };
+
     const titles = shown.map(({ title }, column) => cell(column, title, widthOf(title))).join(GAP);
     const lines = [colorsFor(process.stdout).bold(titles.trimEnd())];
     for (let row = 0; row < this.#count; row++) {

@@ -39,7 +39,9 @@ export function backupName(id: string, kind: BackupKind, atMs: number): string {
  * clock, and must not delay the next backup.
  */
 export function lastDailyAt(names: readonly string[], id: string, nowMs: number): number | null {
-  const dailies = ownBackups(names, id).filter((one) => one.kind === 'daily' && one.isFinished && one.atMs <= nowMs);
+  const dailies = ownBackups(names, id).filter(
+    (backup) => backup.kind === 'daily' && backup.isFinished && backup.atMs <= nowMs,
+  );
   return dailies[0]?.atMs ?? null;
 }
 
@@ -49,23 +51,25 @@ export function lastDailyAt(names: readonly string[], id: string, nowMs: number)
 export function outdatedBackups(names: readonly string[], id: string, made: string): string[] {
   const all = ownBackups(names, id);
   const { kind } = ownBackups([made], id)[0]!;
-  const earlier = all.filter((one) => one.kind === kind && one.isFinished && one.name !== made);
-  return [...earlier.slice(KEPT_COUNT[kind] - 1), ...all.filter((one) => !one.isFinished)].map(({ name }) => name);
+  const earlier = all.filter((backup) => backup.kind === kind && backup.isFinished && backup.name !== made);
+  return [...earlier.slice(KEPT_COUNT[kind] - 1), ...all.filter((backup) => !backup.isFinished)].map(
+    ({ name }) => name,
+  );
 }
 
 /** Returns the newest finished backup of each cluster that has written to a directory, newest first. */
 export function newestBackups(names: readonly string[]): string[] {
-  const finished = backupsAmong(names).filter((one) => one.isFinished);
-  return [...Map.groupBy(finished, (one) => one.owner).values()].map(([newest]) => newest!.name);
+  const finished = backupsAmong(names).filter((backup) => backup.isFinished);
+  return [...Map.groupBy(finished, (backup) => backup.owner).values()].map(([newest]) => newest!.name);
 }
 
 /** Reports whether the file names include a finished automatic backup of the series `id`. */
 export function hasOwnBackup(names: readonly string[], id: string): boolean {
-  return ownBackups(names, id).some((one) => one.isFinished);
+  return ownBackups(names, id).some((backup) => backup.isFinished);
 }
 
 function ownBackups(names: readonly string[], id: string): Backup[] {
-  return backupsAmong(names).filter((one) => one.owner === id);
+  return backupsAmong(names).filter((backup) => backup.owner === id);
 }
 
 /** Parses the names that are backups, and sorts them newest first. */

@@ -66,9 +66,11 @@ export class BackupSchedule {
     const pause = (ms: number) => sleep(ms, null, { signal }).catch(() => {});
     const lastDailyMs = (): number =>
       lastDailyAt(orNull(() => readdirSync(this.#directory)) ?? [], id, Date.now()) ?? 0;
+
     upgradeMarker(this.#directory);
     let dailyAtMs = lastDailyMs();
     for (let failureCount = 0; !signal.aborted; ) {
+      // A last backup in the future means that the clock was set back, so a new one is due.
       const dueInMs = dailyAtMs > Date.now() ? 0 : dailyAtMs + DAY_MS - Date.now();
       if (dueInMs > 0 && !this.#isChanged) {
         await this.#idle(Math.min(dueInMs, CHECK_MS));
@@ -79,11 +81,13 @@ export class BackupSchedule {
         [dailyAtMs, failureCount] = [lastDailyMs(), 0];
         continue;
       }
+
       const kind = dueInMs > 0 ? 'change' : 'daily';
       if (kind === 'change') await pause(COLLECT_MS);
       const beganMs = performance.now();
       const isMade = await this.#attempt(id, kind);
       if (isMade && kind === 'daily') dailyAtMs = Date.now();
+
       failureCount = isMade ? 0 : failureCount + 1;
       await pause(isMade ? (performance.now() - beganMs) * PAUSE_FACTOR : backoffMs(RETRY, failureCount - 1));
     }

@@ -57,11 +57,13 @@ export async function writeServerBackup(file: string, daemon: RunningDaemonInfo 
   );
   const unmarked = dirname(file) === storedOptions()?.backup && markerError(dirname(file));
   if (unmarked) throw unmarked;
+
   const gatewayDir = readDocument('last-start')?.gateway_dir ?? defaultGatewayDir();
   const certificates = GATEWAY_CERTIFICATE_FILES.filter((name) => existsSync(join(gatewayDir, name))).map((name) => {
     const path = join(gatewayDir, name);
     return [name, withFileError(`${path} cannot be read`, () => readFileSync(path, 'utf8'))];
   });
+
   const options = storedOptions() ?? {};
   const storeDirectory = storeDirectoryOf(options);
   const server: ServerBackup = {
@@ -73,6 +75,7 @@ export async function writeServerBackup(file: string, daemon: RunningDaemonInfo 
     user_id: daemon?.user_id ?? null,
     folders,
   };
+
   const at = Date.now();
   const words = ['trackerd', 'backup', file, '--with-key', '--server'];
   const { last_index } = await runMt<{ last_index: number }>(words, { input: JSON.stringify(server), signal });
@@ -189,7 +192,7 @@ function remainingSteps(
   files: RestoredFiles | undefined,
 ): string[] {
   const isNew = ({ group_id }: { group_id: string }): boolean =>
-    !here?.folders.some((one) => one.group_id === group_id);
+    !here?.folders.some((folder) => folder.group_id === group_id);
   const stepsOf = (folder: ServerBackup['folders'][number]): readonly string[] =>
     (folder.mode !== 'send' && files?.folderSteps.get(folder.group_id)) ||
     (isNew(folder) ? [folderCommand(folder)] : []);

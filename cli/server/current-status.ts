@@ -78,15 +78,20 @@ function programWarnings({ name, state, message }: ProgramStatus): ServerWarning
  * newer package.
  */
 function ofFirstRelease(answer: ServerStatus): ServerStatus {
-  const programs = answer.programs.map((one) => ({ ...one, version: one.restarts === 0 ? FIRST_RELEASE : null }));
+  const programs = answer.programs.map((program) => ({
+    ...program,
+    version: program.restarts === 0 ? FIRST_RELEASE : null,
+  }));
   return { ...answer, version: FIRST_RELEASE, programs, warnings: [] };
 }
 
 /** Returns a warning if the server runs another version than `mt`. Upgrading the package restarts nothing. */
 function versionWarnings({ programs, version }: ServerStatus): ServerWarning[] {
-  const others = [...programs, { name: 'supervisor', version }].filter((one) => one.version && one.version !== VERSION);
+  const others = [...programs, { name: 'supervisor', version }].filter(
+    (program) => program.version && program.version !== VERSION,
+  );
   if (others.length === 0) return [];
-  const names = others.map((one) => `${one.name} ${one.version}`).join(', ');
+  const names = others.map((program) => `${program.name} ${program.version}`).join(', ');
   const message = `mt has version ${VERSION}, but the server still runs: ${names}. To restart it: ${RESTART_COMMANDS}`;
   return [{ code: 'OTHER_VERSION', message }];
 }

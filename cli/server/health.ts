@@ -26,6 +26,7 @@ export class HealthReader {
     const at = Date.now();
     const status = await runMt<FullStatus>(words, { signal: AbortSignal.timeout(STATUS_MS_MAX) });
     if (!known) this.#packages = { atMs, warnings: status.warnings.filter(({ code }) => code === 'PACKAGES') };
+
     const { version, disk_free, disk_size, certificate_until, last_backup_at, store, offsite } = status;
     const warnings = limitWarnings([...status.warnings, ...(known ?? [])]).map(({ files: _files, ...warning }) => ({
       ...warning,

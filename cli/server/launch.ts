@@ -31,6 +31,7 @@ export async function launchInBackground(wanted: Omit<Launch, 'output'>, signal:
   const args = prepare(launch);
   const managed = await launchUnderSystemd(launch, signal);
   if (managed) return withSecondLine(managed, UNDER_SYSTEMD);
+
   const logFd = openLog('server');
   const child = spawn(process.execPath, args, {
     cwd: serverDir(),
@@ -40,6 +41,8 @@ export async function launchInBackground(wanted: Omit<Launch, 'output'>, signal:
     stdio: ['ignore', 'pipe', logFd ?? 'ignore'],
   });
   if (logFd !== null) closeSync(logFd);
+
+  // The supervisor reports the outcome of its start as one line of JSON.
   const ended = once(child, 'exit');
   const interrupt = (): boolean => child.kill();
   signal.addEventListener('abort', interrupt);
@@ -49,11 +52,13 @@ export async function launchInBackground(wanted: Omit<Launch, 'output'>, signal:
     if (stdoutText.endsWith('\n')) break;
   }
   signal.removeEventListener('abort', interrupt);
+
   const outcome = stdoutText.endsWith('\n') && !signal.aborted ? (JSON.parse(stdoutText) as LaunchOutcome) : null;
   if (outcome && 'status' in outcome) {
     child.unref();
     return SYSTEM === 'linux' && orNull(serverStartsAtLogin) ? withSecondLine(outcome, BESIDE_SYSTEMD) : outcome;
   }
+
   await ended;
   if (outcome) throw MtError.fromWire(outcome.error);
   if (signal.aborted) throw new MtError('INTERRUPTED', 'The server was not started');

@@ -20,12 +20,14 @@ async function main({ output, ...own }: Launch): Promise<void> {
   const wanted = requested ?? own;
   const { options } = wanted;
   const supervisor = new Supervisor(wanted, output !== 'parent');
+
   let isStarted = false;
   let isStopping = false;
   const stop = (): void => {
     isStopping = true;
     void supervisor.stop(isStarted).then(() => process.exit(0));
   };
+
   const reportOutcome = (outcome: LaunchOutcome): void => {
     if (requested) orNull(() => writeDocument('outcome', outcome));
     if (output === 'parent') process.stdout.write(`${JSON.stringify(outcome)}\n`);
@@ -37,6 +39,7 @@ async function main({ output, ...own }: Launch): Promise<void> {
       for (const { message } of outcome.status.warnings) log('warn', message);
     }
   };
+
   onStopSignal(stop);
   onReloadSignal(() => supervisor.reload());
   try {
@@ -46,9 +49,11 @@ async function main({ output, ...own }: Launch): Promise<void> {
     reportOutcome({ status, text: supervisor.readyText(status) });
   } catch (thrown) {
     if (isStopping) return;
+
     const error = toMtError(thrown);
     if (error.cause && error.code === 'INTERNAL') console.error(error.cause);
     await supervisor.stop(false);
+    // A refused change of options, or a second start, is no failure of the server as it is configured.
     if (matchesStoredOptions(options) && error.code !== 'DATA_DIR_LOCKED')
       orNull(() => writeDocument('failure', error.toWire()));
     reportOutcome({ error: error.toWire() });

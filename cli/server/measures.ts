@@ -32,13 +32,16 @@ export function measureServer(
   const own = diskOf(stateDir(process.env));
   const ofStore = store && store.state !== 'missing' ? diskOf(store.path) : null;
   const shown = store ? ofStore : own;
+  // Two disks of the same size are taken to be one, which gets one warning.
   const disks = [own, ofStore?.size === own?.size ? null : ofStore].flatMap((disk) => disk ?? []);
+
   const { domain, cert } = readDocument('options') ?? {};
   const given =
     typeof cert === 'string'
       ? (certificate_until ?? orNull(() => new X509Certificate(readFileSync(cert)).validToDate.getTime()))
       : null;
   const gatewayDir = readDocument('last-start')?.gateway_dir ?? defaultGatewayDir();
+
   const warnings: ServerWarning[] = disks
     .filter(({ free, size }) => free < Math.min(size * LOW_SHARE, LOW_BYTES_MAX))
     .map(({ path, free, size }) => ({
@@ -49,6 +52,7 @@ export function measureServer(
     const message = `The certificate from ${cert} is valid only until ${formatTime(given)}. Renew its files, and the gateway reloads them.`;
     warnings.push({ code: 'CERTIFICATE_ENDS', message });
   }
+
   return {
     disk_free: shown?.free ?? null,
     disk_size: shown?.size ?? null,

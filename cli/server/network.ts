@@ -36,8 +36,8 @@ export function hostOf(url: string): string {
  */
 export function hasAddressChanged(host: string, { before, now }: Record<'before' | 'now', readonly string[]>): boolean {
   if (now.includes(host) && !LOCAL_OR_ANY.test(host)) return false;
-  const isUsable = (one: string): boolean => !LOCAL_OR_ANY.test(one) && !LINK_LOCAL.test(one);
-  return now.some((one) => isUsable(one) && isIP(one) === isIP(host) && !before.includes(one));
+  const isUsable = (candidate: string): boolean => !LOCAL_OR_ANY.test(candidate) && !LINK_LOCAL.test(candidate);
+  return now.some((candidate) => isUsable(candidate) && isIP(candidate) === isIP(host) && !before.includes(candidate));
 }
 
 /** Reports whether an option names a listen address that is not among `addresses`. */

@@ -135,6 +135,7 @@ export class Program<Name extends string = ProgramName> {
     const { signal } = this.#stopping;
     const { name } = this.#spec;
     this.#update({ state: 'restarting', message: 'It is starting.' });
+
     for (let attempt = 0; !signal.aborted; attempt++) {
       const beganMs = performance.now();
       const lackedAddress = this.#spec.lacksAddress();
@@ -144,21 +145,26 @@ export class Program<Name extends string = ProgramName> {
       this.#update({ version: null });
       if (signal.aborted) break;
       if (this.#isRestartWanted) continue;
+
       const where = this.#spec.isForeground ? 'Its log is on stderr.' : `Its log is ${logFile(name)}`;
       const error = failure ?? new MtError('INTERNAL', `The ${name} has ended (${how})`, where);
-      const isAwaited = !this.#wasReady && BUSY.includes(error.code) && performance.now() < busyUntilMs;
+      // A killed supervisor's program may still hold the port or the data. Waiting for it counts as no restart.
+      const awaitsPredecessor = !this.#wasReady && BUSY.includes(error.code) && performance.now() < busyUntilMs;
       const isTransient =
         failure === null || TRANSIENT.includes(error.code) || (lackedAddress && error.code === 'INVALID_ARGUMENT');
-      const mayPass = isAwaited || (isTransient && (this.#wasReady || retries(error)));
-      log('error', `the ${name} ${mayPass ? 'is restarted' : 'has failed'}: ${errorSentenceOf(error)}`);
-      this.#update({ state: mayPass ? 'restarting' : 'failed', pid: null, message: errorSentenceOf(error) });
-      if (!isAwaited) this.lastExitReason = errorSentenceOf({ message: error.message });
-      if (!mayPass) return this.#firstReady.reject(error);
-      if (!isAwaited) this.#firstRetry.resolve();
-      if (isAwaited || performance.now() - beganMs > STEADY_MS) attempt = 0;
+      const willRestart = awaitsPredecessor || (isTransient && (this.#wasReady || retries(error)));
+
+      log('error', `the ${name} ${willRestart ? 'is restarted' : 'has failed'}: ${errorSentenceOf(error)}`);
+      this.#update({ state: willRestart ? 'restarting' : 'failed', pid: null, message: errorSentenceOf(error) });
+      if (!awaitsPredecessor) this.lastExitReason = errorSentenceOf({ message: error.message });
+      if (!willRestart) return this.#firstReady.reject(error);
+
+      if (!awaitsPredecessor) this.#firstRetry.resolve();
+      if (awaitsPredecessor || performance.now() - beganMs > STEADY_MS) attempt = 0;
       await sleep(backoffMs(BACKOFF, attempt), null, { signal }).catch(() => {});
-      if (!isAwaited) this.#update({ restarts: this.#status.restarts + 1 });
+      if (!awaitsPredecessor) this.#update({ restarts: this.#status.restarts + 1 });
     }
+
     this.#update({ state: 'stopped', pid: null, message: null });
     this.#firstReady.reject(new MtError('INTERRUPTED', 'The server was stopped before it was ready'));
   }
@@ -194,6 +200,7 @@ export class Program<Name extends string = ProgramName> {
       if (logFd !== null) closeSync(logFd);
     }
     this.#child = child;
+
     let failure: MtError | null = null;
     let rest = '';
     child.stdin?.on('error', () => {});
@@ -209,6 +216,7 @@ export class Program<Name extends string = ProgramName> {
         if (report.ready || report.url) this.#onReady(child.pid!);
       }
     });
+
     return new Promise((resolve) => {
       child.on('error', (error) => child.pid === undefined && resolve({ failure, how: error.message }));
       child.on('close', (code, signal) => resolve({ failure, how: signal ?? `exit ${code}` }));

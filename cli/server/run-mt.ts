@@ -25,11 +25,13 @@ export function runMt<T>(
       windowsHide: true,
       signal,
     });
+
     let stdoutText = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       stdoutText += text;
     });
     child.stdin.on('error', () => {}).end(input);
+
     // The `close` event follows, and reports the failure.
     child.on('error', () => {});
     child.on('close', (code, killedBy) => {

@@ -46,12 +46,14 @@ export async function claimSocket(served: SocketHandlers): Promise<boolean> {
     remove(own);
     lock[Symbol.dispose]();
   });
+
   let hasWon = false;
   const server = createServer((socket) => {
     socket.on('error', () => {}).on('data', (bytes) => bytes.includes('stop') && served.stop());
     socket.write(`${JSON.stringify(hasWon ? served.status() : null)}\n`);
   });
   await listen(server, own);
+
   for (;;) {
     const others = socketNames().filter((name) => name !== own);
     const responses = await Promise.all(others.map((name) => querySocket(name)));
@@ -106,6 +108,7 @@ function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus 
 function querySocket(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dead'> {
   const address = orNull(() => (HAS_PIPES ? readPipeFile(join(serverDir(), name)).name : addressOf(name)));
   if (address === null) return Promise.resolve('dead');
+
   return new Promise((resolve, reject) => {
     const socket: Socket = connect({ path: address, timeout: RESPONSE_MS_MAX }).setEncoding('utf8');
     let received = '';
@@ -122,6 +125,7 @@ function querySocket(name: string, request?: 'stop'): Promise<ServerStatus | nul
     socket.on('error', (error) => {
       if (errnoOf(error) === 'EACCES') reject(fileError(error, `The server's socket in ${serverDir()} cannot be used`));
     });
+
     socket.on('data', (text: string) => {
       received += text;
       if (!received.endsWith('\n')) return;

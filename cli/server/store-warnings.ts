@@ -52,6 +52,7 @@ export async function withStoreWarnings(
   { signal, queriesStore }: { signal: AbortSignal; queriesStore: boolean },
 ): Promise<ServerStatus> {
   if (teamGroups === undefined) return status;
+
   const options = orNull(storedOptions) ?? {};
   const socket = storeSocketOf(options);
   const { store } = status;
@@ -64,6 +65,7 @@ export async function withStoreWarnings(
       ? withDaemonRpc(socket, signal, (rpc) => rpc('show_store', {}), storeTimeoutMs)
       : undefined,
   ]);
+
   return {
     ...status,
     store:
@@ -183,7 +185,7 @@ function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInp
 
   const isFull = ({ folder, error }: Shown['groups'][number]): boolean =>
     error?.code === 'DISK_FULL' ||
-    (folder?.troubles ?? []).some((one) => hasCause(one, 'disk_full', 'no_space', 'server_full'));
+    (folder?.troubles ?? []).some((problem) => hasCause(problem, 'disk_full', 'no_space', 'server_full'));
   const full = shown.groups.filter(isFull).map(({ group_id }) => group_id);
   const others = shown.groups.filter((group) => !isFull(group));
   const unknown = teamGroups.on.filter((id) => !shown.groups.some(({ group_id }) => group_id === id));
@@ -214,7 +216,7 @@ function problemOf(
 ): string | null {
   if (error) return `The store cannot keep ${group_id}. ${errorSentenceOf(error)}`;
   const lastingProblems =
-    folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting' && !isUnlisted(one)) ?? [];
+    folder?.troubles.filter((problem) => causeOf(problem)?.severity !== 'waiting' && !isUnlisted(problem)) ?? [];
   const [first] = lastingProblems;
   if (first === undefined && has_unstorable)
     return `The store lacks files of ${group_id} whose paths never sync, such as those in .git. A member must rename or remove them.`;

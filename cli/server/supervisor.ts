@@ -84,15 +84,17 @@ export class Supervisor {
         env: { ...environment(), ...reachVariables(options), [UNDO_DAYS_VARIABLE]: String(undoDays) },
         isForeground,
         lacksAddress: () => lacksListenAddress(options, ownAddresses()),
-        onReport: (one) => this.#onReport(one),
+        onReport: (report) => this.#onReport(report),
         ...more,
       });
+
     this.#options = options;
     this.#isRepeat = matchesStoredOptions(options);
     this.#watch = new GatewayWatch(this.#isRepeat ? this.#last : null);
     this.#backups = typeof backup === 'string' ? new BackupSchedule({ directory: backup, socket }) : null;
     this.#offsite = new OffsiteSchedule(socket);
     this.#isConfirmed = is_confirmed === true;
+
     if (isFounding() && options.store !== STORE_OFF) orNull(() => writeDocument('store', {}));
     const directory = storeDirectoryOf(options);
     this.#store =
@@ -105,6 +107,7 @@ export class Supervisor {
             isForeground,
             beside: () => this.#reported.daemon_key,
           });
+
     const health = new HealthReader(socket);
     this.#programs = {
       tracker: program(
@@ -144,26 +147,32 @@ export class Supervisor {
 
   async #startOthers(busyUntilMs: number): Promise<void> {
     const { daemon, gateway } = this.#programs;
+    // Changed options must work, or the start fails. With the stored ones, the server starts without a failed program.
     const start = (program: Program): Promise<void> =>
       program.start({ busyUntilMs, retries: () => this.#isRepeat }).catch((error: unknown) => {
         if (!this.#isRepeat || isMtError(error, 'INTERRUPTED')) throw error;
       });
+
     if (this.#options.store === STORE_OFF) await retireStore(this.#isConfirmed);
     await start(gateway).catch((error: unknown) => {
       throw explainStartFailure(error, 'gateway', readDocument('options') ?? {});
     });
     await start(daemon);
+
     // A directory that the store refuses must not become a stored option.
     const isStoreMoving = this.#last !== null && this.#options.store !== readDocument('options')?.store;
     if (isStoreMoving && !this.#stopped) await this.#store?.startElsewhere(busyUntilMs);
+
     // A restore of the last backup would bring back the former period.
     if (undoDaysIn(this.#options) !== undoDaysIn(readDocument('options'))) this.#requestBackups();
     writeDocument('options', this.#options);
     this.#isStored = true;
     this.#noteLastStart();
     removeDocument('failure');
+
     if (!isStoreMoving && !this.#stopped) await this.#store?.start(busyUntilMs);
     if (this.#stopped) return;
+
     this.#backups?.start(seriesOf(this.#reported.cluster_id!));
     this.#offsite.start();
     setInterval(async () => {
@@ -212,8 +221,10 @@ export class Supervisor {
       certificate_until: this.#reported.certificate_until ?? null,
       pid: process.pid,
       version: VERSION,
-      programs: programs.map((one) =>
-        one.name === 'gateway' && one.state === 'running' ? { ...one, message: this.#certificateMessage() } : one,
+      programs: programs.map((program) =>
+        program.name === 'gateway' && program.state === 'running'
+          ? { ...program, message: this.#certificateMessage() }
+          : program,
       ),
       store: this.#store?.status ?? null,
       undo_days: this.#store && undoDaysIn(this.#options),

@@ -100,6 +100,7 @@ async function fish(): Promise<string> {
     'complete -c mt -f',
     "complete -c mt -n 'not __fish_use_subcommand' -a '(__mt_candidates)'",
   ];
+
   for (const [name, command] of await loadAllCommands()) {
     if (COMMAND_NAMES.includes(name))
       lines.push(
@@ -111,6 +112,7 @@ async function fish(): Promise<string> {
       lines.push(`complete -c mt -n '__mt_is ${name}' -l ${flag}${value} -d ${singleQuoted(description ?? '')}`);
     }
   }
+
   const common: Record<string, { type: string; description?: string }> = BaseCommand.baseFlags;
   for (const [flag, { type, description }] of Object.entries(common)) {
     lines.push(`complete -c mt -l ${flag}${type === 'option' ? ' -r' : ''} -d ${singleQuoted(description ?? '')}`);

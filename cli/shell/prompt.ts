@@ -125,6 +125,7 @@ function readLine(history: History, lists: CompletionSources, end: AbortSignal):
         completeLine(line, lists).then((result) => !isOver && done(null, result));
       },
     });
+
     let answer: string | null = null;
     let isOver = false;
     terminal.on('line', (line) => {
@@ -136,6 +137,7 @@ function readLine(history: History, lists: CompletionSources, end: AbortSignal):
       process.stderr.write('\n');
       terminal.close();
     });
+
     const onEnd = () => terminal.close();
     end.addEventListener('abort', onEnd, { once: true });
     terminal.on('close', () => {

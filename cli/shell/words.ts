@@ -22,6 +22,7 @@ export function splitLine(line: string, escapeCharacter = ESCAPE): SplitLine {
   let isFromHome = false;
   let quote: '"' | "'" | null = null;
   const end = () => words.push(isFromHome ? expandHome(text, process.env) : text);
+
   for (let at = 0; at < line.length; at++) {
     const character = line[at]!;
     if (quote === null && (character === ' ' || character === '\t')) {
@@ -30,6 +31,7 @@ export function splitLine(line: string, escapeCharacter = ESCAPE): SplitLine {
       start = -1;
       continue;
     }
+
     if (start < 0) {
       start = at;
       isFromHome = character === '~';
@@ -40,6 +42,7 @@ export function splitLine(line: string, escapeCharacter = ESCAPE): SplitLine {
     else if (character === escapeCharacter && quote !== "'" && at + 1 < line.length) text += line[++at]!;
     else text += character;
   }
+
   if (start >= 0) end();
   return { words, open: start >= 0 ? { text, start } : null, quote };
 }

@@ -30,7 +30,7 @@ export default class DaemonStop extends BaseCommand<'daemon stop'> {
     const atLogin = isForGood ? `\n${stopAtLogin(socket)}` : '';
     await (await import('../../desktop/address/permanent-page.ts')).stopPageOfDaemon(socket);
     const isServers =
-      pid !== null && (await querySupervisor().catch(nullOn()))?.programs.some((one) => one.pid === pid);
+      pid !== null && (await querySupervisor().catch(nullOn()))?.programs.some((program) => program.pid === pid);
     if (pid !== null) await this.#endProcess(pid);
     if (isServers) this.note('The server starts it again. To stop it with the tracker and the gateway: mt server stop');
     const text =

@@ -37,12 +37,14 @@ export default class OffsiteForget extends OffsiteCommand<'offsite forget'> {
         `--before takes a time, not "${before}"`,
         'For example: 7d, 2026-12-01 or now',
       );
+
     const confirm = async (plan: ForgetPlan): Promise<void> => {
       const effect = `This deletes ${droppedText(plan)}, and cannot be undone`;
       if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
       await this.confirm([`${effect}.`], 'Delete them?', { mayAsk: true });
     };
     const plan = await forgetBefore(this.caller, beforeMs, yes ? null : confirm);
+
     const oldest = plan.remaining.at(-1);
     const rest = oldest ? ` The oldest copy is now that of ${formatTime(oldest.at)}.` : '';
     const why =

@@ -38,6 +38,7 @@ export default class OffsiteList extends OffsiteCommand<'offsite list'> {
       recovery === undefined
         ? resticOf(requireSettings(), signal)
         : new Restic({ variables: readRecoveryFile(this.absolutePath(recovery)), signal });
+
     const copies = (await readCatalog(restic)).copies.map(({ id, at, complete, files, size }) => ({
       copy_id: shortId({ id }),
       at,
@@ -45,6 +46,7 @@ export default class OffsiteList extends OffsiteCommand<'offsite list'> {
       files,
       size,
     }));
+
     const rows = copies.map(({ copy_id, at, complete, files, size }) => [
       copy_id,
       formatTime(at),

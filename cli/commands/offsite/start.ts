@@ -60,6 +60,7 @@ It writes the recovery file, without which nothing can be restored.`;
     const recoveryFile = this.absolutePath(flags.recovery);
     const options = optionsOf(flags);
     const envFile = flags.env === undefined ? null : this.absolutePath(flags.env);
+
     await this.requireServer();
     const folders = await this.folders();
     const roots = folders.map(({ path }) => path);
@@ -71,6 +72,7 @@ It writes the recovery file, without which nothing can be restored.`;
       roots,
       signal: this.signal,
     });
+
     const server = await querySupervisor();
     const own = folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
     const copied = [...(server?.store ? ['every stored group'] : []), ...own];
@@ -82,6 +84,7 @@ It writes the recovery file, without which nothing can be restored.`;
       'Move it to a password manager, or print it. Keep it on no computer of the team. Without it nothing can be restored, and whoever has it can read everything.',
     ];
     this.done({ repository: address, recovery_file: recoveryFile, created }, lines.join('\n'));
+
     for (const credential of outsideCredentials(settings.variables))
       this.warning(`A restore also needs ${credential}, which the recovery file lacks. Keep them together.`);
     if (copied.length === 0)

@@ -87,7 +87,7 @@ It has logins, every change of access, and downloads through the gateway. Paths 
         (after) => this.rpc('operator_groups', { after, part: group_id }),
         (page) => page.groups,
       );
-      if (!groups.some((one) => one.group_id === group_id))
+      if (!groups.some((group) => group.group_id === group_id))
         throw unknown('NO_SUCH_GROUP', `group ${group_id}`, 'groups');
     }
     if (user_id !== null) {
@@ -95,7 +95,7 @@ It has logins, every change of access, and downloads through the gateway. Paths 
         (after) => this.rpc('operator_people', { after, part: user_id }),
         (page) => page.people,
       );
-      if (!people.some((one) => one.user_id === user_id))
+      if (!people.some((person) => person.user_id === user_id))
         throw unknown('NO_SUCH_MEMBER', `account ${user_id}`, 'people');
     }
   }

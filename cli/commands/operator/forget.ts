@@ -45,10 +45,12 @@ The app passwords that it made end, and its links are suspended, except plain on
       forgetCommand: `mt operator forget ${user_id}`,
       ifUnlisted: flags.stolen ? stepsAfterRetirement(user_id) : [],
     });
+
     const { computer_id, name } = computer;
     const plan = await this.change(flags, (fields) =>
       this.rpc('operator_forget', { user_id, computer_id, stolen: flags.stolen, ...fields }),
     );
+
     const lines = [
       `Retired ${escapeForTerminal(computerLabelOf(computer))} of ${user_id} from every group.`,
       ...countLines([

@@ -13,6 +13,7 @@ export default class OperatorGroups extends OperatorCommand<'operator groups'> {
       (after) => this.rpc('operator_groups', { after }),
       (page) => page.groups,
     );
+
     this.printResult({ groups }, () =>
       table(
         [
@@ -24,14 +25,14 @@ export default class OperatorGroups extends OperatorCommand<'operator groups'> {
           { left: 'stored', whole: true, spare: 1 },
           { left: 'on server', whole: true },
         ],
-        groups.map((one) => [
-          one.archived ? `${one.group_id} (archived)` : one.group_id,
-          one.owner,
-          `${one.members}`,
-          `${one.files}`,
-          formatSize(one.size),
-          one.stored ?? '-',
-          one.on_server ?? '-',
+        groups.map((group) => [
+          group.archived ? `${group.group_id} (archived)` : group.group_id,
+          group.owner,
+          `${group.members}`,
+          `${group.files}`,
+          formatSize(group.size),
+          group.stored ?? '-',
+          group.on_server ?? '-',
         ]),
       ),
     );

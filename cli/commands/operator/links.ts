@@ -19,6 +19,7 @@ It shows no link's address, and paths only in your own groups.`;
       (after) => this.rpc('operator_links', { user_id, after }),
       (page) => page.links,
     );
+
     this.printResult({ links }, () =>
       table(
         [
@@ -29,13 +30,13 @@ It shows no link's address, and paths only in your own groups.`;
           { left: 'path', spare: 1 },
           { left: 'until', whole: true },
         ],
-        links.map((one) => [
-          one.link_id,
-          one.group_id,
-          one.user_id,
-          one.kind,
-          one.path === null ? '-' : one.path || '/',
-          one.suspended ? 'suspended' : formatTime(one.expires_at),
+        links.map((link) => [
+          link.link_id,
+          link.group_id,
+          link.user_id,
+          link.kind,
+          link.path === null ? '-' : link.path || '/',
+          link.suspended ? 'suspended' : formatTime(link.expires_at),
         ]),
       ),
     );

@@ -14,6 +14,7 @@ export default class OperatorPeople extends OperatorCommand<'operator people'> {
       (after) => this.rpc('operator_people', { after }),
       (page) => page.people,
     );
+
     this.printResult({ people }, () =>
       table(
         [
@@ -24,13 +25,16 @@ export default class OperatorPeople extends OperatorCommand<'operator people'> {
           'groups',
           { left: 'last seen', whole: true, spare: 1 },
         ],
-        people.map((one) => [
-          one.user_id,
-          one.display_name ?? '-',
-          withGuestMark(one.suspended_at !== null ? 'suspended' : one.operator ? 'operator' : 'active', one.guest),
-          one.app ? 'yes' : 'no',
-          one.groups.join(', ') || '-',
-          one.last_seen === null ? 'never' : formatTime(one.last_seen),
+        people.map((person) => [
+          person.user_id,
+          person.display_name ?? '-',
+          withGuestMark(
+            person.suspended_at !== null ? 'suspended' : person.operator ? 'operator' : 'active',
+            person.guest,
+          ),
+          person.app ? 'yes' : 'no',
+          person.groups.join(', ') || '-',
+          person.last_seen === null ? 'never' : formatTime(person.last_seen),
         ]),
       ),
     );

@@ -74,12 +74,14 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
     const { app } = await this.rpc('second_factor_status', {});
     if (needsServerLoginCode(await this.rpc('operator_role', {}).catch(nullOnFailure)))
       await this.confirm(OPERATOR_WARNING, 'Set it up anyway?');
+
     // Without `askAgain`, since the loop below asks for the codes again too.
     const askPassword = async (): Promise<Password> => {
       const { text, former } = await readPassword('Your password: ', { fromStdin: false, noInput, signal });
       return { text, former };
     };
     let password = await askPassword();
+
     const { secret, uri } = await this.rpc('new_second_factor', {});
     print(process.stderr, 'Scan this with your authenticator app:');
     process.stderr.write(await qrCodeOf(uri));
@@ -88,6 +90,7 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
       process.stderr,
       `The app lists it as ${entryNameOf(uri)}.${app ? ' Keep the old entry until this is done.' : ''}`,
     );
+
     for (let count = 1; ; count++) {
       const code = await askLine(app ? "The new entry's code" : "The app's code", undefined, signal);
       let otp = count === 1 ? given : undefined;

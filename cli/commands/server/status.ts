@@ -36,8 +36,10 @@ The exit number is 3 if no server runs, and 9 if a program has failed and is not
       const why = failure ? `. Its last start failed: ${errorSentenceOf(failure)}` : '';
       throw new MtError('DAEMON_UNREACHABLE', `No server is running${why}`, 'Start it with: mt server start');
     }
+
     const hasFailed = status.programs.some(({ state }) => state === 'failed');
     if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+
     const stored = await withStoreWarnings(status, { signal: this.signal, queriesStore: true });
     const measured = measureServer(stored, Date.now());
     const ofCopies = offsiteHealth();
@@ -53,6 +55,7 @@ The exit number is 3 if no server runs, and 9 if a program has failed and is not
         ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
       ],
     };
+
     this.printResult(
       shown,
       () => `${statusText(shown)}${hasFailed ? '\nOnce it is repaired: mt server stop, then mt server start' : ''}`,

@@ -31,7 +31,7 @@ export const permanentPageSchema = v.object({
 export type PermanentPage = v.InferOutput<typeof permanentPageSchema>;
 /** `unavailable`: there is no panel or session bus. `off`: no page runs in the background. */
 export type IconState = 'shown' | 'unavailable' | 'off';
-type Place = Pick<PermanentPage, 'port' | 'key'>;
+type PageAddress = Pick<PermanentPage, 'port' | 'key'>;
 
 const whoSchema = v.object({ life: v.string(), proof: v.string() });
 const launchSchema = v.object({ result: v.object({ once: v.string() }) });
@@ -43,7 +43,7 @@ export function generatePageKey(): string {
   return randomBytes(24).toString('base64url');
 }
 
-export function pageUrlOf({ port, key }: Place): string {
+export function pageUrlOf({ port, key }: PageAddress): string {
   return `http://127.0.0.1:${port}/#key=${key}`;
 }
 
@@ -91,7 +91,7 @@ export async function isPageRunning(page: PermanentPage): Promise<boolean> {
 }
 
 /** Stops the page, if it is running. */
-export async function stopPage(page: Place): Promise<void> {
+export async function stopPage(page: PageAddress): Promise<void> {
   await post(page, '/close');
 }
 
@@ -102,12 +102,12 @@ export async function stopPageOfDaemon(socket: string): Promise<void> {
 }
 
 /** Returns a single-use URL that opens the page without its key (launch-tokens.ts); null if the page is not running. */
-export async function launchUrlOf(page: Place): Promise<string | null> {
+export async function launchUrlOf(page: PageAddress): Promise<string | null> {
   const answer = v.safeParse(launchSchema, await post(page, '/link'));
   return answer.success ? `http://127.0.0.1:${page.port}/open?once=${answer.output.result.once}` : null;
 }
 
-async function post(page: Place, path: string): Promise<unknown> {
+async function post(page: PageAddress, path: string): Promise<unknown> {
   const token = await authenticatePage(page);
   if (token === null) return null;
   return requestJson({ port: page.port, path, method: 'POST', headers: { authorization: `Bearer ${token}` } }).catch(
@@ -188,7 +188,7 @@ export function pageFile(
  * Authenticates the server at that port.
  * @returns its bearer token; null if no page runs there, or another program does.
  */
-async function authenticatePage({ port, key }: Place): Promise<string | null> {
+async function authenticatePage({ port, key }: PageAddress): Promise<string | null> {
   const challenge = generatePageKey();
   try {
     const { life, proof } = v.parse(whoSchema, await requestJson({ port, path: `/who?challenge=${challenge}` }));

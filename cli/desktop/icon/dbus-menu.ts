@@ -18,6 +18,7 @@ export class DbusMenu {
       const action = this.#items.get(id)?.action;
       if (action && event === 'clicked') onAction(action);
     };
+
     this.definition = defineInterface({
       name: 'com.canonical.dbusmenu',
       properties: {

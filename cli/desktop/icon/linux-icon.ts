@@ -40,6 +40,7 @@ export class LinuxIcon {
       .on('error', this.#end)
       .on('handlerError', this.#end)
       .on('message', (message: Message) => this.#onSignal(message));
+
     this.#menu = new DbusMenu((action) => owner.onMessage({ type: 'action', action }));
     this.#item = defineInterface({
       name: 'org.kde.StatusNotifierItem',
@@ -57,6 +58,7 @@ export class LinuxIcon {
       methods: { Activate: { in: { x: 'i', y: 'i' }, handler: () => this.#openPage() } },
       signals: { NewIcon: {}, NewToolTip: {} },
     });
+
     this.#exported = this.#export();
     this.#exported.then(() => this.#followPanel()).catch(this.#end);
   }

@@ -49,13 +49,16 @@ export async function install(context: InstallContext): Promise<InstallResult> {
   const layout = findLayout();
   const { copy, program, path } = layout;
   using _lock = await lockInstallation(context.signal);
+
   const running = await findRunning(context);
   const copied = await programVersionOf(installedMtPath());
   const packaged = copy && SYSTEM === 'linux' ? await programVersionOf(DEBIAN_EXECUTABLE) : null;
   refuseDowngrade([running.daemon?.version, copied, packaged]);
+
   const wanted = copy && !isSameProgram(copy.source, copy.target) ? copy : null;
   const replaces = wanted !== null || (running.daemon !== null && running.daemon.version !== VERSION);
   const before = running.daemon?.version ?? copied;
+
   const cleanUp = (): void => void (copy && removeTemporaries(dirname(copy.target)));
   cleanUp();
   try {

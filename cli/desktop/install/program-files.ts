@@ -45,6 +45,7 @@ export async function stageProgram(source: string, target: string): Promise<stri
   if (IS_SINGLE_EXECUTABLE && SYSTEM === 'linux' && !isSealed(readFileSync(source))) {
     throw new MtError('INTEGRITY', 'This download of mini-torrent is damaged', 'Download it again.');
   }
+
   const directory = dirname(target);
   mkdirSync(directory, { recursive: true });
   const files = filesOf(source).map((name) => ({ name, stat: statSync(join(source, name)) }));
@@ -52,12 +53,14 @@ export async function stageProgram(source: string, target: string): Promise<stri
     directory,
     files.reduce((sum, { stat }) => sum + stat.size, SPARE_BYTES),
   );
+
   const staged = temporaryBeside(target);
   for (const { name, stat } of files) {
     mkdirSync(dirname(join(staged, name)), { recursive: true });
     const mode = stat.mode & 0o100 ? 0o755 : 0o644;
     writeFileSync(join(staged, name), readFileSync(join(source, name)), { mode, flush: true });
   }
+
   if (!isSameProgram(source, staged)) {
     throw new MtError('INTEGRITY', `The copy in ${directory} differs from the download`, 'Check that disk.');
   }

@@ -43,6 +43,7 @@ export async function receivePart(part: DroppedPart, daemon: DaemonClient): Prom
   const parts = path.normalize('NFC').split('/');
   if (!parts.every(isValidFileName))
     throw new MtError('INVALID_NAME', 'This name cannot be shared', 'Rename the file.');
+
   const folder = incoming(batch);
   const target = join(folder, ...parts);
   if (!batches.has(batch)) await removeOld();

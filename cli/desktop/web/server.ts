@@ -53,17 +53,21 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
   const life = randomBytes(16).toString('hex');
   const launchTokens = new LaunchTokens();
   const previews = new Previews();
+  // Nothing is allowed until the port is known.
   let allowed: AccessPolicy = { hosts: new Set(), tokens: [] };
+
   // Node would end every request after five minutes, and a large file that is dropped takes longer.
   const server = createServer({ requestTimeout: 0 }, async (request, response) => {
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
     const path = pathOf(request);
     const page = request.method === 'GET' || request.method === 'HEAD' ? pages.get(path) : undefined;
+
     const { host, origin, authorization } = request.headers;
     const isPreview = request.method === 'GET' && previews.has(path);
     const isPublic = page !== undefined || isPreview || path === WHO || path === OPEN;
     const refused = refusalStatus(allowed, { host, origin, authorization, isPublic });
     if (refused !== null) return void response.writeHead(refused).end();
+
     if (page) return sendPageFile(request, response, page);
     if (isPreview) return await previews.serve(path, request, response);
     if (path === OPEN) {
@@ -78,6 +82,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
     }
     await handleRoute(request, response, { ...options, launchTokens, previews });
   });
+
   await listen(server, port);
   const { port: chosen } = server.address() as AddressInfo;
   allowed = { hosts: allowedHostsOf(chosen, host), tokens: [key, await signAsClient(key, life)] };

@@ -77,6 +77,7 @@ export function ActionDialog<P = undefined>(props: ActionProps<P>) {
   const { previewed, problem, refresh } = usePreview(props);
   const { field, withCode } = useCode();
   const [result, setResult] = useState<ComponentChildren>(null);
+
   const perform = async () => {
     const outcome = await withCode((code) => run(code, previewed!.plan));
     if (outcome === null) return;
@@ -87,8 +88,10 @@ export function ActionDialog<P = undefined>(props: ActionProps<P>) {
     showNotice(outcome);
   };
   const { isBusy, submit } = useSubmit(async () => {
+    // After a failure, the preview may be out of date.
     if (previewed !== null && !(await attempt(perform))) refresh();
   });
+
   return (
     <Dialog title={title} onClose={closeAction}>
       {result ?? (
@@ -145,6 +148,7 @@ function useCode() {
   const [typed, setTyped] = useState('');
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.focus(), [demand]);
+
   const withCode = async <T,>(call: (code: { otp?: string }) => Promise<T>): Promise<T | null> => {
     const otp = typed.trim();
     try {
@@ -157,6 +161,7 @@ function useCode() {
       throw error;
     }
   };
+
   const field = demand && (
     <>
       <p role="alert" class={demand.refusal === null ? undefined : 'refusal'}>

@@ -39,10 +39,12 @@ export function AuditTab() {
   const problem = user.problem ?? group.problem;
   const groupNames = new Map(groups.value?.map(({ group_id, display_name }) => [group_id, display_name ?? null]));
   const setDays = (days: string) => setSince(days === '' ? null : Date.now() - Number(days) * DAY_MS);
+
   const load = async (after: string | null) => {
     const { events, next } = await rpc('operator_audit', { ...filter, after, newest_first: true });
     return { rows: events.map((event, at) => ({ event, key: `${after} ${at}` })), next };
   };
+
   return (
     <>
       <div class="filters">
@@ -98,6 +100,7 @@ function IdFilter({ text, kind, known, onChange }: IdFilterProps) {
       isCurrent = false;
     };
   }, [typed, known.size]);
+
   return (
     <label>
       {text}
@@ -153,6 +156,7 @@ function AuditRow({ event }: { event: AuditEvent }) {
 function ExportDialog({ filter, onClose }: { filter: Filter; onClose: () => void }) {
   const [count, setCount] = useState(0);
   const [made, setMade] = useState<{ url: string; head: string } | 'failed' | null>(null);
+
   useEffect(() => {
     const closed = new AbortController();
     const make = async () => {
@@ -165,6 +169,7 @@ function ExportDialog({ filter, onClose }: { filter: Filter; onClose: () => void
     void attempt(make).then((isMade) => isMade || setMade('failed'));
     return () => closed.abort();
   }, []);
+
   return (
     <Dialog title="Export the audit trail" onClose={onClose}>
       {made === null && <p>Reading {plural(count, 'row')} …</p>}

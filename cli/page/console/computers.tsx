@@ -16,6 +16,7 @@ export function ComputerList({ userId }: { userId: Id | null }) {
     const { computers, next } = await rpc('operator_computers', { user_id: userId, after });
     return { rows: computers, next };
   };
+
   return (
     <PagedList
       query={userId ?? ''}
@@ -57,6 +58,7 @@ function RetireDialog({ computer }: { computer: ComputerRow }) {
   const { user_id, computer_id, app_password } = computer;
   const forgetting = { user_id, computer_id, stolen };
   const name = personName(user_id);
+
   const fields = (
     <label class="check">
       <input type="checkbox" checked={stolen} onChange={() => setStolen(!stolen)} />

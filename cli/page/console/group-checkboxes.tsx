@@ -28,6 +28,7 @@ export function GroupCheckboxes({ legend, ticked, tickedMax = Infinity, userId, 
     .map(({ group_id }) => group_id);
   const shown = [...ticked, ...others.slice(0, SHOWN_MAX)].sort((a, b) => groupName(a).localeCompare(groupName(b)));
   const owned = all.filter(({ owner }) => owner === userId).map(({ group_id }) => group_id);
+
   return (
     <fieldset class="ticks">
       <legend>{legend}</legend>

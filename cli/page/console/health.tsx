@@ -47,6 +47,7 @@ export function HealthView() {
       </>
     );
   }
+
   const { server, trackers, leader } = health.value;
   const reachable = trackers.filter((tracker) => tracker.reachable).length;
   return (
@@ -77,6 +78,7 @@ function Warnings({ server }: { server: Server }) {
   const { warnings, at } = server;
   const gaps = gapsOf(server);
   const sorted = warnings.toSorted((a, b) => Number(isPolicyAdvice(a.code)) - Number(isPolicyAdvice(b.code)));
+
   return (
     <>
       {alarms.value.length + gaps.length === 0 && at !== null && (
@@ -132,6 +134,7 @@ function ServerFacts({ server }: { server: Server }) {
   const { disk_free, disk_size, certificate_until, last_backup_at, store, offsite, version } = server;
   const none = (text: string) => (version === null ? UNKNOWN : text);
   const when = (ms: number | null, never: string) => (ms === null ? none(never) : formatWhen(ms));
+
   return (
     <>
       <Fact

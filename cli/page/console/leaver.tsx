@@ -87,13 +87,16 @@ export function RemoveDialog({ id }: { id: Id }) {
   const [chosen, setChosen] = useState('');
   const name = personName(id);
   const removal = { user_id: id, successor: chosen || null };
+
   const run = async (code: { otp?: string }, plan: RemovalPlan) => {
+    // The dialog has shown these consequences, so the click confirms them.
     const yes = plan.logs_out_server || plan.groups.some((group) => group.ends || countCopies(group) > 0);
     await rpc('operator_remove', { ...removal, yes, ...code });
     accounts.value = new Map([...accounts.value].filter(([other]) => other !== id));
     navigate('server', 'people');
     return `Removed ${name}.`;
   };
+
   const fields = groups.value?.some(({ owner }) => owner === id) && (
     <PersonSelect
       text="Successor, who gets their groups"

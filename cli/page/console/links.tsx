@@ -21,6 +21,7 @@ export function LinkList({ userId }: { userId: Id | null }) {
     const { links, next } = await rpc('operator_links', { user_id: userId, after });
     return { rows: links, next };
   };
+
   return (
     <PagedList
       query={userId ?? ''}

@@ -24,6 +24,7 @@ export function AddToGroupDialog({ groupId, id }: Membership) {
     await rpc('operator_add_member', { group_id: groupId, user_id: id, role, ...code });
     return `Added ${personName(id)} to ${groupName(groupId)}.`;
   };
+
   return (
     <ActionDialog
       title={`Add ${personLabel(id)} to ${groupLabel(groupId)}`}

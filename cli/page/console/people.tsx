@@ -23,6 +23,7 @@ export function PeopleTab() {
     const { people, next } = await rpc('operator_people', { after, part });
     return { rows: people, next };
   };
+
   return (
     <>
       <div class="filters">
@@ -93,6 +94,7 @@ function InviteDialog() {
   const [role, setRole] = useState<'member' | 'reader'>('member');
   const [isGuest, setIsGuest] = useState(false);
   const toggle = (id: Id) => setChosen(chosen.includes(id) ? chosen.filter((other) => other !== id) : [...chosen, id]);
+
   const run = async (code: { otp?: string }) => {
     const [group_id = null, ...further_groups] = chosen;
     const groups = { group_id, ...(group_id && { role }), ...(further_groups.length > 0 && { further_groups }) };
@@ -100,6 +102,7 @@ function InviteDialog() {
     const made = await rpc(method, { ...groups, uses: 1, life_ms: INVITATION_TTL_MS, ...code });
     return { shown: <CreatedInvitation made={made} /> };
   };
+
   const ticks = (
     <>
       <GroupCheckboxes legend="Their groups" ticked={chosen} tickedMax={INVITATION_GROUPS_MAX} onToggle={toggle} />

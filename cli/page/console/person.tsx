@@ -39,14 +39,17 @@ export function PersonView({ id }: { id: Id }) {
       isWanted = false;
     };
   }, [changeCount.value]);
+
   if (person === undefined || problem !== null) return <Loading problem={problem} />;
   if (person === null) return <p class="quiet none">There is no account named {id}.</p>;
+
   const toggle = (groupId: Id) => {
     const isOwner = groups.value?.some(({ group_id, owner }) => group_id === groupId && owner === id);
     if (isOwner) openAction(<OwnerDialog groupId={groupId} owner={id} isLeaving />);
     else if (person.groups.includes(groupId)) openAction(<RemoveFromGroupDialog groupId={groupId} id={id} />);
     else openAction(<AddToGroupDialog groupId={groupId} id={id} />);
   };
+
   return (
     <div class="person">
       <header>
@@ -86,6 +89,7 @@ function Actions({ person: { user_id: id, operator, guest, app, suspended_at } }
       </div>
     );
   }
+
   return (
     <div class="person-actions">
       {suspended_at === null ? (

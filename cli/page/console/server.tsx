@@ -34,6 +34,7 @@ export function ServerView() {
   const tab = hasApp && Object.hasOwn(TABS, wanted) ? wanted : 'health';
   useEffect(() => void (hasApp && loadAccounts().catch(() => {})), [hasApp, personId]);
   useEffect(() => closeAction, []);
+
   if (role.value === null) return <Loading problem={null} />;
   if (!role.value.operator) return <p class="empty">Only an operator of the server can open this.</p>;
   return (

@@ -123,6 +123,7 @@ export class Draft {
     const next = parseTextFile(bytes, this.#base.encoding);
     if (!next)
       throw refusalError(`The first characters would change the encoding of ${name}`, 'Begin with another character.');
+
     try {
       const isSaved = (await this.#replace(bytes)) || ((await this.#followMoves()) && (await this.#replace(bytes)));
       if (!isSaved)
@@ -131,12 +132,14 @@ export class Draft {
           'Save your text as a copy to keep it.',
         );
     } catch (error) {
+      // The text may have been stored. It is remembered, and the draft counts as unsaved.
       if (isOutcomeUnknown(error)) {
         this.#unconfirmed = [next, ...this.#unconfirmed.filter((earlier) => earlier.text !== next.text)];
         this.#savedText.value = null;
       }
       throw error;
     }
+
     this.#unconfirmed = [];
     this.#base = next;
     this.#savedText.value = text;
@@ -148,7 +151,7 @@ export class Draft {
     await this.#followMoves();
     const { path } = this;
     // The rule that keeps a file private may not match the name of its copy.
-    const originals = await Promise.all([this.file.path, path].map((one) => this.#find(one)));
+    const originals = await Promise.all([this.file.path, path].map((candidate) => this.#find(candidate)));
     if (originals.some((entry) => entry?.state === 'ignored'))
       throw refusalError(
         `${lastNameOf(path)} no longer syncs, but a copy would be shared with the group`,

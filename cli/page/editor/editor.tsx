@@ -37,37 +37,42 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
   const { path } = draft.file;
   const name = lastNameOf(path);
   const isChanged = draft.isChanged.value;
-  const show = (error: unknown): void => {
+
+  const showError = (error: unknown): void => {
     setProblem(sentenceOf(error));
     field.current?.focus();
     if (!(error instanceof EncodingError)) return;
     field.current?.setSelectionRange(error.place.index, error.place.index + error.place.character.length);
   };
+
   const saving = useSubmit(async () => {
     if (!draft.isChanged.value || onLogIn) return;
     setProblem(null);
-    await draft.save().then(() => setWasSaved(true), show);
+    await draft.save().then(() => setWasSaved(true), showError);
   });
   const copying = useSubmit(() =>
     draft.saveCopy().then((copy) => {
       onClose();
       if (location.href === openedAt) replaceViewedPath(copy);
       showNotice(`Your text is saved as ${lastNameOf(copy)}.`);
-    }, show),
+    }, showError),
   );
+
   const chooseEncoding = (encoding: string): void => {
     setProblem(null);
     try {
       draft.chooseEncoding(encoding);
     } catch (error) {
-      show(error);
+      showError(error);
     }
   };
+
   const leave = (): void => {
     if (draft.isChanged.value) return setIsAsking(true);
     onClose();
     if (draft.path !== path && location.href === openedAt) replaceViewedPath(draft.path);
   };
+
   useLayoutEffect(() => {
     isEditing.value = true;
     field.current!.setSelectionRange(0, 0);
@@ -76,6 +81,7 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
     };
   }, []);
   useEffect(() => field.current!.focus(), [isPreview]);
+
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const isCommand = (event.ctrlKey || event.metaKey) && !event.altKey;
@@ -92,12 +98,14 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
       removeEventListener('hashchange', leave);
     };
   });
+
   // Android's Back closes a dialog, and a page cannot always prevent that.
   const onClosed = ({ target }: Event): void => {
     if (target !== dialog.current) return;
     dialog.current!.showModal();
     leave();
   };
+
   const state = isChanged ? 'Unsaved changes' : wasSaved ? 'Saved' : 'No changes';
   return (
     <dialog ref={dialog} class="viewer editor" aria-label={`Edit ${name}`} onClose={onClosed}>

@@ -35,7 +35,7 @@ export function EditButton({ groupId, entry }: { groupId: Id; entry: EntryRow })
 }
 
 async function requireUnlocked(group_id: Id, { path }: EntryRow): Promise<void> {
-  const lock = (await rpc('list_locks', { group_id })).locks.find((one) => one.path === path);
+  const lock = (await rpc('list_locks', { group_id })).locks.find((row) => row.path === path);
   if (lock && lock.user_id !== userId.value)
     throw refusalError(
       `${personName(lock.user_id)} has locked ${lastNameOf(path)}`,

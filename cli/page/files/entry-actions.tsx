@@ -50,6 +50,7 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
     .filter((path, _, all) => !all.some((other) => path.startsWith(`${other}/`)));
   const first = paths[0]!;
   const what = paths.length === 1 ? lastNameOf(first) : plural(paths.length, 'item');
+
   const forEach = async (work: (path: string) => Promise<unknown>, done: string) => {
     const isDone = await attempt(async () => {
       for (const path of paths) await work(path);
@@ -57,11 +58,13 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
     reloadListings();
     if (isDone) onDone();
   };
+
   const moveTo = (directory: string) =>
     forEach(async (path) => {
       if (parentOf(path) !== directory)
         await rpc('move_entry', { group_id, path, to: childOf(directory, lastNameOf(path)) });
     }, `Moved ${what}.`);
+
   const remove = () =>
     forEach(async (path) => {
       const { kept } = await rpc('delete_entry', { group_id, path });
@@ -70,6 +73,7 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
           `${path} stays on this computer, because it contains ${plural(kept, 'item that does', 'items that do')} not sync.`,
         );
     }, `Deleted ${what}.`);
+
   const canDownload = isGateway || (!canEdit && entries.every(({ file, state }) => file && state === 'remote'));
   const saveAll = async () => {
     for (const path of paths) {
@@ -79,6 +83,7 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
     onDone();
   };
   const rename = (name: string) => rpc('move_entry', { group_id, path: first, to: childOf(parentOf(first), name) });
+
   return (
     <>
       {canDownload && (

@@ -41,12 +41,13 @@ interface FileViewerProps {
 export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileViewerProps) {
   // An address may name a file that the listing has not loaded.
   const { listing, problem } = useListing(groupId, { ...directoryQuery(path), scope: 'entry' });
-  const entry = entries.find((one) => one.path === path) ?? listing?.entries[0];
+  const entry = entries.find((row) => row.path === path) ?? listing?.entries[0];
   const mayChange = useMayChange(groupId)(entry?.file?.publisher);
-  const files = entries.flatMap((one) => (one.kind === 'file' ? viewedFileOf(groupId, one) : []));
+  const files = entries.flatMap((row) => (row.kind === 'file' ? viewedFileOf(groupId, row) : []));
   const absence = listing
     ? noPreview(`${path} is not in ${groupName(groupId)}. It may have been moved or deleted`)
     : problem;
+
   const fetch = (version: number | null, folder?: string) =>
     void (isGateway
       ? downloadInBrowser(groupId, path, version)
@@ -85,6 +86,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
   const transfer = downloads.value.find(
     (row) => row.group_id === group_id && row.file_name === fileNameOf(path) && row.state !== 'complete',
   );
+
   const launch = (route: string) => attempt(() => request('POST', route, { body: JSON.stringify({ group_id, path }) }));
   const remove = async () => {
     const isRemoved = await attempt(() => rpc('delete_entry', { group_id, path }), `Deleted ${path}.`);
@@ -95,6 +97,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
     setIsPlacing(false);
     onDownload(null, folder);
   };
+
   return (
     <>
       {isAbsent && transfer && <ProgressLine transfer={transfer} />}

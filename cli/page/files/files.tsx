@@ -62,6 +62,7 @@ export function FileManager(props: FileManagerProps) {
   const [grids, setGrids] = useState<ReadonlyMap<string, boolean>>(new Map());
   useEffect(() => setWords(''), [directory]);
   useEffect(() => setSelected(new Set()), [directory, words]);
+
   const isSearch = words.trim() !== '';
   const query = {
     ...directoryQuery(directory),
@@ -71,11 +72,13 @@ export function FileManager(props: FileManagerProps) {
   const { listing, problem, showMore } = useListing(groupId, query);
   const locks = useQuery('list_locks', { group_id: groupId }, LOCKS_MS);
   const lockOf = (path: string) => locks.data?.locks.find((lock) => lock.path === path);
+
   const listed = listing?.entries ?? [];
   const entries = sorting.order === 'size' ? withDirectoriesBySize(listed, sorting.descending) : listed;
   const chosen = entries.filter(({ path }) => selected.has(path));
   const hasPictures = !isSearch && entries.some(({ path, kind }) => kind === 'file' && isPicture(path));
   const isGrid = hasPictures && (grids.get(directory) ?? isMostlyPictures(entries));
+
   const view: ViewProps = {
     groupId,
     entries,
@@ -89,6 +92,7 @@ export function FileManager(props: FileManagerProps) {
     onSelect: setSelected,
     onOpen: ({ kind, path }) => (kind === 'directory' ? setWords('') : openFile(path)),
   };
+
   return (
     <>
       <div class={isGrid ? 'tools of-grid' : 'tools'}>
@@ -186,6 +190,7 @@ function Table(view: ViewProps) {
       order,
       descending: sorting.order === order ? !sorting.descending : order === 'size' || order === 'changed',
     });
+
   return (
     <table class="entries">
       <thead>
@@ -393,6 +398,7 @@ function Status({ groupId, entry, canEdit }: { groupId: Id; entry: EntryRow; can
   const fileName = fileNameOf(path);
   const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === fileName);
   if (transfer && transfer.state !== 'complete' && state !== 'problem') return <ProgressLine transfer={transfer} />;
+
   if (state === 'remote' && !canEdit) return null;
   if (state === 'outdated') {
     if (kind === 'directory' || kind === 'link') return null;
@@ -408,6 +414,7 @@ function Status({ groupId, entry, canEdit }: { groupId: Id; entry: EntryRow; can
       </button>
     );
   }
+
   const [icon, text] = STATES[state];
   return (
     <span

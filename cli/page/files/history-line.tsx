@@ -38,6 +38,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
   const { rows, rewindTo, isCut, at } = line;
   const isBurst = rows.length > 1;
   const label = `${personName(line.user_id)} ${describeBurst(line, isCut, PAGE_VERBS)}`;
+
   return (
     <li>
       <div class="change">
@@ -126,6 +127,7 @@ function SingleChange({ groupId, single: { rows, path, from, user_id }, sentence
       </span>
     );
   }
+
   const entry = <EntryLabel path={path} isDirectory={is_directory} isGone={type === 'removed' && from === null} />;
   return (
     <>

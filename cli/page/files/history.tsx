@@ -25,10 +25,12 @@ export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
   const [showsSnapshots, setShowsSnapshots] = useState(false);
   /** The users seen in the history, including former members. */
   const [authors, setAuthors] = useState<readonly string[]>([]);
+
   const members = useQuery('list_members', { group_id: groupId }, HISTORY_MS).data?.members ?? [];
   const canEdit =
     !isArchived(groupId) && members.some(({ user_id, role }) => user_id === userId.value && role !== 'reader');
   const people = [...new Set([...members.map(({ user_id }) => user_id), ...authors])];
+
   const folder = (
     <>
       <Icon name="folder" />
@@ -88,6 +90,7 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
   const [problem, setProblem] = useState<RequestError | null>(null);
   // A dialog belongs to no line, because new events may merge that line into a burst.
   const [dialog, setDialog] = useState<JSX.Element | null>(null);
+
   const feed = useMemo(
     () =>
       new ActivityFeed((range) => rpc('list_activity', { group_id: groupId, user_id: person, directory, ...range })),
@@ -103,9 +106,11 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
       setProblem(error);
     }
   };
+
   useEffect(() => startPolling(() => show(feed.refresh()), HISTORY_MS), []);
   useEffect(() => onAuthors(shown?.lines.map(({ user_id }) => user_id) ?? []), [shown]);
   const older = useSubmit(() => show(feed.showOlder()));
+
   const close = (): void => {
     setDialog(null);
     void show(feed.refresh());
@@ -125,6 +130,7 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
         />,
       ),
   };
+
   return (
     <>
       {shown === null && <NoActivity problem={problem} />}

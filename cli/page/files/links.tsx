@@ -80,6 +80,7 @@ function LinkDialog({
   const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
   const [password, setPassword] = useState('');
   const [made, setMade] = useState<CreatedLink | null>(null);
+
   const { isBusy, submit } = useSubmit(async () => {
     const terms = { mode, life_ms: Number(days) * DAY_MS, password: password || null };
     const live = isLive && mode !== 'fixed' && { live: true as const };
@@ -88,7 +89,8 @@ function LinkDialog({
       setMade(await rpc('create_link', { group_id: groupId, path: entry.path, ...terms, ...live, ...limits })),
     );
   });
-  const modes = Object.entries(MODES).filter(([one]) => one !== 'upload' || entry.kind === 'directory');
+
+  const modes = Object.entries(MODES).filter(([choice]) => choice !== 'upload' || entry.kind === 'directory');
   return (
     <Dialog title={`Link to ${lastNameOf(entry.path)}`} onClose={onClose}>
       {made ? (
@@ -112,8 +114,8 @@ function LinkDialog({
           <label>
             Visitors can
             <select value={mode} onChange={({ currentTarget }) => setMode(currentTarget.value as LinkMode)}>
-              {modes.map(([one, text]) => (
-                <option key={one} value={one}>
+              {modes.map(([choice, text]) => (
+                <option key={choice} value={choice}>
                   {text}
                 </option>
               ))}
@@ -146,6 +148,7 @@ function LinkDialog({
 export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const { data, problem, refresh } = useQuery('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (data === null) return <Loading problem={problem} />;
+
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
     attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
@@ -154,6 +157,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
       () => rpc('allow_links', { group_id, allow: makers }),
       `${LINK_MAKER_LABELS[makers]} may make links now.`,
     ).then(refresh);
+
   return (
     <div class="links">
       {data.links.length === 0 && (
@@ -225,6 +229,7 @@ function ExtendDialog({ groupId, link, onExtended, onClose }: ExtendProps) {
   const [days, setDays] = useState(String(Math.min(daysLeft + LINK_DAYS_DEFAULT, DAYS_MAX)));
   const life_ms = Number(days) * DAY_MS;
   const isLater = Number(days) >= daysLeft && Number(days) <= DAYS_MAX;
+
   const extend = () =>
     attempt(async () => {
       const { expires_at } = await rpc('extend_link', { group_id: groupId, link_id: link.link_id, life_ms });
@@ -232,6 +237,7 @@ function ExtendDialog({ groupId, link, onExtended, onClose }: ExtendProps) {
       onClose();
       showNotice(`The link now lasts until ${formatWhen(expires_at)}.`);
     });
+
   return (
     <FormDialog
       title={`Extend the link to ${link.path || 'all files'}`}
@@ -271,12 +277,14 @@ function ResumeButton({ groupId, link, onResumed }: { groupId: Id; link: LinkRow
   const [found, setFound] = useState<Result<ControlApi, 'preview_link'> | null>(null);
   const named = { group_id: groupId, link_id: link.link_id };
   const what = link.path || 'all files';
+
   const preview = () => attempt(async () => setFound(await rpc('preview_link', named)));
   const { isBusy, submit } = useSubmit(async () => {
     await attempt(() => rpc('resume_link', { ...named, entry: found!.entry! }), 'The link works again.');
     setFound(null);
     onResumed();
   });
+
   return (
     <>
       <button type="button" class="quiet-button" aria-label={`Resume the link to ${what}`} onClick={preview}>

@@ -31,6 +31,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
     ).then(onChanged);
   const end = (force: boolean) =>
     attempt(() => rpc('unlock', { group_id, path, force }), `Unlocked ${path}.`).then(onChanged);
+
   if (!lock)
     return (
       <button type="button" class="quiet-button" onClick={take}>

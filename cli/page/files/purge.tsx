@@ -36,24 +36,28 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
   const [problem, setProblem] = useState<RequestError | null>(null);
   const [hasChanged, setHasChanged] = useState(false);
   const [password, setPassword] = useState('');
+
   const preview = async (): Promise<Plan | null> => {
     const found = (await planOf(groupId, row).catch(setProblem)) ?? null;
     setPlan(found);
     return found;
   };
   useEffect(() => void preview(), []);
+
   const { isBusy, submit } = useSubmit(async () => {
     // The dialog may have been open for long, and more may have been deleted under this name.
     const now = await preview();
     const isAsShown = now !== null && amountOf(now) === amountOf(plan!);
     setHasChanged(!isAsShown);
     if (!isAsShown) return;
+
     const body = JSON.stringify({ group_id: groupId, path, ...(isGateway && { password }) });
     if (!(await attempt(() => request('POST', '/ask/purge', { body })))) return;
     await onPurged();
     onClose();
     showNotice(`Deleted ${path} for good.`);
   });
+
   return (
     <Dialog title={`Delete ${path} for good`} onClose={onClose}>
       {plan === null ? (

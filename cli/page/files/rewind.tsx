@@ -32,18 +32,22 @@ export function RewindDialog({ groupId, to, path = null, by = null, label, onClo
   const [plan, setPlan] = useState<RewindResult | null>(null);
   const [problem, setProblem] = useState<RequestError | null>(null);
   const params = { group_id: groupId, path, to, by };
+
   useEffect(() => {
     const closed = new AbortController();
     rpc('rewind', { ...params, until: null, dry_run: true }, { signal: closed.signal }).then(setPlan, setProblem);
     return () => closed.abort();
   }, []);
+
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
+      // `until` leaves alone what has changed since the preview.
       showOutcome(await rpc('rewind', { ...params, until: plan!.undo, dry_run: false }));
       void warnOfSuspendedLinks(groupId, path ?? '');
       onClose();
     }),
   );
+
   const effect = plan && effectOf(plan, ['restores', 'deletes', 'changes']);
   const isSnapshot = 'snapshot' in to;
   return (
@@ -121,6 +125,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
   // Not polled, because the trackers read every file of every snapshot for it.
   const refresh = () => rpc('list_snapshots', { group_id }).then(setAnswer, setProblem);
   useEffect(() => void refresh(), []);
+
   const [name, setName] = useState<string | null>(null);
   const [gaps, setGaps] = useState<readonly string[]>([]);
   const take = async () => {
@@ -131,6 +136,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
     });
     await refresh();
   };
+
   if (answer === null) return <Loading problem={problem} />;
   return (
     <section class="snapshots">

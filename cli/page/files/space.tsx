@@ -31,6 +31,7 @@ export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
   const synced = entries.filter(({ state }) => state !== 'ignored');
   const absent = synced.filter(({ state, note }) => state !== 'synced' || note !== null);
   const present = synced.filter(({ local_path }) => local_path !== null);
+
   const useAction = (action: typeof pin, chosen: readonly EntryRow[]) =>
     useSubmit(async () => {
       const paths = chosen.map(({ path }) => path);
@@ -38,6 +39,7 @@ export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
     });
   const pinning = useAction(pin, absent);
   const freeing = useAction(free, present);
+
   return (
     <>
       {absent.length > 0 && (
@@ -69,7 +71,7 @@ export function free(group_id: Id, paths: string[]): Promise<boolean> {
     const result = await rpc('free', { group_id, paths });
     const text = freedText({
       ...result,
-      kept: result.kept.map((one) => ({ ...one, reason: reasonTextForPage({ ...one, message: one.reason }) })),
+      kept: result.kept.map((file) => ({ ...file, reason: reasonTextForPage({ ...file, message: file.reason }) })),
     }).join('\n');
     if (result.kept.length === 0) showNotice(text);
     else void choose('Some files stay on this computer', text, ['OK']);

@@ -64,6 +64,7 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
   const [chosen, setChosen] = useState<TrashRow | null>(null);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
   const { data, problem, refresh } = useQuery('list_trash', { group_id: groupId, limit, inside }, REFRESH_MS);
+
   const restore = async ({ path, since, at }: TrashRow) => {
     setIsBusy(true);
     if (await attempt(() => rpc('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`))
@@ -71,6 +72,7 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
     await refresh();
     setIsBusy(false);
   };
+
   if (data === null) return <Loading problem={problem} />;
   return (
     <>

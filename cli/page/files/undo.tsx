@@ -43,6 +43,7 @@ export function UndoDialog({ groupId, row, label, onClose }: UndoProps): JSX.Ele
     if (!dry_run) void warnOfSuspendedLinks(groupId, path);
     return MESSAGES[effect](path)[dry_run ? 'preview' : 'done'];
   };
+
   useEffect(() => void undo(true).then(setPreview, setProblem), []);
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
@@ -50,6 +51,7 @@ export function UndoDialog({ groupId, row, label, onClose }: UndoProps): JSX.Ele
       onClose();
     }),
   );
+
   return (
     <Dialog title="Undo this change" onClose={onClose}>
       <p class="quiet wraps">{label}</p>

@@ -24,10 +24,12 @@ export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProp
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
   const { data, problem, refresh } = useQuery('list_versions', ref, REFRESH_MS);
   if (data === null) return <Loading problem={problem} />;
+
   const restore = (version: number) =>
     attempt(() => rpc('restore_file', { ...ref, version }), `Restored version ${version}.`)
       .then(refresh)
       .then(reloadListings);
+
   return (
     <ul class="versions">
       {data.versions.map(({ version, user_id, at, size, copies }, index) => (

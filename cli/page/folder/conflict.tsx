@@ -39,10 +39,13 @@ export function ConflictDialog({ groupId, path, original, onResolved, onClose }:
     const lines = [left.split('\n'), right.split('\n')] as const;
     return changedLines(...lines).map((changed, side) => ({ lines: lines[side]!, changed }));
   }, [left, right]);
+
+  // A conflict copy has its author in its name: `plan (bob 2026-12-25).txt`.
   const authors = [entries[0]?.editor, /.* \((\S+) \d{4}-/s.exec(path)?.[1]];
   const mine = authors[0] === authors[1] ? -1 : authors.indexOf(userId.value ?? '');
   const choiceOf = (side: number) =>
     `Keep ${mine < 0 ? ['the original', 'the copy'][side] : side === mine ? 'mine' : 'theirs'}`;
+
   const resolve = async (keep: 'original' | 'copy' | 'both') => {
     setIsBusy(true);
     await attempt(async () => {
@@ -56,6 +59,7 @@ export function ConflictDialog({ groupId, path, original, onResolved, onClose }:
     });
     setIsBusy(false);
   };
+
   return (
     <Dialog title={`Two versions of ${lastNameOf(original)}`} onClose={onClose}>
       <div class="sides">

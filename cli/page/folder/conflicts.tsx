@@ -40,9 +40,11 @@ export function Conflicts({ groupId, conflicts: listed, onChanged }: Props) {
     const timer = setTimeout(() => setResolved([]), RESOLVED_HIDDEN_MS);
     return () => clearTimeout(timer);
   }, [resolved]);
+
   const conflicts = listed.filter(({ path }) => !resolved.includes(path));
   const [first] = conflicts;
   if (first === undefined) return null;
+
   const fileCount = new Set(conflicts.map(({ original }) => original)).size;
   const subject = fileCount === 1 ? first.original : `${fileCount} files`;
   const predicate = `${fileCount === 1 ? 'was' : 'were'} changed in two places`;
@@ -56,6 +58,7 @@ export function Conflicts({ groupId, conflicts: listed, onChanged }: Props) {
       Compare
     </button>
   );
+
   return (
     <>
       <Banner class="team-folder decision" urgency="warning" summary={`${subject} ${predicate}`}>

@@ -108,6 +108,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
       .then((top) => setOffer({ top }));
   }, []);
   if (offer === null) return <Loading problem={null} />;
+
   const { top } = offer;
   const left = groupIds.filter((id) => !named.has(id));
   const skip = (
@@ -115,6 +116,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
       Continue without a folder
     </button>
   );
+
   if (top === null) {
     if (groupIds.length === 0) return <AtLoginStep />;
     return (
@@ -123,6 +125,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
       </GroupFolderStep>
     );
   }
+
   if (isNaming) {
     const onSynced = (groupId: Id, folder: string) => {
       setNamed(new Map(named).set(groupId, folder));
@@ -136,6 +139,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
       </GroupFolderStep>
     );
   }
+
   const finish = async () => {
     const { path, notes, waiting } = await rpc('set_top_folder', { path: top });
     if (waiting.some(({ directory }) => directory))
@@ -179,6 +183,7 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
   const newName = safeDirectoryName(name, []);
   const path = typed ?? inHome(newName);
   const firstSync = useFirstSync();
+
   const sync = async () => {
     if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
       const suggestion = 'Choose a folder inside it.';
@@ -192,6 +197,7 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
     navigate('group', groupId);
     onSynced(groupId, path);
   };
+
   return (
     <Step title="Choose the folder" action="Continue" onSubmit={sync}>
       {groupIds.length > 1 && (
@@ -223,6 +229,7 @@ function AtLoginStep() {
       .catch(() => null)
       .then((now) => (now?.is_on || now?.is_by_server ? advance({ step: 'done' }) : setIsNeeded(true)));
   }, []);
+
   const finish = async () =>
     advance({ step: 'done', warning: isWanted ? (await request<AtLogin>('POST', '/at-login')).warning : NOT_AT_LOGIN });
   if (!isNeeded) return <Loading problem={null} />;

@@ -89,6 +89,7 @@ function FirstSyncDialog({ groupId, path, first, title, remarks, isDoubtful, onA
   const [progress, setProgress] = useState<number | null>(null);
   const [comparison, setComparison] = useState<DirectoryComparison | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
+
   useEffect(() => {
     if (!isComparing) return;
     const abort = new AbortController();
@@ -104,6 +105,7 @@ function FirstSyncDialog({ groupId, path, first, title, remarks, isDoubtful, onA
       .then(() => setIsComparing(false));
     return () => abort.abort();
   }, [isComparing]);
+
   const name = groupName(groupId);
   return (
     <Dialog title={title} onClose={() => onAnswer(false)}>

@@ -38,6 +38,7 @@ export function FolderSettings({ groupId, folder, isManager, onChanged, children
       () => rpc('unsync', { group_id: groupId }),
       'The folder no longer syncs. Its files stay on this computer.',
     ).then(onChanged);
+
   return (
     <div class="settings">
       {folder && (
@@ -76,7 +77,7 @@ function ruleOf(typed: string, root: string | null): string {
       .replace(/^"(.*)"$/, '$1'),
   );
   const prefixes = root === null ? [] : [root, shortPath(root)].map((path) => `${path.replaceAll('\\', '/')}/`);
-  const prefix = prefixes.find((one) => text.startsWith(one) && text !== one);
+  const prefix = prefixes.find((candidate) => text.startsWith(candidate) && text !== candidate);
   return prefix === undefined ? text.replace(/^\.\//, '/') : text.slice(prefix.length - 1);
 }
 
@@ -100,9 +101,11 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
   const [pattern, setPattern] = useState('');
   const [outcome, setOutcome] = useState('');
   const [isForAll, setIsForAll] = useState(false);
+
   const { isBusy, submit } = useSubmit(async () => {
     const rule = ruleOf(pattern, root);
     const local = isSynced && !isForAll;
+    // A negation lets ignored files be published, as the removal of a rule does.
     if (rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule.slice(1)))) return;
     await attempt(async () => {
       await rpc('ignore', { ...unchanged, add: [rule], local });
@@ -114,6 +117,7 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
     });
     await refresh();
   });
+
   const remove = async (rule: string, local: boolean) => {
     if (!rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule))) return;
     await attempt(async () => {
@@ -128,6 +132,7 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
         );
     });
   };
+
   if (data === null) return <Loading problem={problem} />;
   const own = data.rules.filter(({ source }) => source === 'group' || source === 'local');
   return (

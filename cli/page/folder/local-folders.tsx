@@ -26,6 +26,7 @@ export function LocalFolders() {
   const hasKept = folders.some(({ mode }) => mode === 'receive');
   const kept = useQuery('show_kept', hasKept ? {} : null, REFRESH_MS).data?.kept ?? [];
   if (folders.length === 0) return null;
+
   return (
     <>
       <h2>Folders</h2>

@@ -28,6 +28,7 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
       await onChanged();
       reloadListings();
     });
+
   return (
     <>
       <button type="button" class="quiet-button" onClick={() => continueIn(folder.path)}>

@@ -36,6 +36,7 @@ export function PartDialog({ groupId, path, whole, onAnswer }: PartProps): JSX.E
       isCurrent = false;
     };
   }, [selection]);
+
   const { part, problem = null } = measured?.of === selection ? measured : {};
   return (
     <Dialog title={`Sync part of ${groupName(groupId)}`} onClose={() => onAnswer(null)}>

@@ -85,6 +85,7 @@ function RemedyButton({
     await refreshGroups();
     navigate();
   };
+
   const button = (text: string, onClick: () => void) => (
     <button type="button" class="quiet-button" onClick={onClick}>
       {text}

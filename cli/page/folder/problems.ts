@@ -50,7 +50,7 @@ export function folderSummaryOf(folder: FolderRow): string {
   const troubles = folderProblemsOf(folder, false);
   if (troubles[0]?.severity === 'stopped') return 'not syncing';
   const rest = pending > 0 ? `, ${plural(pending, 'change')} to go` : '';
-  const onlyWaits = troubles.length > 0 && folder.troubles.every((one) => explain(one).severity === 'waiting');
+  const onlyWaits = troubles.length > 0 && folder.troubles.every((problem) => explain(problem).severity === 'waiting');
   return {
     up_to_date: 'up to date',
     syncing: `syncing${rest}`,

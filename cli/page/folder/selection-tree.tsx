@@ -23,6 +23,7 @@ export function SelectionTree(props: TreeProps): JSX.Element {
   const [expanded, setExpanded] = useState<string | null>(null);
   const { listing, problem, showMore } = useListing(groupId, directoryQuery(directory));
   if (listing === null) return <Loading problem={problem} />;
+
   const entries = listing.entries.filter(
     ({ kind, state }) => (hasFiles || kind === 'directory') && state !== 'ignored',
   );

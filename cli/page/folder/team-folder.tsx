@@ -53,6 +53,7 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
     attempt(() => rpc('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
   const decide = (action: 'confirm' | 'undo') =>
     attempt(() => rpc('guard', { group_id, action, only_held: true })).then(onChanged);
+
   const isStopped = problems[0]?.severity === 'stopped';
   const summary = (
     <span class="name">
@@ -71,6 +72,7 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
       </div>
     );
   }
+
   return (
     <div class={`status-line is-${status}`}>
       <div class="team-folder summary">
@@ -150,6 +152,7 @@ export function SyncOffer({
   const { data: totals } = useQuery('count_copies', isOpen ? { group_id: groupId } : null, TOTALS_MS);
   const firstSync = useFirstSync();
   const name = groupName(groupId);
+
   const start = async (folder: string) => {
     setIsOpen(false);
     await attempt(async () => {
@@ -157,6 +160,7 @@ export function SyncOffer({
     });
     await refresh();
   };
+
   return (
     <div class="status-line team-folder summary">
       <Icon name="folder" />

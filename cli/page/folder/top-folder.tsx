@@ -67,6 +67,7 @@ interface WaitingProps {
 function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
   const firstSync = useFirstSync();
   if (waiting.length === 0) return null;
+
   const syncExisting = ({ group_id, directory }: WaitingGroup) =>
     attempt(() => firstSync.start(group_id, directory!.path, { isDoubtful: true }))
       .then(onChanged)
@@ -80,6 +81,7 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
     attempt(() => rpc('accept_group', { group_id }), `${display_name ?? group_id} now syncs with this computer.`)
       .then(onChanged)
       .then(refreshGroups);
+
   return (
     <section class="status-line" aria-label="Groups that are not on this computer yet">
       {waiting.map((group) => (
@@ -142,6 +144,7 @@ export function TopFolderSettings() {
   const [typed, setTyped] = useState<string | null>(null);
   const [isMove, setIsMove] = useState(false);
   if (data === null) return null;
+
   const { path, state, waiting, loose, notes, left_behind } = data;
   const open = () => attempt(async () => setTyped(path ?? (await proposeTopFolder())));
   const set = async (to: string | null) => {
@@ -149,6 +152,7 @@ export function TopFolderSettings() {
       setTyped(null);
     await refresh();
   };
+
   return (
     <>
       <h2>New groups</h2>

@@ -29,41 +29,45 @@ interface Props {
 export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
   const [showsAll, setShowsAll] = useState(false);
   const shown = showsAll ? waiting : waiting.slice(0, SHOWN_AT_FIRST);
-  const publish = (one: WaitingEntry) =>
-    attempt(() => rpc('guard', { group_id, action: 'confirm', only_waiting: [one] })).then(onChanged);
+
+  const publish = (entry: WaitingEntry) =>
+    attempt(() => rpc('guard', { group_id, action: 'confirm', only_waiting: [entry] })).then(onChanged);
   const movedCount = waiting.filter(({ cause }) => cause === 'moved').length;
-  const getBack = (one: WaitingEntry) =>
-    attempt(() => rpc('guard', { group_id, action: 'undo', only_waiting: [one] })).then(onChanged);
+  const getBack = (entry: WaitingEntry) =>
+    attempt(() => rpc('guard', { group_id, action: 'undo', only_waiting: [entry] })).then(onChanged);
   const keep = ({ path }: WaitingEntry) =>
     attempt(
       () => rpc('ignore', { group_id, add: [anchoredRule(path)], remove: [], local: true }),
       `${path} stays on this computer. You can change that in Settings.`,
     ).then(onChanged);
+
   return (
     <>
-      {shown.map((one) => (
+      {shown.map((entry) => (
         <Banner
-          key={one.path}
+          key={entry.path}
           class="team-folder decision"
           urgency="warning"
-          summary={`${one.path} waits for your decision`}
+          summary={`${entry.path} waits for your decision`}
         >
           <Icon name="lock" />
           <span class="name">
-            <b>{one.path}</b>
+            <b>{entry.path}</b>
             <span class="quiet">
-              {one.from && one.cause === 'uncovered' ? `It was private in ${groupName(one.from)}.` : CAUSES[one.cause]}
+              {entry.from && entry.cause === 'uncovered'
+                ? `It was private in ${groupName(entry.from)}.`
+                : CAUSES[entry.cause]}
             </span>
           </span>
-          {one.cause === 'moved' ? (
+          {entry.cause === 'moved' ? (
             <>
               <ConfirmButton
                 action="Delete"
-                of={one.path}
-                question={`Delete ${one.path} for everybody in ${groupName(group_id)}?`}
-                onYes={() => publish(one)}
+                of={entry.path}
+                question={`Delete ${entry.path} for everybody in ${groupName(group_id)}?`}
+                onYes={() => publish(entry)}
               />
-              <button type="button" onClick={() => getBack(one)}>
+              <button type="button" onClick={() => getBack(entry)}>
                 {movedCount > 1 ? 'Get them all back' : 'Get it back'}
               </button>
             </>
@@ -71,11 +75,11 @@ export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
             <>
               <ConfirmButton
                 action="Publish"
-                of={one.path}
-                question={`Send ${one.path} to everybody in ${groupName(group_id)}?`}
-                onYes={() => publish(one)}
+                of={entry.path}
+                question={`Send ${entry.path} to everybody in ${groupName(group_id)}?`}
+                onYes={() => publish(entry)}
               />
-              <button type="button" aria-label={`Keep private: ${one.path}`} onClick={() => keep(one)}>
+              <button type="button" aria-label={`Keep private: ${entry.path}`} onClick={() => keep(entry)}>
                 Keep private
               </button>
             </>

@@ -52,6 +52,7 @@ function Steps({ invitation }: { invitation: string | null }) {
     });
   }, []);
   if (loaded === null) return null;
+
   const { own, others, problem } = loaded.offers;
   // With the address that this browser has reached, the program can use the tunnel where the tracker's port is closed.
   const address = `${location.origin}/#join=${loaded.code}`;
@@ -99,6 +100,7 @@ function Offer({ offer }: { offer: PackageOffer }) {
 function CopyField({ what, text, copiesAtOnce }: { what: string; text: string; copiesAtOnce: boolean }) {
   const field = useRef<HTMLInputElement>(null);
   const [note, setNote] = useState('');
+
   /** Fails without TLS, and in Safari unless a click has just happened. */
   const copy = async () => {
     await navigator.clipboard.writeText(text);
@@ -111,6 +113,7 @@ function CopyField({ what, text, copiesAtOnce }: { what: string; text: string; c
   useEffect(() => {
     if (copiesAtOnce) copy().catch(() => {});
   }, []);
+
   return (
     <div class="copy-field">
       <input

@@ -26,6 +26,7 @@ export function GatewayGroup({ groupId }: { groupId: Id }) {
   const drop = useDrop(target);
   const canEdit = useRole(groupId) !== 'reader' && !isArchived(groupId);
   const pick = () => picker.current!.click();
+
   if (isNonMember(groupId)) return <NotMember groupId={groupId} />;
   return (
     <section class="group" {...drop.listeners}>

@@ -31,6 +31,7 @@ export function Login() {
   const [password, setPassword] = useState('');
   const [staysLoggedIn, setStaysLoggedIn] = useState(false);
   const fullName = useFullName('Full name');
+
   const host = invitation.value?.host;
   const opened = host?.is_over ? null : invitation.value;
   const code = opened?.code ?? typed;
@@ -41,6 +42,7 @@ export function Login() {
   useEffect(() => {
     if (host?.is_login_code) setName(host.user_id);
   }, [host]);
+
   const { field, withProof } = useSecondProof(name);
   const logIn = async ({ otp, loginCode }: Proof) => {
     const shown = loginCode ?? code;
@@ -56,9 +58,11 @@ export function Login() {
     // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
     if (loginCode && isJoining) await attempt(() => rpc('join', { code, user: null }));
   };
+
   const { isBusy, submit } = useSubmit(async () => {
     clearErrorNotices(null);
     if (!(await attempt(() => withProof(logIn)))) return;
+
     if (isJoining) await fullName.save(name);
     invitation.value = null;
     if (opened && host?.group_id) navigate('group', host.group_id);
@@ -66,10 +70,12 @@ export function Login() {
     await refreshSession();
     await offerRequiredApp(password);
   });
+
   const toggle = () => {
     invitation.value = null;
     setTyped(code === null ? '' : null);
   };
+
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
@@ -155,6 +161,7 @@ export function InvitationDialog() {
       if (group_id !== null) navigate('group', group_id);
     }),
   );
+
   if (!opened?.host) return null;
   const { is_over } = opened.host;
   const isOwnLoginCode = opened.host.is_login_code === true && opened.host.user_id === userId.value;

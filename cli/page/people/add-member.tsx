@@ -35,11 +35,13 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
   const [typed, setTyped] = useState('');
   const [role, setRole] = useState<Role>('member');
   useEffect(() => void refreshNames(), []);
+
   const others = colleagues.value.map(({ user_id }) => user_id).filter((id) => !memberIds.includes(id));
   others.sort((a, b) => personName(a).localeCompare(personName(b)));
   const isTyping = others.length === 0 || chosen === SOMEBODY_ELSE;
   const user_id = isTyping ? typed : chosen;
   const isGuest = isGuestPerson(user_id);
+
   const add = async () => {
     const done = `Added ${personLabel(user_id)}.`;
     const send = async () => {
@@ -52,10 +54,12 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
     onClose();
     await Promise.all([onAdded(), refreshGroups(), refreshNames()]);
   };
+
   const type = (id: Id) => {
     setTyped(id);
     setChosen(SOMEBODY_ELSE);
   };
+
   return (
     <FormDialog title={`Add a colleague to ${groupLabel(groupId)}`} action="Add" onSubmit={add} onClose={onClose}>
       {others.length > 0 && (

@@ -16,6 +16,7 @@ export function AdditionsBanner() {
   const all = announcementsOf(groups.value ?? []);
   const due = all.filter(({ key }) => !dismissed.includes(key));
   if (due.length === 0) return null;
+
   const dismiss = () => {
     const keys = all.map(({ key }) => key);
     setDismissedHere(keys);

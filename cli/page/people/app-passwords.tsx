@@ -42,6 +42,7 @@ export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswor
   const groupIds = groups.value?.filter(isJoined).map(({ group_id }) => group_id) ?? [];
   const mayMake = groupId === null && (isGateway || !!address) && groupIds.length > 0;
   if (rows.length === 0 && !mayMake) return null;
+
   const revoke = ({ computer_id }: ComputerRow) =>
     attempt(() => rpc('forget_computer', { group_id: groupId, computer_id }), 'The app password no longer works.').then(
       onChanged,
@@ -108,10 +109,12 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
   const add = right === 'add';
   const write = right === 'write';
   const [made, setMade] = useState<Made | null>(null);
+
   const { isBusy, submit } = useSubmit(async () => {
     const terms = { group_id, path, write, name: name.normalize(), life_ms: null, ...(add && { add }) };
     if (await attempt(async () => setMade(await rpc('create_app_password', terms)))) await onMade();
   });
+
   const what = path === '' ? `all of ${groupName(group_id)}` : `${groupName(group_id)}/${path}`;
   return (
     <Dialog title="New app password" onClose={onClose}>
@@ -162,9 +165,9 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
           </p>
           <DirectoryChooser groupId={group_id} directory={path} onChoose={(to) => setPlace({ group_id, path: to })} />
           <div role="radiogroup" aria-label="What the app may do">
-            {Object.entries(RIGHTS).map(([one, text]) => (
-              <label key={one} class="check">
-                <input type="radio" name="right" checked={right === one} onChange={() => setRight(one)} />
+            {Object.entries(RIGHTS).map(([choice, text]) => (
+              <label key={choice} class="check">
+                <input type="radio" name="right" checked={right === choice} onChange={() => setRight(choice)} />
                 {text}
               </label>
             ))}

@@ -49,6 +49,7 @@ function RoleCheck({ onBack }: { onBack: () => void }) {
     const role = rpc('operator_role', {}).catch(() => null);
     void role.then((current) => setStep(needsServerLoginCode(current) ? 'warning' : 'form'));
   }, []);
+
   if (step === 'loading') return null;
   if (step === 'form') return <SetUpForm />;
   return (
@@ -96,6 +97,7 @@ function SetUpForm() {
   useEffect(() => {
     if (!generated) void attempt(async () => updateSetUp({ key: await rpc('new_second_factor', {}) }));
   }, []);
+
   const hasApp = factorStatus.value?.app === true;
   const { isBusy, submit } = useSubmit(async () => {
     await attempt(() =>
@@ -104,6 +106,7 @@ function SetUpForm() {
     // Also after a failure: another computer may have set an app up, whose code is then needed.
     await refreshFactor();
   });
+
   if (!generated) return null;
   return (
     <form onSubmit={submit}>
@@ -148,6 +151,7 @@ function RecoveryCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: 
   const list = useRef<HTMLUListElement>(null);
   const download = useRef<HTMLAnchorElement>(null);
   useLayoutEffect(() => download.current!.focus(), []);
+
   const text = `Recovery codes of ${userId.value} for mini-torrent. Each works once.\n\n${codes.join('\n')}\n`;
   // Behind a proxy without TLS there is no clipboard API, so the codes are selected for the user to copy.
   const copy = async () => {
@@ -155,6 +159,7 @@ function RecoveryCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: 
     await navigator.clipboard?.writeText(text);
     showNotice(navigator.clipboard ? 'The codes are copied.' : 'The codes are selected. Press Ctrl-C to copy them.');
   };
+
   return (
     <>
       <p>

@@ -38,6 +38,7 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
   const { data, refresh } = useQuery('list_computers', { group_id: groupId }, COMPUTERS_MS);
   const [chosen, setChosen] = useState<ComputerRow | null>(null);
   if (data === null || (data.computers.length === 0 && chosen === null)) return null;
+
   const computers = data.computers.filter(({ app_password }) => !app_password);
   const apps = data.computers.filter(({ app_password }) => app_password);
   const mayEnd = (user: Id) => user === userId.value || mayRetire(user);
@@ -100,6 +101,7 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
   const { data, problem } = useQuery('list_only_copies', suspended ? null : params, COMPUTERS_MS);
   const isOwn = computer.user_id === userId.value;
   const [isStolen, setStolen] = useState(false);
+
   const forget = async () => {
     const send = async () => {
       const { suspended_links: links } = isStolen
@@ -111,6 +113,7 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
     };
     if (await attempt(send)) await onDone();
   };
+
   if (suspended) {
     return (
       <Dialog title="Suspended links" onClose={onClose}>
@@ -128,6 +131,7 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
       </Dialog>
     );
   }
+
   return (
     <Dialog title={`Retire ${titleOf(computer)}`} onClose={onClose}>
       <p>

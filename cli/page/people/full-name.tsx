@@ -21,11 +21,13 @@ export function useFullName(text: string): FullName {
     input.setCustomValidity(name === '' ? '' : (displayNameProblem(name) ?? ''));
     setTyped(input.value);
   };
+
   const save = async (id: Id) => {
     const display_name = normalizeDisplayName(typed);
     if (display_name === '') return;
     if (await attempt(() => rpc('set_display_name', { of: { kind: 'user', id }, display_name }))) await refreshNames();
   };
+
   const field = (
     <label>
       {text}

@@ -24,6 +24,7 @@ export function GeneratedPasswordView({ given, around = (work) => work(), childr
   const [after, setAfter] = useState('');
   const form = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => form.current?.querySelector('input')?.focus(), []);
+
   const change = async () => {
     clearErrorNotices(null);
     if (after === before) throw new RequestError(unchangedPasswordError().toWire());
@@ -32,6 +33,7 @@ export function GeneratedPasswordView({ given, around = (work) => work(), childr
     setGeneratedPassword(null);
   };
   const { isBusy, submit } = useSubmit(() => attempt(change, 'Your password has been changed.'));
+
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />

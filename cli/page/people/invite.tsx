@@ -37,6 +37,7 @@ function Invite({ groupId, onClose }: { groupId: Id; onClose: () => void }) {
   const [isChosen, setIsChosen] = useState(false);
   if (isChosen)
     return <InviteDialog groupId={groupId} further={further} role={role} isGuest={isGuest} onClose={onClose} />;
+
   const toggle = (id: Id) =>
     setFurther(further.includes(id) ? further.filter((other) => other !== id) : [...further, id]);
   const isFull = further.length + 1 >= INVITATION_GROUPS_MAX;

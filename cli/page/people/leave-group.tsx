@@ -32,6 +32,7 @@ function LeaveDialog({ groupId, isLastMember, isStored, onClose }: LeaveProps & 
     onClose();
     return setArchived(groupId, true);
   };
+
   return (
     <Dialog title="Leave group" onClose={onClose}>
       {isLastMember ? (

@@ -46,6 +46,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
   const codes = data?.invitations.length ?? 0;
   const current = member.role ?? 'member';
   const [role, setRole] = useState<Role | 'owner'>(current);
+
   const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
     const send = async () => {
       const answered: Partial<Result<ControlApi, 'remove_member'>> = await rpc(method, ofMember);
@@ -59,12 +60,14 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
     onClose();
     await Promise.all([onDone(), refreshGroups()]);
   };
+
   const { isBusy, submit } = useSubmit(async () => {
     if (role === 'owner') return act('transfer_ownership', `${name} owns ${groupName(groupId)} now.`);
     const change = () => (role === 'admin' ? rpc('make_admin', ofMember) : rpc('change_role', { ...ofMember, role }));
     if (await attempt(change, `${name} is ${role === 'admin' ? 'an' : 'a'} ${role} now.`)) onClose();
     await onDone();
   });
+
   return (
     <Dialog title={withGuestMark(nameWithId(user_id, member.display_name), member.guest)} onClose={onClose}>
       <form onSubmit={submit}>

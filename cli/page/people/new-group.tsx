@@ -38,12 +38,14 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
   const name = normalizeDisplayName(typedName);
   // A name that equals an existing id stays as it is, so that the user gets the error that the group exists.
   const id = typedId ?? (groups.value?.some(({ group_id }) => group_id === name) ? name : proposedId(name, taken));
+
   const create = async () => {
     if (!(await attempt(() => createGroup(id, name), `Created ${name}.`))) return;
     onClose();
     await refreshGroups();
     navigate('group', id);
   };
+
   return (
     <FormDialog title="New group" action="Create" onSubmit={create} onClose={onClose}>
       <DisplayNameField required value={typedName} onInput={setTypedName} placeholder="Human Resources" />

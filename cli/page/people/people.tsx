@@ -24,6 +24,7 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
   const ref = { group_id: groupId };
   const { data, problem, refresh } = useQuery('list_members', ref, PEOPLE_MS);
   if (data === null) return <Loading problem={problem} />;
+
   const isOwner = data.members.some(({ user_id, owner }) => owner && user_id === userId.value);
   const managers = data.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
   const mayManage = (user: Id): boolean => isManager && user !== userId.value && (isOwner || !managers.includes(user));
@@ -74,6 +75,7 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
 function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promise<void> }) {
   const { data, refresh } = useQuery('list_requests', { group_id: groupId }, PEOPLE_MS);
   if (data === null || data.requests.length === 0) return null;
+
   const decide = (method: 'accept_request' | 'reject_request', user_id: Id, done: string) =>
     attempt(() => rpc(method, { group_id: groupId, user_id }), done).then(() =>
       Promise.all([refresh(), onDecided(), refreshGroups()]),

@@ -114,6 +114,7 @@ export function FactorBanner() {
       </div>
     );
   }
+
   if (!lacksRequiredApp.value) return null;
   return (
     <Banner class="reminder" urgency="warning" summary="This server requires a second factor">

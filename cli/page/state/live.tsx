@@ -30,6 +30,7 @@ export function useQuery<M extends keyof ControlApi & string>(
   const paramsKey = JSON.stringify(params);
   const poll = useMemo(() => createPoller(method), [paramsKey]);
   const restsUntil = useRef(0);
+
   const refresh = async () => {
     if (params === null) return;
     const beganMs = performance.now();
@@ -42,6 +43,7 @@ export function useQuery<M extends keyof ControlApi & string>(
       if (error instanceof RequestError) problem.value = error;
     }
   };
+
   const refreshIfDue = async () => {
     if (performance.now() >= restsUntil.current) await refresh();
   };

@@ -36,7 +36,7 @@ export function displayNameOfGroup(id: Id): DisplayName | null {
 const bearers = computed(() => {
   const people = new Map([
     ...accounts.value,
-    ...colleagues.value.map((one) => [one.user_id, one.display_name] as const),
+    ...colleagues.value.map((person) => [person.user_id, person.display_name] as const),
   ]);
   const counts = new Map<string, number>();
   for (const [id, name] of people)

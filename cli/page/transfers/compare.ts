@@ -63,6 +63,7 @@ export async function planDrop(
   const listing = new Listing(destination, persist, signal);
   const paths = items.map(({ path }) => childOf(destination.directory, path));
   await listing.load(paths);
+
   const seen = new Set<string>();
   const used = new Set(paths.map(folded));
   const addBeside = async (path: string, content: File): Promise<Task> => {
@@ -73,6 +74,8 @@ export async function planDrop(
       return destination.add(free, content);
     }
   };
+
+  // Plan each item that needs no question, and collect the others.
   const plans: (Task | Skip)[] = [];
   const taken: Taken[] = [];
   for (const [at, { content }] of items.entries()) {
@@ -93,6 +96,7 @@ export async function planDrop(
     }
     seen.add(folded(path));
   }
+
   if (signal.aborted) throw new RequestError(STOPPED);
   const choice = taken.length > 0 ? await askAbout(taken) : null;
   for (const { at, path, content, replacing } of taken) {

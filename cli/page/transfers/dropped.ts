@@ -39,7 +39,7 @@ export function readPicked(files: Iterable<File>): DroppedItem[] {
 export async function readDropped({ items }: DataTransfer): Promise<DroppedItem[]> {
   // All are taken first, since the browser invalidates them after this event.
   const taken = [...items].flatMap((item) => item.webkitGetAsEntry() ?? item.getAsFile() ?? []);
-  const read = taken.map((one) => (one instanceof File ? readPicked([one]) : itemsIn(one, one.name)));
+  const read = taken.map((source) => (source instanceof File ? readPicked([source]) : itemsIn(source, source.name)));
   return (await Promise.all(read)).flat();
 }
 

@@ -25,6 +25,7 @@ export function PieceMap({ group_id, file_name }: { group_id: Id; file_name: str
       removeEventListener('resize', redraw);
     };
   }, [data]);
+
   if (!data) return null;
   const { users, cells } = data;
   const here = cells.filter((cell) => cell >= 0).length;

@@ -34,6 +34,7 @@ export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen
   const [openedAt, setOpenedAt] = useState<number | null>(null);
   const rows = shownRows.value;
   if (rows.length === 0) return null;
+
   const byState = Object.fromEntries(groupBy(rows, ({ state }) => state));
   const { sent = [], skipped = [], failed = [], stopped = [], sending = [], paused = [] } = byState;
   const isBusy = rows.some(isActive);
@@ -43,10 +44,15 @@ export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen
     `${sent.length} of ${rows.length} ${verb}`,
     ...others.map(([word, some]) => `${some.length} ${word}`),
   ];
+
+  // Rows that are under way or have failed are listed even beyond the first page.
   const pressing = new Set([...sending, ...paused, ...failed].slice(0, shownCount));
   const listed = rows.filter((row, at) => at < shownCount || pressing.has(row));
+
+  // One byte is added to each size, so that empty files move the bar too.
   const weightOf = (row: Row) => (row.item.size + 1) * (isActive(row) ? row.doneShare : 1);
   const [done, all] = rows.reduce(([some, sum], row) => [some + weightOf(row), sum + row.item.size + 1], [0, 0]);
+
   return (
     <section class="queue" aria-label="Uploads">
       <header>

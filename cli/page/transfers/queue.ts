@@ -154,6 +154,7 @@ export function clearQueue(): void {
 }
 
 async function planRows(some: readonly Row[]): Promise<void> {
+  // The rows are planned together, so planning stops only when every one of them has been stopped.
   const stoppers = some.map(({ stopper }) => stopper);
   const isWanted = (_: Row, at: number) => !stoppers[at]!.signal.aborted;
   const over = new AbortController();
@@ -162,16 +163,19 @@ async function planRows(some: readonly Row[]): Promise<void> {
   const show = (state: Row['state'], note?: string) => {
     for (const row of some.filter(isWanted)) set(row, state, note);
   };
+
   try {
     // A file that is dropped twice is compared with what its first drop has made of it.
     const paths = new Set(some.map(({ item }) => item.path));
     const own = new Set(some);
     const earlier = rows.filter((row) => row.id < some[0]!.id && !own.has(row) && paths.has(row.item.path));
     while (earlier.some(isActive)) await pause(RETRY_MS.first, over.signal);
+
     const persist: RetryRequest = (work) =>
       withRetries(work, over.signal, (state, note) => show(state ?? 'checking', note));
     const items = some.map(({ item }) => item as never);
     const plans = await some[0]!.batch.plan(items, persist, over.signal);
+
     for (const [at, row] of some.entries()) {
       const plan = plans[at]!;
       if (!isWanted(row, at)) continue;
@@ -218,8 +222,8 @@ async function run(row: Row): Promise<void> {
 
 function fail(row: Row, error: unknown): void {
   const isAlike = ({ batch, state }: Row) => batch === row.batch && state === 'waiting';
-  for (const one of [row, ...(BATCH_ERRORS.includes(codeOf(error)) ? rows.filter(isAlike) : [])])
-    set(one, 'failed', sentenceOf(error));
+  for (const failed of [row, ...(BATCH_ERRORS.includes(codeOf(error)) ? rows.filter(isAlike) : [])])
+    set(failed, 'failed', sentenceOf(error));
   if (!PLAN_ERRORS.includes(codeOf(error))) return;
   row.task!.discard?.();
   row.task = null;

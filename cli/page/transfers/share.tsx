@@ -45,6 +45,7 @@ export function ShareDialog({ groupId, onClose }: ShareProps) {
     onClose();
     sendAll({ groupId, directory: null }, items);
   };
+
   return (
     <Dialog title={`Share in ${groupName(groupId)}`} onClose={onClose}>
       <PathChooser start="" onFile={({ path }) => share(path)}>

@@ -22,6 +22,7 @@ export interface Share extends Item {
 /** Returns the upload planner that adds dropped items to a directory of the group's synced folder. */
 export function planInFolder(group_id: Id, directory: string): Plan<DroppedItem> {
   return (items, persist, signal) => {
+    // Each directory is created once, after its parent. A failure is forgotten, so that a retry creates it.
     const made = new Map([[directory, Promise.resolve()]]);
     const make = (path: string): Promise<void> => {
       const making = made.get(path) ?? make(parentOf(path)).then(() => makeUnlessThere(group_id, path));
@@ -29,6 +30,7 @@ export function planInFolder(group_id: Id, directory: string): Plan<DroppedItem>
       if (path !== directory) making.catch(() => made.delete(path));
       return making;
     };
+
     const add = (path: string, content: File, existing: 'refuse' | 'replace'): Task => ({
       send: async (progress) => {
         const name = lastNameOf(path);
@@ -42,6 +44,7 @@ export function planInFolder(group_id: Id, directory: string): Plan<DroppedItem>
         });
       },
     });
+
     const destination: Destination = {
       groupId: group_id,
       directory,
@@ -143,6 +146,7 @@ async function withCopy(
   const size = parts.reduce((sum, part) => sum + part.size, 0);
   const put = (query: Record<string, string>, body: Blob | '') =>
     request('PUT', `/dropped?${new URLSearchParams({ batch, ...query })}`, { body, signal });
+
   let sentBytes = 0;
   let isTaken = false;
   try {
@@ -160,6 +164,7 @@ async function withCopy(
         report(sentBytes, size, 'Copying');
       }
     }
+
     isTaken = await use(batch);
     return isTaken;
   } finally {

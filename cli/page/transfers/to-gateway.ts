@@ -9,21 +9,22 @@ import type { Plan } from './queue.ts';
 import { TusTask } from './tus.ts';
 
 /** A path, and the revision at which it is meant, so that it follows the moves of its directories. */
-type Place = Pick<UploadCheck, 'path' | 'as_of'>;
+type UploadTarget = Pick<UploadCheck, 'path' | 'as_of'>;
 
 /** Returns the upload planner that sends dropped items to a group's directory through the gateway. */
 export function planAtGateway(group_id: Id, directory: string): Plan<DroppedItem> {
-  const check = ({ path, as_of }: Place) => {
+  const check = ({ path, as_of }: UploadTarget) => {
     const body = JSON.stringify({ group_id, path, size: 0, as_of: as_of ?? undefined });
     return request<UploadCheck>('POST', '/upload', { body });
   };
-  const send = (content: File, { path, as_of }: Place, replaced: UploadCheck['existing']) => {
+  const send = (content: File, { path, as_of }: UploadTarget, replaced: UploadCheck['existing']) => {
     const seen = { expect: `${replaced?.revision ?? 0}`, ...(replaced?.sha1 && { expect_sha1: replaced.sha1 }) };
     const metadata = { group_id, filename: path, ...seen, ...(as_of !== null && { as_of: `${as_of}` }) };
     return new TusTask('/api/uploads', content, metadata);
   };
+
   /** Any path in the directory. */
-  let inside: Place = { path: childOf(directory, '_'), as_of: null };
+  let inside: UploadTarget = { path: childOf(directory, '_'), as_of: null };
   return async (items, persist, signal) => {
     inside = await persist(() => check(inside));
     const { as_of } = inside;
@@ -33,6 +34,7 @@ export function planAtGateway(group_id: Id, directory: string): Plan<DroppedItem
       const isThere = now.existing?.path === now.path && !now.existing.is_file;
       if (!isThere) await rpc('make_directory', { group_id, path: now.path });
     };
+
     const destination: Destination = {
       groupId: group_id,
       directory: parentOf(inside.path),

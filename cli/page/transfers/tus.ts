@@ -79,6 +79,7 @@ export class TusTask implements Task {
     const promise = new Promise<void>((...settle) => {
       [resolve, reject] = settle;
     });
+
     let timer = 0;
     const fail = (error: RequestError): void => {
       void upload.abort();
@@ -88,6 +89,7 @@ export class TusTask implements Task {
       clearTimeout(timer);
       timer = setTimeout(() => fail(new RequestError(NO_RESPONSE)), SILENCE_MS_MAX);
     };
+
     const upload = new Upload(this.#file, {
       endpoint: this.#endpoint,
       uploadUrl: this.#url,
@@ -114,6 +116,7 @@ export class TusTask implements Task {
       onError: () => fail(new RequestError(NO_RESPONSE)),
       onSuccess: () => resolve(),
     });
+
     const onStop = () => fail(new RequestError(STOPPED));
     signal.addEventListener('abort', onStop);
     expectMore();

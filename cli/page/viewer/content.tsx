@@ -70,6 +70,7 @@ function Text({ file }: Props) {
   const kind = isPlain ? 'text' : fileKind;
   const bytesMax = kind === 'csv' ? TABLE_BYTES_MAX : TEXT_BYTES_MAX;
   const label = `${kind === 'csv' ? 'Table' : 'Text'} of ${file.path}`;
+
   const read = useLoaded(`${kind} ${chosen} ${file.key}`, async (signal) => {
     const found = await readText(file, bytesMax, signal, chosen);
     return { ...found, view: await textViewOf(file, found, kind, label) };
@@ -77,6 +78,7 @@ function Text({ file }: Props) {
   useLayoutEffect(() => {
     if (read !== null) shownText.value = read instanceof Error ? null : { path: file.path, chosen };
   }, [read]);
+
   if (read === null || read instanceof Error) return <ViewerMessage problem={read} />;
   const { text, view, isCut, encoding } = read;
   if (text === '') return <ViewerMessage problem={noPreview('This file is empty')} />;

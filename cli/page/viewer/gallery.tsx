@@ -28,6 +28,7 @@ export function Gallery({ files, file }: { files: readonly ViewedFile[]; file: V
   }, [library]);
   // A layout effect, so that no swipe can come between a render and its effect.
   useLayoutEffect(() => slides.current?.show(files, file));
+
   const outcome = library instanceof Error ? library : (slides.current?.outcomeOf(file) ?? null);
   return (
     <>
@@ -70,20 +71,20 @@ class Slides {
     const nearIn = (all: readonly ViewedFile[]) => [-1, 0, 1].map((by) => all[indexIn(all) + by]);
     const near = nearIn(files);
     // A change elsewhere in the listing must not reset the zoom.
-    const isKnown = nearIn(this.#files).every((one, at) => one?.key === near[at]?.key);
+    const isKnown = nearIn(this.#files).every((neighbour, at) => neighbour?.key === near[at]?.key);
     if (!isKnown) this.#files = files;
     this.#index = indexIn(this.#files);
     if (!isKnown) this.#start();
     else if (this.#swipe!.potentialIndex !== this.#index) this.#swipe!.goTo(this.#index);
     for (const [key, { ended }] of this.#loads) {
-      if (near.some((one) => one?.key === key)) continue;
+      if (near.some((neighbour) => neighbour?.key === key)) continue;
       ended.abort();
       this.#loads.delete(key);
       this.#refresh(key);
     }
     // The neighbours wait, so that the open picture has the connection to itself.
     const isWaiting = isPicture(file) && this.outcomeOf(file) === null;
-    for (const one of isWaiting ? [file] : near) if (one && isPicture(one)) void this.#load(one);
+    for (const wanted of isWaiting ? [file] : near) if (wanted && isPicture(wanted)) void this.#load(wanted);
   }
 
   close(): void {
@@ -146,6 +147,7 @@ class Slides {
       closeOnVerticalDrag: false,
       clickToCloseNonZoomable: false,
     });
+
     swipe.addFilter('numItems', () => this.#files.length);
     swipe.addFilter('itemData', (_, index) => this.#slideOf(this.#files[index]));
     swipe.addFilter('isContentZoomable', (_, content) => content.type === 'picture');
@@ -165,6 +167,7 @@ class Slides {
       this.#index = swipe.currIndex;
       replaceViewedPath(this.#files[this.#index]!.path);
     });
+
     this.#swipe = swipe;
     swipe.init();
     swipe.element!.removeAttribute('role');

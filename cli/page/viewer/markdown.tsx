@@ -36,12 +36,14 @@ function nodesOf(file: ViewedFile, text: string): ComponentChildren {
     const { tag, attributes, children } = node;
     const { url } = attributes;
     if (url === undefined) return h(tag, attributes, children.map(nodeOf));
+
     const target = file.resolve(url);
     if (tag === 'picture') {
       const name = children.join('');
       if (target && ++pictureCount <= PICTURES_MAX) return <Picture name={name} load={loadOf(target)} />;
       return <Absent name={name} reason={target ? TOO_MANY : OUTSIDE} />;
     }
+
     const content = children.map(nodeOf);
     if (url.startsWith('#'))
       return (
@@ -55,6 +57,7 @@ function nodesOf(file: ViewedFile, text: string): ComponentChildren {
       [content, h('span', { class: 'quiet' }, ` (link ${OUTSIDE})`)]
     );
   };
+
   return parseMarkdown(text).map(nodeOf);
 }
 

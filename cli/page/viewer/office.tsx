@@ -42,17 +42,20 @@ function Frame({ office, title }: { office: OfficeFile; title: string }) {
       // A frame without an origin can only be addressed as '*'.
       if (data === 'ready') return frame.current.contentWindow!.postMessage(office, '*');
       if (data === 'escape') return void (frame.current.closest('.viewer') && closeViewer());
+
       clearTimeout(deadline);
       if (data === 'shown') setOutcome(data);
       else if (data !== 'failed' && Object.hasOwn(REFUSALS, data)) setOutcome(noPreview(REFUSALS[data]));
       else setOutcome(new Error('The frame could not show the file'));
     };
+
     addEventListener('message', onMessage);
     return () => {
       clearTimeout(deadline);
       removeEventListener('message', onMessage);
     };
   }, []);
+
   if (outcome instanceof Error) return <ViewerMessage problem={outcome} />;
   return (
     <>

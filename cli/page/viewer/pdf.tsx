@@ -52,11 +52,13 @@ async function open(file: ViewedFile, password: string, signal: AbortSignal): Pr
   // The newest feature for which pdf.js's legacy build has no polyfill.
   if (!('withResolvers' in (Promise as object))) tooOld();
   if (file.size === 0) throw noPreview('This file is empty');
+
   const loading: Promise<typeof PdfJs> = import(`${PDFJS_URL}pdf.js`).catch((error) =>
     error instanceof SyntaxError || error instanceof ReferenceError ? tooOld() : throwNotLoaded(),
   );
   const [library, url] = await Promise.all([loading, file.locate()]);
   signal.throwIfAborted();
+
   // Starts our own worker, because pdf.js would wait for a busy worker to exit, and would parse in the page if it could
   // start none.
   const port = new Worker(`${PDFJS_URL}pdf.worker.js`, { type: 'module' });
@@ -78,6 +80,7 @@ async function open(file: ViewedFile, password: string, signal: AbortSignal): Pr
     task.destroy().catch(() => {});
     port.terminate();
   });
+
   try {
     const pdf = await Promise.race([task.promise, failed]);
     const { width, height } = (await pdf.getPage(1)).getViewport({ scale: 1 });
@@ -132,15 +135,18 @@ function Pages({ opened, label }: { opened: OpenedPdf; label: string }) {
   const width = Math.floor(Math.min(availableWidth, PAGE_WIDTH_MAX) * ZOOMS[level]!);
   const widthBefore = useRef(width);
   const topBefore = scroller.current?.scrollTop ?? 0;
+
   useLayoutEffect(() => {
     const resizes = new ResizeObserver(([entry]) => setAvailableWidth(entry!.contentRect.width));
     resizes.observe(scroller.current!);
     return () => resizes.disconnect();
   }, []);
+  // Keeps the same place in view when the zoom or the window changes.
   useLayoutEffect(() => {
     if (widthBefore.current > 0) scroller.current!.scrollTop = (topBefore * width) / widthBefore.current;
     widthBefore.current = width;
   }, [width]);
+
   const { numPages } = opened.pdf;
   const zoomButton = (text: string, by: number) => (
     <button type="button" class="link" disabled={!ZOOMS[level + by]} onClick={() => setLevel(level + by)}>
@@ -173,12 +179,14 @@ function Page({ opened, number, width }: { opened: OpenedPdf; number: number; wi
   const [aspect, setAspect] = useState(opened.aspect);
   const [notes, setNotes] = useState<readonly string[]>([]);
   const [hasFailed, setHasFailed] = useState(false);
+
   useEffect(() => {
     const options = { root: sheet.current!.closest('.pages'), rootMargin: '100%' };
     const nearness = new IntersectionObserver((entries) => setIsNear(entries.at(-1)!.isIntersecting), options);
     nearness.observe(sheet.current!);
     return () => nearness.disconnect();
   }, []);
+
   useEffect(() => {
     setHasFailed(false);
     if (!isNear) return sheet.current!.replaceChildren();
@@ -195,6 +203,7 @@ function Page({ opened, number, width }: { opened: OpenedPdf; number: number; wi
     show().catch(() => setHasFailed(!ended.signal.aborted));
     return () => ended.abort();
   }, [isNear, width]);
+
   return (
     <>
       {notes.length > 0 && (
@@ -246,6 +255,7 @@ async function draw(
   const canvas = Object.assign(document.createElement('canvas'), { width: width * density, height: height * density });
   const container = Object.assign(document.createElement('div'), { className: 'text-layer' });
   container.style.setProperty('--total-scale-factor', String(viewport.scale * page.userUnit));
+
   const drawing = page.render({ canvas, viewport, transform: [density, 0, 0, density, 0, 0] });
   signal.addEventListener('abort', () => {
     drawing.cancel();
@@ -253,6 +263,7 @@ async function draw(
   });
   await drawing.promise;
   signal.throwIfAborted();
+
   sheet.replaceChildren(canvas, container);
   await new library.TextLayer({ textContentSource: page.streamTextContent(), container, viewport }).render();
 }

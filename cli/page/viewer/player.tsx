@@ -17,6 +17,7 @@ export function Player({ file }: { file: ViewedFile }) {
   const [remark, setRemark] = useState<string | null>(null);
   if (typeof url !== 'string') return <ViewerMessage problem={url} />;
   if (problem) return <ViewerMessage problem={problem} />;
+
   const Tag = previewKindOf(file.path) as 'video';
   const refusal = 'This browser cannot play this file, and may lack its codec. Download it to try another player';
   const explain = () => file.locate().then(() => setProblem(noPreview(refusal)), setProblem);

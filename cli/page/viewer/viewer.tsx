@@ -38,6 +38,8 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
   const panels: Record<string, ComponentChildren> = { Versions: versions, Details: details };
   const [panel, setPanel] = useState(wantsVersions() ? 'Versions' : null);
   const name = lastNameOf(path);
+
+  // Previous and Next step either through the gallery's files or through the others.
   const row = files.filter((other) => isInGallery(other.path) === isInGallery(path));
   const at = row.findIndex((other) => other.path === path);
   const step = (by: number) => at >= 0 && row[at + by] && replaceViewedPath(row[at + by]!.path);
@@ -46,6 +48,7 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
   useEffect(() => {
     if (needsMore) onLast?.();
   }, [needsMore, path, at < 0 && files.length]);
+
   useEffect(() => {
     const before = document.title;
     document.title = maskBidi(name);
@@ -53,6 +56,7 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
       document.title = before;
     };
   }, [name]);
+
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       if (dialogs.value.at(-1) !== id || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
@@ -67,6 +71,7 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
     addEventListener('keydown', onKey);
     return () => removeEventListener('keydown', onKey);
   });
+
   const hasSteps = at >= 0 && row.length > 1;
   return (
     <dialog

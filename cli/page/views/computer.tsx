@@ -41,6 +41,7 @@ export function ComputerView() {
   const reachable = trackers.filter((tracker) => tracker.reachable).length;
   const gatewayUrl = useQuery('gateway_address', {}, GATEWAY_MS).data?.url;
   const onlyHere = status.value?.only_here ?? 0;
+
   return (
     <section class="computer">
       <header class="head">
@@ -115,6 +116,7 @@ function Shares() {
   if (data === null) return <Loading problem={problem} />;
   const { shares } = data;
   if (shares.length === 0) return null;
+
   const stop = ({ group_id, file_name }: ShareRow) =>
     attempt(
       () => rpc('stop_share', { group_id, file_name }),
@@ -168,6 +170,7 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
     setIsOpen(false);
     await onFound();
   };
+
   return (
     <>
       <button type="button" aria-label={`Find ${pathOf(file_name)}`} onClick={() => setIsOpen(true)}>

@@ -38,6 +38,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
   const { data, problem, refresh } = useQuery('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
   const hasNone = problem?.code === 'NO_SUCH_SHARE';
   const folder = !hasNone && data?.mode === 'two-way' ? data : null;
+
   const [isSharing, setIsSharing] = useState(false);
   const picker = useRef<HTMLInputElement>(null);
   const [, , tab = 'files', ...names] = currentRoute.value;
@@ -48,12 +49,14 @@ export function GroupView({ groupId }: { groupId: Id }) {
   const isManager = manages(groupId);
   const canShare = !isArchived(groupId) && (folder !== null || hasPlainGroup.value);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
+
   const problems = useMemo(
     () => (data && !hasNone ? folderProblemsOf(data, isServerDown.value) : []),
     [data, hasNone, isServerDown.value],
   );
   const isStopped = problems[0]?.severity === 'stopped';
   const progress = `${data?.status} ${data?.devices.filter(({ up_to_date }) => up_to_date).length}`;
+
   const statusLine = folder && (
     <StatusLine folder={folder} problems={problems} isStale={problem !== null} onChanged={refresh} />
   );
@@ -66,6 +69,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
     );
   }
   if (!folder && isNonMember(groupId)) return <NotMember groupId={groupId} />;
+
   return (
     <section class="group" {...drop.listeners}>
       <GroupHead groupId={groupId}>

@@ -33,6 +33,7 @@ export function GroupList({ children }: { children: preact.ComponentChildren }) 
   const [wanted, setWanted] = useState('');
   const all = groups.value;
   if (all === null) return localGroups.value.length > 0 ? <LocalGroups /> : <Loading problem={groupsProblem.value} />;
+
   const matches = idMatcherOf(wanted);
   const found = all.filter(({ group_id, display_name }) => matches(group_id, display_name));
   const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
@@ -45,6 +46,7 @@ export function GroupList({ children }: { children: preact.ComponentChildren }) 
         (a.display_name ?? a.group_id).localeCompare(b.display_name ?? b.group_id),
     );
   const others = found.filter((group) => !isOwn(group));
+
   return (
     <div class="groups">
       {all.length >= SEARCH_FROM && (

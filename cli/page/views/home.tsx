@@ -93,6 +93,7 @@ function SearchResults({ text }: { text: string }): JSX.Element {
       typed.abort();
     };
   }, [text]);
+
   if (found === null || found instanceof RequestError) return <Loading problem={found} />;
   const { entries, total } = found;
   return (

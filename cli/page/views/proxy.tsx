@@ -23,6 +23,7 @@ export function ProxyDialog({ onClose }: { onClose: () => void }) {
       setProblem(now.problem);
     });
   }, []);
+
   const hasLogin = address.trim() !== '' && user.trim() !== '';
   const save = async () => {
     const login = hasLogin ? { user: user.trim(), password } : null;
@@ -30,6 +31,7 @@ export function ProxyDialog({ onClose }: { onClose: () => void }) {
     onClose();
     await refreshDaemon();
   };
+
   return (
     <FormDialog title="Proxy settings" action="Save" onSubmit={save} onClose={onClose}>
       <p>Some office networks reach the internet only through a proxy. If yours does not, leave the address empty.</p>

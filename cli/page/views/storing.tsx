@@ -55,6 +55,7 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
         setOnlyCopies(error.message);
       }
     });
+
   return (
     <Dialog title={`Storing ${groupName(group_id)}`} onClose={onClose}>
       <p>{describeStoring(group)}</p>

@@ -24,6 +24,7 @@ export function Welcome() {
     if (await attempt(() => request('POST', '/start'))) setWay('login');
     await refreshDaemon();
   };
+
   if (userId.value !== null && firstRun.value !== null && firstRun.value.step !== 'entering') {
     return (
       <section class="welcome">
@@ -32,6 +33,7 @@ export function Welcome() {
       </section>
     );
   }
+
   const hasDaemon = status.value !== null;
   // The banner offers to start the daemon, which is probably still logged in.
   if (!hasDaemon && way !== 'join') {
@@ -43,6 +45,7 @@ export function Welcome() {
       </section>
     );
   }
+
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
@@ -84,6 +87,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
   const made = useRef('');
   const form = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => form.current?.querySelector('input')?.focus(), []);
+
   const { field, withProof } = useSecondProof(name);
   const { isBusy, submit } = useSubmit(async () => {
     const user = { user_id: name, password };
@@ -97,6 +101,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
       await withProof((proof) => logInHere(user, proof, null));
     });
   });
+
   return (
     <form ref={form} onSubmit={submit}>
       <UserFields name={name} setName={setName} password={password} setPassword={setPassword} isNew={isNew} />

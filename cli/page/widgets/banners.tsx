@@ -45,6 +45,7 @@ export function Banner({
     };
   }, [urgency, summary, count, isPinned]);
   if (!isPinned && isFolded.value) return null;
+
   // A banner that is in use stays when another arrives: folding would close its dialog.
   const keepOpen = (): void => {
     isExpanded.value ||= !isPinned;
@@ -63,7 +64,9 @@ export function BannerLine(): JSX.Element | null {
     if (count === 0) isExpanded.value = false;
   }, [count]);
   if (count < 2) return null;
-  const { urgency, summary } = URGENCIES.flatMap((level) => mounted.value.filter((one) => one.urgency === level))[0]!;
+  const { urgency, summary } = URGENCIES.flatMap((level) =>
+    mounted.value.filter((banner) => banner.urgency === level),
+  )[0]!;
   const toggle = (): void => {
     isExpanded.value = !isExpanded.value;
   };

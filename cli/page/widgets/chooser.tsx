@@ -27,6 +27,7 @@ export function PathChooser({ start, onFile, children }: ChooserProps) {
       setTyped(found.is_part ? path : found.path);
     });
   useEffect(() => void browse(start), []);
+
   if (folder === null) return <p class="quiet">Loading …</p>;
   const { parent, entries, more } = folder;
   return (

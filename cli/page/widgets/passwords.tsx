@@ -89,6 +89,7 @@ export function ChangePassword({ userId, around = (work) => work() }: { userId: 
     setBefore('');
     setAfter('');
   };
+
   return (
     <DialogButton text="Change password">
       {(close) => (

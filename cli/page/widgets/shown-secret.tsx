@@ -15,6 +15,7 @@ export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; la
     await navigator.clipboard?.writeText(text);
     showNotice(navigator.clipboard ? `The ${what} is copied.` : `The ${what} is selected. Press Ctrl-C to copy it.`);
   };
+
   return (
     <>
       <textarea

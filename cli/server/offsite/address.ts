@@ -78,7 +78,7 @@ export function requireCredentials(variables: ResticVariables): ResticVariables 
 export function unusedKeysOf(variables: ResticVariables): { name: string; example: string } | null {
   if (!isAbsolute(variables.RESTIC_REPOSITORY!)) return null;
   for (const { prefix, example } of Object.values(BACKENDS)) {
-    const name = Object.keys(variables).find((one) => prefix?.test(one));
+    const name = Object.keys(variables).find((key) => prefix?.test(key));
     if (name) return { name, example };
   }
   return null;

@@ -43,7 +43,7 @@ export async function membersOfBundle(
   const all = orNull(() => membersBelow(root, '')) ?? [];
   const document = [all, all.filter(({ path }) => !OS_METADATA.test(path))]
     .map((some) => orNull(() => encodeTree(some)))
-    .find((one) => one?.length === entry.tree_size);
+    .find((candidate) => candidate?.length === entry.tree_size);
   if (!document) return null;
   const byPath = new Map(all.map((member) => [member.path, member]));
   const members = decodeTree(document).entries.map(({ path }) => byPath.get(path)!);

@@ -222,6 +222,7 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
   const all = (name: string): string[] =>
     tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : []));
   const count = (name: string): number => Number(all(name)[0]) || 0;
+
   const folders = all('folder').map((tag) => {
     const [group_id, number, snapshot, complete, lost, owner] = tag.split(':');
     return {
@@ -233,6 +234,7 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
       ...(owner === 'store' && { isStore: true as const }),
     };
   });
+
   const complete = tags.includes('complete=true');
   return {
     id,

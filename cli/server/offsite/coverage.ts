@@ -66,6 +66,7 @@ export async function measureCoverage(
     skipped: 0,
     bytes: await loadNodes(restic, inventory, source.snapshot),
   };
+
   const between = db.prepare('SELECT * FROM nodes WHERE path BETWEEN ? AND ? ORDER BY path LIMIT 1');
   const bundleSizes = db.prepare(BUNDLE_SIZES);
   const find = (entry: InventoryEntry, first: string, last = first): Node | null => {
@@ -76,10 +77,12 @@ export async function measureCoverage(
     const { files, tree } = bundleSizes.get({ top: node.path }) as { files: number; tree: number };
     return files >= entry.size - entry.tree_size && TREE_BYTES_MIN + tree >= entry.tree_size ? node : null;
   };
+
   for (const entry of inventory.entriesOf(source.group_id)) {
     if (!needsContent(entry)) continue;
     const archived = `${ARCHIVES_DIRECTORY}/${source.group_id}/${entry.hash}`;
     const node = find(entry, entry.path);
+    // `.` follows `-` in ASCII, so the range covers every archived name that begins with `<hash>-`.
     if ((node && (await isSameVersion(entry, node, source, signal))) || find(entry, `${archived}-`, `${archived}.`)) {
       coverage.files++;
       coverage.size += entry.size - entry.tree_size;
@@ -91,6 +94,7 @@ export async function measureCoverage(
       if (named.length < LISTED_MAX) named.push(entry.path);
     }
   }
+
   // Whoever runs the server need not be a member of a stored group, and sees only the names that are on its disk
   // anyway.
   const named = [...held, ...(source.isStore ? [] : absent)].slice(0, LISTED_MAX);

@@ -30,14 +30,17 @@ export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
   const status = orNull(offsiteStatus);
   // The DAMAGED_FILE warning gives the reason.
   if (status === null) return { offsite: { state: 'failed', last_complete_at: null }, warnings: [] };
+
   const { state, last_at, last_complete_at, damaged, groups, problem } = status;
   const offsite = { state, last_complete_at };
   const settings = readDocument('offsite');
   if (!settings?.started_at) return { offsite, warnings: hasDocument('offsite-restored') ? [NOT_RESUMED] : [] };
+
   const { error } = readRecord(settings);
   const lacking = groups.flatMap(({ group_id, reason }) => (reason && reason !== 'no_folder' ? group_id : []));
   const why = error && FAILURES[error.code as ErrorCode];
   const isFirstUnderWay = state === 'running' && Date.now() - settings.started_at < 2 * DAY_MS;
+  // Only the first finding that applies is reported.
   const finding = [
     damaged && 'A check has found damage in the off-site copies.',
     (error || (state === 'failed' && !damaged)) && `The last off-site copy has failed${why ? `: ${why}` : ''}.`,
@@ -47,6 +50,7 @@ export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
     problem && 'The off-site copies need attention.',
   ].find(Boolean);
   if (!finding) return { offsite, warnings: [] };
+
   const last =
     last_complete_at === null
       ? 'None is complete yet.'

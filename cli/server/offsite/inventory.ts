@@ -55,6 +55,7 @@ export class Inventory implements Disposable {
       signal,
     });
     const closed = new Promise((resolve) => child.on('error', () => {}).on('close', resolve));
+
     const endedEarly = (): MtError =>
       signal.aborted
         ? new MtError('INTERRUPTED', 'Interrupted')

@@ -27,9 +27,10 @@ export async function withLock<T>(
   work: (scratch: string) => Promise<T>,
 ): Promise<T> {
   const clean = (): void => {
-    for (const name of readdirSync(directory).filter((one) => one.startsWith(SCRATCH_PREFIX)))
+    for (const name of readdirSync(directory).filter((child) => child.startsWith(SCRATCH_PREFIX)))
       rmSync(join(directory, name), { recursive: true, force: true, maxRetries: 3 });
   };
+
   try {
     makePrivateDirectory(directory);
     using _lock = await waitForLock(join(directory, LOCK_FILE), {
@@ -37,6 +38,7 @@ export async function withLock<T>(
       // The note is delayed, because a status query may hold the lock for a moment.
       onBusy: (attempts) => attempts === 3 && note('Waiting for the mt offsite that is already running.'),
     });
+
     clean();
     try {
       return await work(mkdtempSync(join(directory, SCRATCH_PREFIX)));

@@ -58,6 +58,7 @@ export function checkOffsite(
     const restic = resticOf(settings, caller.signal);
     const all = wantsAll || readRecord(settings).damage !== null;
     let copy_id = '';
+
     await readBack(restic, settings, all, async () => {
       const catalog = await readCatalog(restic);
       updateRecord(settings, copyTimesOf(catalog.copies));
@@ -68,6 +69,7 @@ export function checkOffsite(
         const advice = 'Do not run restic forget on this repository. Run mt offsite run, then check again.';
         throw new MtError('INTEGRITY', `The copy ${copy_id} has lost its snapshot of ${lost.group_id}`, advice);
       }
+
       await fetchDocument(restic, copy, scratch);
       using inventory = new Inventory(scratch);
       await inventory.load(caller.signal, { verify: true });
@@ -96,7 +98,9 @@ export async function forgetBefore(
   const settings = requireSettings();
   const restic = resticOf(settings, caller.signal);
   const planOf = ({ copies }: Catalog, agreed = copies): ForgetPlan => {
-    const dropped = copiesBefore(copies, ownSeries(), beforeMs).filter(({ id }) => agreed.some((one) => one.id === id));
+    const dropped = copiesBefore(copies, ownSeries(), beforeMs).filter(({ id }) =>
+      agreed.some((copy) => copy.id === id),
+    );
     return { dropped, remaining: copies.filter((copy) => !dropped.includes(copy)) };
   };
   // Confirms before taking the lock, so that an open prompt does not block the daily copies.
@@ -125,7 +129,9 @@ async function drop(
     // restic 0.18 reports success although the storage has refused every deletion.
     const { copies, folders } = await readCatalog(restic);
     updateRecord(settings, copyTimesOf(copies));
-    const staying = snapshots.filter((one) => [...copies, ...folders].some(({ id }) => id.startsWith(one.id)));
+    const staying = snapshots.filter((snapshot) =>
+      [...copies, ...folders].some(({ id }) => id.startsWith(snapshot.id)),
+    );
     if (staying.length === 0) continue;
     throw new MtError(
       'PERMISSION',

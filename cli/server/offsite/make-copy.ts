@@ -73,12 +73,14 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
   const stored: Snapshot[] = [];
   if (folders.length > 0 || store.directory)
     job.note(`Waiting up to ${formatDuration(job.waitMsMax)} for the folders to be up to date.`);
+
   for (let pass = 1; ; pass++) {
     await Promise.all([...folders.map((folder) => catchUp(job, folder)), store.catchUp()]);
     rmSync(join(scratch, BACKUP_FILE), { force: true });
     const { last_backup_at: at } = await writeServerBackup(join(scratch, BACKUP_FILE), daemon, signal);
     using inventory = new Inventory(scratch);
     await inventory.load(signal);
+
     const groups: CopiedGroup[] = [];
     for (const group of inventory.groups) {
       const kept = store.folderOf(group);
@@ -95,6 +97,7 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
         ...(ofStore?.folder && { store_folder: ofStore.folder }),
       });
     }
+
     if (
       pass < PASSES_MAX &&
       (groups.some(({ reason }) => reason === 'changing') || store.hasNewGroup(inventory.groups))
@@ -102,6 +105,7 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
       job.note('Files changed during the copy, so it is repeated.');
       continue;
     }
+
     const here = groups.filter(({ reason }) => reason !== 'no_folder');
     const complete = here.length > 0 && here.every(({ reason }) => reason === null);
     const format = groups.some(({ store_folder }) => store_folder) ? 2 : 1;
@@ -109,6 +113,7 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
     const key = shortId({ id: daemon.cluster_keys?.[0] ?? series });
     const sequence = (catalog.copies[0]?.sequence ?? 0) + 1;
     const copy = await commitCopy(job.restic, { series, key, sequence }, scratch, document);
+
     const problems = folders
       .filter((folder) => !hasMarker(folder))
       .map(({ group_id, path }) => `The folder ${path} is missing. Mount its disk, or see: mt sync ${group_id}`);
@@ -164,16 +169,20 @@ async function copyGroup(
     job.note(`Copying ${group_id}.`);
     stored.push(await snapshotFolder(job.restic, job.series, folder));
   }
+  // A missing folder keeps its last snapshot in the new copy.
   const snapshot = isHere ? stored.at(-1)!.id : lastSnapshotOf(job, group, folder.isStore);
   if (snapshot === undefined) return uncopied(inventory, group, 'not_here');
+
   const source = { ...folder, snapshot, scannedAtMs: (isHere && folder.reached?.atMs) || 0 };
   const { skipped, bytes, ...counts } = await measureCoverage(job.restic, inventory, source, job.signal);
   const hasChanged = isHere && (skipped > 0 || (folder.reached?.revision ?? group.revision) < group.revision);
+
   const listed = folder.isStore
     ? null
     : await job.rpc('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
   const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
   const ignored = folder.isStore ? undefined : await ignoredInGroup(job, inventory, group_id);
+
   const isAllLost = counts.lost > 0 && counts.files === 0;
   return {
     group_id,
@@ -208,7 +217,7 @@ function uncopied(
 function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup, isStore: boolean): string | undefined {
   return catalog.copies
     .flatMap((copy) => (copy.series === series ? copy.folders : []))
-    .find((one) => one.number === number && Boolean(one.isStore) === isStore)?.snapshot;
+    .find((folder) => folder.number === number && Boolean(folder.isStore) === isStore)?.snapshot;
 }
 
 /** Reports whether the folder has its marker. A disk that is not mounted leaves an empty directory. */

@@ -55,8 +55,10 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
   const archive = join(root, ARCHIVES_DIRECTORY, group_id);
   mkdirSync(root, { recursive: true });
   makePrivateDirectory(archive);
+
   const set_aside = exists(unpublished) ? await sortDirectory(job, unpublished, '') : 0;
   if (set_aside === 0) rmSync(unpublished, { recursive: true, force: true });
+
   const archived = new Map(readdirSync(archive).map((name) => [ARCHIVED_NAME.exec(name)?.[1], name]));
   const symlinks: InventoryEntry[] = [];
   let missing = 0;
@@ -72,6 +74,7 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
       missing += Number(needsContent(entry) && !exists(target));
     }
   }
+
   // A new folder never reads an ignored path, but it serves what its archive has.
   for (const { path, hash } of contentsWithin(inventory, group_id, job.ignoredPaths)) {
     if (archived.has(hash) || !exists(join(root, path))) continue;
@@ -79,6 +82,7 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
     await attempt(() => renameSync(staged(job.scratch, join(root, path)), join(archive, name)));
     archived.set(hash, name);
   }
+
   // Symlinks are created last, so that nothing is written through them.
   for (const { path, target } of symlinks) await attempt(() => symlinkSync(target, join(root, path)));
   return { missing, set_aside };
@@ -94,12 +98,14 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
   const isArchive = prefix === `${ARCHIVES_DIRECTORY}/${group_id}/`;
   let staying = 0;
   orNull(() => chmodSync(directory, lstatSync(directory).mode | 0o700));
+
   for (const child of readdirSync(directory, { withFileTypes: true })) {
     const source = join(directory, child.name);
     const path = prefix + child.name.normalize();
     // Archived files are verified too: the engine would treat one with other bytes as an edit, and publish it.
     const hash = isArchive ? ARCHIVED_NAME.exec(child.name)?.[1] : undefined;
     const entry = hash ? inventory.withHash(group_id, hash) : inventory.at(group_id, path);
+
     const isMadeAnew =
       (isArchive && child.name.startsWith(MARKER_PREFIX)) ||
       path === `${ARCHIVES_DIRECTORY}/.gitignore` ||

@@ -106,7 +106,8 @@ export function resticError(stderrLines: readonly string[], variables: ResticVar
   const address = variables.RESTIC_REPOSITORY!;
   const lineWith = (pattern: RegExp): string | undefined =>
     stderrLines.findLast((line) => pattern.test(line.replaceAll(address, '')));
-  const [pattern, code, message, advice] = KINDS.find(([one]) => lineWith(one)) ?? (isSilent ? UNREACHABLE : OTHER);
+  const [pattern, code, message, advice] =
+    KINDS.find(([candidate]) => lineWith(candidate)) ?? (isSilent ? UNREACHABLE : OTHER);
   const detail = withoutSecrets(lineWith(pattern) ?? stderrLines.at(-1) ?? '', variables)
     .replace(/^(Fatal: )+|^.*returned error, retrying after \S+ /, '')
     .slice(0, DETAIL_LENGTH_MAX);

@@ -111,11 +111,13 @@ export class Restic {
       stdio: ['ignore', 'pipe', 'pipe'],
       windowsHide: true,
     });
+
     const ended = new AbortController();
     const stderrLines: string[] = [];
     let lastLine = '';
     let openRetries = 0;
     let isSilent = false;
+
     const stop = (): void => {
       if (child.killed || ended.signal.aborted) return;
       child.kill('SIGINT');
@@ -133,6 +135,7 @@ export class Restic {
     signal.addEventListener('abort', stop);
     child.on('error', ({ message }) => stderrLines.push(message));
     this.#untilStalled(words, () => withoutClock(lastLine), ended.signal).then(giveUp, () => {});
+
     const output = forEachLine(child.stdout, (line) => {
       lastLine = line;
       call.onLine?.(line);
@@ -147,11 +150,13 @@ export class Restic {
       if (line.includes('retrying') && PROXY_LOGIN_PATTERN.test(stderrLines.at(-1) ?? '')) stop();
       if (/^\w+\(<config\/.*retrying/.test(line) && ++openRetries >= OPEN_RETRIES_MAX) giveUp();
     });
+
     const reading = Promise.allSettled([output, errors]);
     await new Promise((done) => child.on('close', done));
     ended.abort();
     signal.removeEventListener('abort', stop);
     const [read] = await reading;
+
     if (signal.aborted) throw new MtError('INTERRUPTED', 'Interrupted');
     if (read.status === 'rejected' && read.reason?.code !== 'ERR_STREAM_PREMATURE_CLOSE') throw read.reason;
     if (child.exitCode !== 0 || child.killed) {

@@ -186,7 +186,7 @@ async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup):
   const [first] = restored;
   if (first === undefined) return { group_id, path: null, missing: missing + lost, set_aside: 0, set_aside_in: null };
   // Two folders of a group fetch from each other what one of them lacks.
-  return { ...first, missing: Math.min(...restored.map((one) => one.missing)) };
+  return { ...first, missing: Math.min(...restored.map((folder) => folder.missing)) };
 }
 
 async function restoreFolder(
@@ -238,7 +238,7 @@ export function directoryNameOf(
   const name = group.group_id.toLowerCase();
   const isTaken = all.some(
     ({ group_id }) =>
-      group_id !== group.group_id && [group_id, group_id + UNPUBLISHED].some((one) => one.toLowerCase() === name),
+      group_id !== group.group_id && [group_id, group_id + UNPUBLISHED].some((other) => other.toLowerCase() === name),
   );
   return isTaken ? `${group.group_id}+${group.number}` : group.group_id;
 }
@@ -337,7 +337,7 @@ function stepsOf(job: Job, group: CopiedGroup): string[] {
   const { group_id } = group;
   const { mode, local_rules } = group.folder!;
   const root = shellWord(placesOf(job, group)[0]!.root);
-  if (job.daemon?.folders.some((one) => one.group_id === group_id && one.mode !== 'send'))
+  if (job.daemon?.folders.some((folder) => folder.group_id === group_id && folder.mode !== 'send'))
     return [`This computer already has a folder of ${group_id}. Copy the files that it lacks from ${root}.`];
   return [
     `mt ${mode === 'receive' ? 'keep' : 'sync'} ${group_id} ${root}`,
@@ -348,7 +348,7 @@ function stepsOf(job: Job, group: CopiedGroup): string[] {
 }
 
 function warningsOf({ copies }: Catalog, copy: Copy, isFilesOnly: boolean): string[] {
-  const complete = copies.find((one) => one.complete);
+  const complete = copies.find((other) => other.complete);
   return [
     copy !== copies[0] &&
       !isFilesOnly &&

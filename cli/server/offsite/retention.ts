@@ -43,8 +43,9 @@ export function unusedSnapshots({ copies, folders }: Catalog, dropped: readonly 
   const ended = new Set(dropped.map((copy) => copy.series));
   for (const copy of remaining) ended.delete(copy.series);
   return folders.filter(
-    (one) =>
-      !needed.has(shortId(one)) && (one.series === series || ended.has(one.series) || released.has(shortId(one))),
+    (snapshot) =>
+      !needed.has(shortId(snapshot)) &&
+      (snapshot.series === series || ended.has(snapshot.series) || released.has(shortId(snapshot))),
   );
 }
 
@@ -69,7 +70,7 @@ function beforeLosses(copies: readonly Copy[], ofGroups: readonly Copy[]): Copy[
   return groupNumbersOf(ofGroups).flatMap((number) => {
     let fewest: { ofAny: number; ofComplete: number } | undefined;
     return copies.filter(({ folders }) => {
-      const folder = folders.find((one) => one.number === number);
+      const folder = folders.find((candidate) => candidate.number === number);
       if (!folder) return false;
       const { lost, complete } = folder;
       fewest ??= { ofAny: lost, ofComplete: lost };

@@ -45,6 +45,7 @@ export function runOffsite(request: RunRequest): Promise<OffsiteStatus> {
 
 async function recordedRun(request: RunRequest, settings: OffsiteSettings, scratch: string): Promise<void> {
   const { started_at } = settings;
+  // `mt offsite stop` and `mt offsite start` change `started_at`, which interrupts this run.
   const changed = new AbortController();
   using _watch = setInterval(() => {
     if (readDocument('offsite')?.started_at !== started_at) changed.abort();
@@ -56,6 +57,7 @@ async function recordedRun(request: RunRequest, settings: OffsiteSettings, scrat
   untilChanged.catch(() => {});
   const rpc: RunRequest['rpc'] = (method, params, options) =>
     Promise.race([request.rpc(method, params, options), untilChanged]);
+
   updateRecord(settings, {
     started_at,
     tried_at: Date.now(),

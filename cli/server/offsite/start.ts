@@ -40,6 +40,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   for (const [what, path] of Object.entries(places))
     if (path !== null && isAbsolute(path) && !orNull(() => statSync(path).isFIFO()))
       requireOutsideFolders(path, roots, what);
+
   const stored = readIntactDocument('offsite');
   const same = stored?.variables.RESTIC_REPOSITORY === address ? stored : null;
   const adopted = existsSync(recoveryFile) ? readRecoveryFile(recoveryFile) : null;
@@ -50,6 +51,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
       'Name a new file. If the repository has moved, correct its address in this one.',
     );
   }
+
   const fresh = { RESTIC_REPOSITORY: address, RESTIC_PASSWORD: randomBytes(PASSWORD_BYTES).toString('hex') };
   const variables = requireCredentials({
     ...(adopted ?? same?.variables ?? fresh),
@@ -63,6 +65,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
       `Give the storage's whole address, such as ${unused.example}. For a directory, leave out the keys.`,
     );
   }
+
   const restic = new Restic({ variables, signal });
   const created = (await restic.probe().catch(nullOn('PATH_NOT_FOUND'))) === null;
   // A new repository on the empty mount point would put every later copy on the server's own disk.
@@ -73,8 +76,11 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
       'Mount its disk. To create a new repository there, first run: mt offsite stop',
     );
   }
+
+  // The password is saved before a repository is encrypted with it.
   if (!isDeepStrictEqual(variables, adopted)) writeRecoveryFile(recoveryFile, variables);
   if (created) await restic.run(['init']);
+
   const { keep = KEEP_DAYS, limit = 0, ping = null, repository } = readDocument('offsite-restored') ?? {};
   const settings = {
     keep,

@@ -39,6 +39,7 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   const { last_at, last_complete_at, oldest_at, checked_at, groups, is_running, damage, error } = record;
   const wasKilled = is_running && !isHeld && record.attempts > 0;
   const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && errorSentenceOf(error);
+
   const all = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
   const gaps =
     all.length > GAPS_REPORTED_MAX ? [...all.slice(0, GAPS_REPORTED_MAX), 'Further groups lack files too.'] : all;
@@ -48,6 +49,7 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
     `The copies go to a directory on this computer. Run mt offsite start with an address such as ${unused.example}.`;
   const problem =
     [damage, misplaced, ...(failure ? [failure] : [...record.problems, ...gaps])].filter(Boolean).join(' ') || null;
+
   const stateOf = (): OffsiteStatus['state'] => {
     if (!settings?.started_at) return 'off';
     // After `start`, the supervisor begins within seconds.
@@ -55,6 +57,7 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
     if (failure || damage || last_at === null) return 'failed';
     return last_at === last_complete_at ? 'complete' : 'incomplete';
   };
+
   const repository = settings?.variables.RESTIC_REPOSITORY ?? null;
   return {
     state: stateOf(),

@@ -37,6 +37,7 @@ export class StoreFolders {
   async catchUp(): Promise<void> {
     const { directory } = this;
     if (directory === null) return;
+
     const { signal, waitMsMax } = this.#job;
     const answer = await withDaemonRpc(
       storeSocketOf(this.#options),
@@ -58,6 +59,7 @@ export class StoreFolders {
       },
       RESPONSE_MS_MAX,
     );
+
     this.#isResponding = answer !== null;
     const inside = (orNull(() => readdirSync(directory)) ?? []).map((name) => join(directory, name));
     // The store's answer comes first: during a move, a group's files are still in its former directory.
@@ -71,7 +73,7 @@ export class StoreFolders {
   folderOf(group: InventoryGroup) {
     if (this.directory === null || !group.has_seat) return undefined;
     const { group_id, created_at } = group;
-    const found = this.#tagged.find((one) => one.group_id === group_id && one.created_at === created_at);
+    const found = this.#tagged.find((tagged) => tagged.group_id === group_id && tagged.created_at === created_at);
     const path = found?.path ?? join(this.directory, group_id);
     return {
       group_id,

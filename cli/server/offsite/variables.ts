@@ -83,6 +83,7 @@ function parseVariables(text: string, path: string): ResticVariables {
       throw new MtError('INVALID_ARGUMENT', `Line ${index + 1} of ${path} ${what}`, advice);
     };
     if (SKIPPED.test(line)) continue;
+
     const [, typedName, typedValue] =
       (line.includes('\0') ? null : ASSIGNMENT.exec(line)) ??
       refuse(
@@ -95,6 +96,7 @@ function parseVariables(text: string, path: string): ResticVariables {
         `sets ${/^[A-Z][A-Z_]{0,30}$/.test(typedName!) ? name : 'a variable'}, which mt offsite does not pass to restic`,
         'Remove the line, or correct its name. S3 takes AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_DEFAULT_REGION.',
       );
+
     if (COMPUTED.test(typedValue!.trim()))
       refuse('needs a shell to compute its value', "Write the value itself, in 'single quotes'.");
     const value =
@@ -103,6 +105,7 @@ function parseVariables(text: string, path: string): ResticVariables {
         'has unmatched quotes, or a space or shell syntax outside quotes',
         `Write it on a line of its own: ${name}='value'`,
       );
+
     if ((variables[name] ?? value) !== value) refuse(`sets ${name} a second time`, 'Keep only the right line.');
     if (value !== '') variables[name] = value;
   }

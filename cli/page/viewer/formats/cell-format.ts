@@ -28,12 +28,14 @@ export function builtInCodeOf(id: number): string {
 export function cellFormatOf(written: string, is1904: boolean): CellFormat | null {
   if (/^(\[\$-\w+\])?(general|@|)$/i.test(written)) return GENERAL;
   if (written.length > LENGTH_MAX || !isValidFormat(written)) return null;
+
   const { type, year, month, day } = getFormatDateInfo(written);
   const isDate = year || month || day;
   const isTime = !isDate && (type !== 'none' || /\[(h+|m+|s+)\]/i.test(written));
   // A currency's locale would swap the point and the comma in some cells of a sheet.
   const code = isDate ? written : written.replaceAll(/\[\$([^\]-]*)-[^\]]*\]/g, (_, sign) => sign && `[$${sign}]`);
   if (!isValidFormat(code)) return null;
+
   const sections: string[] = code.match(/(?:"[^"]*"|\\.|[^;])+/g) ?? [];
   const repeatsText = code.indexOf('@') !== code.lastIndexOf('@');
   const textOf = (value: number): string => {
@@ -43,6 +45,7 @@ export function cellFormatOf(written: string, is1904: boolean): CellFormat | nul
     const [positive, negative = '@'] = sections;
     return negative.includes('@') ? `-${format(positive!, -value)}` : format(negative, -value);
   };
+
   return (value) => {
     if (typeof value === 'string') return repeatsText || value.length > LENGTH_MAX ? value : format(code, value);
     const text = textOf(value).trim();

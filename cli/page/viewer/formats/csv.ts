@@ -47,6 +47,7 @@ function rowsOf(text: string, delimiter: string, isCut: boolean): { rows: string
     while (text[at] === ' ' && delimiter !== ' ') at++;
     return at;
   };
+
   let row: string[] = [];
   for (let at = 0; at <= text.length; at++) {
     const opening = afterSpaces(at);
@@ -62,6 +63,7 @@ function rowsOf(text: string, delimiter: string, isCut: boolean): { rows: string
       row.push(text.slice(first, at));
     }
     if (text[at] === delimiter) continue;
+
     rows.push(row);
     row = [];
     // A program that adds its own \r to Windows' line ends writes \r\r\n.

@@ -24,6 +24,7 @@ export type JpegEnd = 'whole' | 'unmarked' | 'unsure' | 'truncated';
  */
 export function jpegEndOf(bytes: Uint8Array): JpegEnd {
   if (bytes[0] !== 0xff || bytes[1] !== START_OF_IMAGE) return 'whole';
+
   /** The last segment of each marker. */
   const segments = new Map<number, Uint8Array>();
   const tables = new Map<number, Uint8Array>();
@@ -33,6 +34,7 @@ export function jpegEndOf(bytes: Uint8Array): JpegEnd {
     const marker = bytes[at + 1] ?? 0;
     if (marker === END_OF_IMAGE) return 'whole';
     if (isInScan(marker)) continue;
+
     const end = at + 2 + u16(bytes, at + 2);
     const segment = bytes.subarray(at + 4, end);
     segments.set(marker, segment);
@@ -44,12 +46,15 @@ export function jpegEndOf(bytes: Uint8Array): JpegEnd {
     }
     at = end - 1;
   }
+
+  // There is no end marker, so check whether the picture's data is complete.
   const sequential = segments.get(BASELINE) ?? segments.get(EXTENDED);
   const componentCount = (sequential ?? segments.get(PROGRESSIVE))?.[5] ?? 1;
   const scan = segments.get(START_OF_SCAN);
   if (!scan || scanAt >= bytes.length) return 'truncated';
   if (!sequential || scan[0] !== componentCount || tables.size === 0)
     return coefficientCount < 64 * componentCount ? 'truncated' : 'unsure';
+
   const interval = segments.has(RESTART_INTERVAL) ? u16(segments.get(RESTART_INTERVAL)!, 0) : 0;
   if (!hasEveryBlock(new ScanBits(bytes.subarray(scanAt)), { frame: sequential, scan, tables, interval }))
     return 'truncated';
@@ -87,9 +92,11 @@ function hasEveryBlock(bits: ScanBits, { frame, scan, tables, interval }: Header
       ac: tables.get(16 + (ids & 15)),
     };
   });
+
   const unitsIn = (pixels: number, side: 'across' | 'down') =>
-    Math.ceil(pixels / 8 / Math.max(...components.map((one) => one[side])));
+    Math.ceil(pixels / 8 / Math.max(...components.map((component) => component[side])));
   const unitCount = unitsIn(u16(frame, 1), 'down') * unitsIn(u16(frame, 3), 'across');
+
   for (let unit = 0; unit < unitCount && !bits.hasFailed; unit++) {
     if (interval > 0 && unit % interval === 0) bits.align();
     for (const { across, down, dc, ac } of components) {

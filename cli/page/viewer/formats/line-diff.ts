@@ -8,11 +8,13 @@ const CELLS_MAX = 4_000_000;
 
 /** For each text, the indexes of the lines that the other one lacks. */
 export function changedLines(a: readonly string[], b: readonly string[]): [Set<number>, Set<number>] {
+  // Skip the lines that both texts begin and end with.
   let start = 0;
   let endA = a.length;
   let endB = b.length;
   while (start < endA && start < endB && a[start] === b[start]) start++;
   while (endA > start && endB > start && a[endA - 1] === b[endB - 1]) [endA, endB] = [endA - 1, endB - 1];
+
   const height = endA - start;
   const width = endB - start;
   const indexes = (length: number) => new Set(Array.from({ length }, (_, index) => start + index));
@@ -21,6 +23,8 @@ export function changedLines(a: readonly string[], b: readonly string[]): [Set<n
     const anchor = anchorOf(a.slice(start, endA), b.slice(start, endB));
     return anchor ? changedAround(a, b, [start + anchor[0], start + anchor[1]]) : changed;
   }
+
+  // The length of the longest common subsequence of each pair of suffixes.
   const lengths = new Uint16Array((height + 1) * (width + 1));
   const at = (i: number, j: number) => lengths[i * (width + 1) + j]!;
   for (let i = height - 1; i >= 0; i--) {
@@ -29,6 +33,8 @@ export function changedLines(a: readonly string[], b: readonly string[]): [Set<n
         a[start + i] === b[start + j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
     }
   }
+
+  // The lines of that subsequence are the unchanged ones.
   for (let [i, j] = [0, 0]; i < height && j < width; ) {
     if (a[start + i] === b[start + j]) {
       changed[0].delete(start + i++);

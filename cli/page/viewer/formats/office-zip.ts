@@ -93,16 +93,20 @@ function* packedPartsOf(file: Uint8Array): Generator<PackedPart> {
   const u16 = (at: number) => view.getUint16(at, true);
   const u32 = (at: number) => view.getUint32(at, true);
   const u64 = (at: number) => Number(view.getBigUint64(at, true));
+
+  // The end record has 22 bytes, and a comment may follow it.
   let end = file.length - 22;
   while (u32(end) !== SIGNATURES.end) end--;
   const end64 = end >= 20 && u32(end - 20) === SIGNATURES.locator64 ? u64(end - 12) : null;
   const count = end64 === null ? u16(end + 10) : u64(end64 + 32);
   if (count > PARTS_MAX) throw new OfficeRefusal('bytes');
+
   for (let at = end64 === null ? u32(end + 16) : u64(end64 + 48), left = count; left > 0; left--) {
     const method = u16(at + 10);
     if (u32(at) !== SIGNATURES.central) throw new OfficeRefusal('damaged');
     if (u16(at + 8) & 1) throw new OfficeRefusal('locked');
     if (![0, 8].includes(method)) throw new OfficeRefusal('compression');
+
     const extras = at + 46 + u16(at + 28);
     const extrasEnd = extras + u16(at + 30);
     // ZIP64: a field that is all ones has its value in the extra field 1, in this order.
@@ -112,6 +116,7 @@ function* packedPartsOf(file: Uint8Array): Generator<PackedPart> {
     const [, size, local] = [24, 20, 42].map((field) =>
       u32(at + field) === 0xffffffff ? u64(wide + 4 + 8 * wideCount++) : u32(at + field),
     ) as [number, number, number];
+
     const first = local + 30 + u16(local + 26) + u16(local + 28);
     const bytes = file.subarray(first, first + size);
     yield { name: file.subarray(at + 46, extras), bytes, isDeflated: method === 8 && size > 0 };

@@ -19,6 +19,7 @@ export function Table({ rows, label }: { rows: readonly Row[]; label: string }) 
   const valuesOf = (row: Row) => Array.from({ length: width }, (_, at) => shortened(row[at] ?? ''));
   // A title above the table, or a row of figures, is no heading.
   const hasHeading = rows.length > 1 && valuesOf(rows[0]!).every((value) => value !== '' && !NUMBER.test(value));
+
   return (
     <Scroller class="table" label={label}>
       <table>

@@ -65,6 +65,7 @@ export function readWorkbook(parts: Parts): Sheet[] {
   const main = file.mainPath('xl/workbook.xml');
   const relations = file.relationsOf(main);
   const paths = new Map(relations.map(({ id, path }) => [id, path]));
+
   /** The sheets' names by path, so that no part is read twice. */
   const names = new Map<string, string>();
   let is1904 = false;
@@ -83,6 +84,7 @@ export function readWorkbook(parts: Parts): Sheet[] {
     },
   });
   if (names.size === 0) return [{ name: 'No sheet', rows: [], remarks: ['This workbook has no visible sheet.'] }];
+
   const book: Book = {
     file,
     is1904,
@@ -238,9 +240,12 @@ function textOf(
     remarks.add(REMARKS.uncalculated);
     return `=${f || '…'}`;
   }
+
+  // The types are e (error), b (boolean), s (shared string), str (a formula's text), d (ISO date) and n (number).
   if (f !== null && stored === '0' && book.needsRecalculation) remarks.add(REMARKS.placeholders);
   if (type === 'e') return stored;
   if (type === 'b') return isTrue(stored.trim()) ? 'TRUE' : 'FALSE';
+
   const known = book.formats[Number(style)];
   const format = known ?? GENERAL;
   if (type === 's' && t === null) {
@@ -249,6 +254,7 @@ function textOf(
     return format(shared);
   }
   if (t !== null || (type !== 'n' && type !== 'd')) return format(unescaped(stored));
+
   if (known === null) remarks.add(REMARKS.unformatted);
   if (stored.trim() === '' || (type === 'd' && format === GENERAL)) return stored;
   const number = type === 'd' ? serialOf(stored, book.is1904) : Number(stored);

@@ -43,6 +43,7 @@ export class TextCheck {
       node.deleteData(0, tag[0].length);
       nodes.set(Number(tag[1]), node);
     }
+
     const margins = new Set<Element>();
     const hidden = new Set<Element | null>();
     const missing = new Map<Element | null, string>();

@@ -18,7 +18,7 @@ const DARK_LUMA_MAX = 80;
 export function resolveEmphasis(root: Element, styles: Styles): void {
   for (const paragraph of queryAll(root, 'p')) {
     const chain = styleChainOf(styles, valueAt(paragraph, 'pPr', 'pStyle'));
-    const shadings = [paragraph, ...chain].map((one) => childAt(one, 'pPr', 'shd'));
+    const shadings = [paragraph, ...chain].map((owner) => childAt(owner, 'pPr', 'shd'));
     const fill = [...shadings, childAt(paragraph.closest('tc'), 'tcPr', 'shd')].map(fillOf).find(Boolean);
     for (const run of queryAll(paragraph, 'r')) {
       // An equation has runs of another kind.
@@ -37,7 +37,7 @@ export function resolveEmphasis(root: Element, styles: Styles): void {
  * @param fill the colour behind its paragraph.
  */
 function lostPropertiesOf(owners: readonly Element[], fill: string | undefined): Element[] {
-  const inherited = (name: string): MaybeElement => owners.map((one) => childAt(one, 'rPr', name)).find(Boolean);
+  const inherited = (name: string): MaybeElement => owners.map((owner) => childAt(owner, 'rPr', name)).find(Boolean);
   const lost: Element[] = [];
   // The library ignores a style's superscript, which turns 10⁶ into 106.
   const position = valueAt(inherited('vertAlign'));

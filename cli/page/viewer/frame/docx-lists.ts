@@ -53,20 +53,23 @@ export function labelLists(root: Element, numbering: MaybeElement, styles: Style
   for (const paragraph of queryAll(root, 'p')) {
     const chain = styleChainOf(styles, valueAt(paragraph, 'pPr', 'pStyle'));
     const inherited = (name: string) =>
-      [paragraph, ...chain].map((one) => valueAt(one, 'pPr', 'numPr', name)).find(Boolean);
+      [paragraph, ...chain].map((owner) => valueAt(owner, 'pPr', 'numPr', name)).find(Boolean);
     const list = lists.get(inherited('numId'));
     const runProperties = childAt(paragraph, 'pPr', 'rPr');
     const isHidden = isOn(childAt(runProperties, 'vanish')) && !childAt(runProperties, 'specVanish');
     const isSectionBreak = childAt(paragraph, 'pPr', 'sectPr') && !paragraph.querySelector('r');
     if (!list || isSectionBreak) continue;
+
     const linked = list.levels.findIndex((level) => chain.includes(styles.get(valueAt(level, 'pStyle'))!));
     const depth = Number(inherited('ilvl') ?? Math.max(linked, 0));
     if (!list.levels[depth]) continue;
+
     // An item whose deletion is proposed takes no number from the others.
     const isDeleted = childAt(runProperties, 'del');
     const counted = isDeleted ? { ...list, counters: [...list.counters], restarts: new Set(list.restarts) } : list;
     advance(counted, depth);
     if (isHidden) continue;
+
     const run = makeElement('r', [
       ...(runProperties ? [runProperties.cloneNode(true)] : []),
       makeText(labelOf(counted, depth, omissions)),
@@ -80,18 +83,20 @@ function listsOf(numbering: MaybeElement, styles: Styles): Map<string | undefine
   const definitions = byAttribute(queryAll(numbering, 'abstractNum'), 'abstractNumId');
   const instances = byAttribute(queryAll(numbering, 'num'), 'numId');
   const definitionOf = (id: string | undefined) => definitions.get(valueAt(instances.get(id), 'abstractNumId'));
+
   const counters = new Map<MaybeElement, List['counters']>();
   const lists = new Map<string | undefined, List>();
   for (const [id, instance] of instances) {
     const style = styles.get(valueAt(definitionOf(id), 'numStyleLink'));
     const definition = definitionOf(valueAt(style, 'pPr', 'numPr', 'numId') ?? id);
     const byDepth = (elements: Element[]) =>
-      DEPTHS.map((depth) => elements.find((one) => attributeOf(one, 'ilvl') === `${depth}`));
+      DEPTHS.map((depth) => elements.find((element) => attributeOf(element, 'ilvl') === `${depth}`));
     const overrides = byDepth(queryAll(instance, 'lvlOverride'));
     const levels = byDepth(queryAll(definition, 'lvl')).map(
       (level, depth) => childAt(overrides[depth], 'lvl') ?? level,
     );
     const overridden = overrides.map((override) => valueAt(override, 'startOverride'));
+
     if (!counters.has(definition)) counters.set(definition, []);
     lists.set(id, {
       levels,

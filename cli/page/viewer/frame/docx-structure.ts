@@ -96,7 +96,7 @@ function completeEquations(root: Element): void {
       argument.before(makeElement('r', [makeText(separator)]));
   }
   // The library renders every fraction with a bar, which turns "5 choose 2" into five halves.
-  for (const stack of queryAll(root, 'f').filter((one) => valueAt(one, 'fPr', 'type') === 'noBar'))
+  for (const stack of queryAll(root, 'f').filter((fraction) => valueAt(fraction, 'fPr', 'type') === 'noBar'))
     stack.replaceWith(
       makeElement(
         'eqArr',

@@ -85,10 +85,13 @@ function spellOutFields(root: Element, omissions: Omissions): void {
     if (root.localName === 'document' || !/^\s*PAGE\b/i.test(code)) return;
     for (const [at, text] of result.entries()) text.textContent = at === 0 ? '[page]' : '';
   };
+
   for (const field of queryAll(root, 'fldSimple')) {
     maskPageNumber(attributeOf(field, 'instr') ?? '', queryAll(field, 't'));
     if (!field.querySelector('r')) field.append(makeElement('r', [placeholderOf(attributeOf(field, 'instr'))]));
   }
+
+  // A complex field is a sequence: begin, its code, separate, its result, end. Fields nest, so `open` is a stack.
   const open: Field[] = [];
   for (const element of queryAll(root, 'fldChar, instrText, t')) {
     const step = attributeOf(element, 'fldCharType') ?? element.localName;
@@ -100,17 +103,21 @@ function spellOutFields(root: Element, omissions: Omissions): void {
     if (step === 't' && open.length > 1 && !open.at(-2)!.hasResult) open.at(-2)!.operands.push(element);
     if (step === 't' && field.hasResult) field.result.push(element);
     if (step !== 'end') continue;
+
     maskPageNumber(field.code, field.result);
     open.pop();
     for (const operand of field.operands) operand.remove();
     if (!field.hasResult && open.at(-1)?.hasResult !== false) field.start.before(placeholderOf(field.code));
   }
+
+  // Form fields: check boxes and drop-down lists.
   for (const box of queryAll(root, 'fldChar checkBox'))
     box.closest('fldChar')!.before(makeText(isOn(childAt(box, 'checked') ?? childAt(box, 'default')) ? '☒' : '☐'));
   for (const list of queryAll(root, 'fldChar ddList')) {
     const chosen = queryAll(list, 'listEntry')[Number(valueAt(list, 'result') ?? valueAt(list, 'default') ?? 0)];
     list.closest('fldChar')!.before(makeText(valueAt(chosen) ?? ''));
   }
+
   // docx-preview drops every run that contains one of these.
   for (const element of queryAll(root, 'fldChar, instrText')) element.remove();
 }

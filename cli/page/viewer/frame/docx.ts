@@ -58,14 +58,17 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
     const path = pathOfType(relations, type);
     return path === undefined ? null : parse(file, path);
   };
+
   const main = parse(file, mainPath);
   const body = childAt(main, 'body');
   if (!body) throw new OfficeRefusal('misnamed');
+
   const numbering = related('numbering');
   const styles = byAttribute(queryAll(related('styles'), 'style'), 'styleId');
   for (const kind of ['footnote', 'endnote'] as const) appendNotes(body, kind, related(`${kind}s`), omissions);
   omissions.add('comment', queryAll(related('comments'), 'comment').length);
   completeTitlePages(body);
+
   const printed = printedMarginIdsOf(body, related('settings'));
   let hasChanges = false;
   for (const path of new Set([mainPath, ...relations.flatMap(({ id, path }) => (printed.has(id) ? path : []))])) {
@@ -79,6 +82,7 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
     omissions.add('tracked formatting change', queryAll(root, 'rPrChange, pPrChange').length);
     write(path, new XMLSerializer().serializeToString(root));
   }
+
   for (const path of parts.keys())
     if (/^(word\/)?_rels\/.*\.rels$/.test(path)) write(path, file.xmlOf(path).replaceAll(STRICT_RELATIONS, RELATIONS));
   return { hasChanges };

@@ -53,9 +53,9 @@ function Workbook({ sheets }: { sheets: readonly Sheet[] }) {
       <Remarks remarks={remarks} />
       <Table key={at} rows={rows} label={name} />
       <nav aria-label="Sheets">
-        {sheets.map((one, index) => (
+        {sheets.map((tab, index) => (
           <button key={index} type="button" aria-pressed={index === at} onClick={() => setAt(index)}>
-            {one.name}
+            {tab.name}
           </button>
         ))}
         <span>Without colours and fonts</span>
