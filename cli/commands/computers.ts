@@ -111,9 +111,8 @@ Your own computer is also logged out. The owner and admins can retire another me
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
       : `Retired ${shown} from ${group_id}. It cannot read the group until ${returnConditionText(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
     const named = onlyCopiesLines(result.only_copies, computer);
-    const lines = [sentence];
     const wasPreviewed = named.join() === previewed.join();
-    if (!wasPreviewed) lines.push(...named);
+    const lines = wasPreviewed ? [sentence] : [sentence, ...named];
     if (!result.logged_out) lines.push(otherGroupsSentence(user_id, result.still_in));
     lines.push(...revokedAppPasswordLines(result.ended_app_passwords), ...retiredLinkLines(result.suspended_links));
     if (theft) {

@@ -63,7 +63,11 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       status = await this.rpc('status', {});
     } catch (error) {
       const problem = failed('daemon', error);
-      return [...(await network(false)), ...(await server(false, this.signal)), problem];
+      return [
+        ...(await network({ isConnected: false })),
+        ...(await server({ hasDaemon: false }, this.signal)),
+        problem,
+      ];
     }
 
     const cluster = this.rpc('tracker_status', {});
@@ -81,8 +85,8 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     };
 
     return [
-      ...(await network(status.tracker.connected)),
-      ...(await server(true, this.signal)),
+      ...(await network({ isConnected: status.tracker.connected })),
+      ...(await server({ hasDaemon: true }, this.signal)),
       await attempt('socket', () => checks.checkSocket(withSocketFallback(socket))),
       await attempt('version', () => checks.checkVersion(status)),
       await attempt('login', () => checks.checkLogin(status)),
@@ -160,12 +164,12 @@ function ofError(check: string, { code, message, suggestion }: MtError): checks.
   return checks.bad(check, code, message, suggestion ?? 'The log of the daemon has the details.');
 }
 
-function server(hasDaemon: boolean, signal: AbortSignal): Promise<checks.Finding[]> {
+function server({ hasDaemon }: { hasDaemon: boolean }, signal: AbortSignal): Promise<checks.Finding[]> {
   return checkServer(hasDaemon, signal).catch((error: unknown) => [failed('server', error)]);
 }
 
-async function network(isTalking: boolean): Promise<checks.Finding[]> {
-  const finding = await checks.checkNetwork(isTalking);
+async function network({ isConnected }: { isConnected: boolean }): Promise<checks.Finding[]> {
+  const finding = await checks.checkNetwork(isConnected);
   return finding === null ? [] : [finding];
 }
 

@@ -42,16 +42,12 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
 
-    const {
-      isPageRunning: isOpen,
-      readPermanentPage: readKept,
-      withStartLock,
-    } = await import('../desktop/address/permanent-page.ts');
+    const { isPageRunning, readPermanentPage, withStartLock } = await import('../desktop/address/permanent-page.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const ended = new AbortController();
     const findOrStart = async (): Promise<PermanentPage | RunningPage> => {
-      const kept = flags.port === undefined && flags.host === undefined ? readKept(socket) : null;
-      return kept && (await isOpen(kept)) ? kept : await this.#start(flags, () => ended.abort());
+      const kept = flags.port === undefined && flags.host === undefined ? readPermanentPage(socket) : null;
+      return kept && (await isPageRunning(kept)) ? kept : await this.#start(flags, () => ended.abort());
     };
     const page = await (flags.always ? withStartLock(socket, this.signal, findOrStart) : findOrStart());
 
@@ -76,7 +72,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   async #launch(inBrowser: boolean): Promise<void> {
     const {
       launchUrlOf,
-      readPermanentPage: readKept,
+      readPermanentPage,
       startPageWithDaemon: startWithDaemon,
     } = await import('../desktop/address/permanent-page.ts');
     const { startDaemon } = await import('../client/daemon-process.ts');
@@ -86,7 +82,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const url = await startWithDaemon(socket);
     // A launcher sends the output to the system's log, and the address contains the page's key.
     if (this.globals.json || process.stdout.isTTY) this.printVerbatim({ url }, url);
-    const launchUrl = inBrowser ? await launchUrlOf(readKept(socket)!) : null;
+    const launchUrl = inBrowser ? await launchUrlOf(readPermanentPage(socket)!) : null;
     if (launchUrl !== null) openBrowser(launchUrl);
   }
 
@@ -103,16 +99,14 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     flags: { port?: string | undefined; host?: string | undefined; always: boolean },
     onClose: () => void,
   ): Promise<RunningPage> {
-    const {
-      savePermanentPage: keep,
-      generatePageKey: newKey,
-      readPermanentPage: readKept,
-    } = await import('../desktop/address/permanent-page.ts');
+    const { savePermanentPage, generatePageKey, readPermanentPage } = await import(
+      '../desktop/address/permanent-page.ts'
+    );
     const { startPage } = await import('../desktop/web/server.ts');
     const { DaemonClient } = await import('../client/daemon-client.ts');
 
     const socket = socketPath(this.globals.socket, process.env);
-    const kept = flags.always ? readKept(socket) : null;
+    const kept = flags.always ? readPermanentPage(socket) : null;
     const daemon = new DaemonClient(socket, this.timeoutMs);
     let monitor: Monitor | undefined;
     const isIconShown = (): boolean => monitor?.isIconShown ?? false;
@@ -121,19 +115,21 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
 
     const wanted = flags.port === undefined ? (kept?.port ?? 0) : parsePort(flags.port);
     // A new port gets a new key, since another program at the old port may have been sent the old one.
-    let key = kept?.port === wanted ? kept.key : newKey();
+    let key = kept?.port === wanted ? kept.key : generatePageKey();
     const page = await open(wanted).catch((error) => {
       if (flags.port !== undefined || wanted === 0 || !isMtError(error, 'ADDRESS_IN_USE', 'PERMISSION')) throw error;
       // Another program has taken the port, or Hyper-V has reserved it, so use a new one.
-      // The key is new too, since a browser may have sent the old
-      // key to that program.
-      key = newKey();
+      // The key is new too, since a browser may have sent the old key to that program.
+      key = generatePageKey();
       return open(0);
     });
 
-    if (flags.always) keep(socket, { port: page.port, key, withDaemon: kept?.withDaemon ?? false });
-    if (flags.always) (await import('../desktop/memory.ts')).keepProcessSmall();
-    if (flags.always) monitor = new (await import('../desktop/monitor.ts')).Monitor({ daemon, page, onQuit: onClose });
+    if (flags.always) {
+      savePermanentPage(socket, { port: page.port, key, withDaemon: kept?.withDaemon ?? false });
+      (await import('../desktop/memory.ts')).keepProcessSmall();
+      monitor = new (await import('../desktop/monitor.ts')).Monitor({ daemon, page, onQuit: onClose });
+    }
+
     const close = async (): Promise<void> => {
       await Promise.all([monitor?.close(), page.close()]);
       await daemon.close();

@@ -63,16 +63,13 @@ export function arrivalNotices(
     .filter(({ group_id, cause }) => isNew(`waiting ${group_id} ${cause}`));
   const hasNewLoose = loose.filter((name) => isNew(LOOSE + name)).length > 0;
 
-  const due = [
-    ...renames.map(({ from, to }) => `${from} is now called ${to} on this computer, and keeps syncing.`),
-    ...(names.length > LISTED_MAX
-      ? [`${names.length} groups have appeared in your folder ${top}.`]
-      : names.map((name) => `${name} has appeared in your folder ${top}.`)),
-    ...(asking.length > LISTED_MAX
-      ? [`${asking.length} groups are not on this computer yet. Open mini-torrent to get them.`]
-      : asking.map(waitingText)),
-    ...(hasNewLoose ? [`Files that are directly in ${top} do not sync. Move them into a group's folder.`] : []),
-  ];
+  const due = renames.map(({ from, to }) => `${from} is now called ${to} on this computer, and keeps syncing.`);
+  if (names.length > LISTED_MAX) due.push(`${names.length} groups have appeared in your folder ${top}.`);
+  else due.push(...names.map((name) => `${name} has appeared in your folder ${top}.`));
+  if (asking.length > LISTED_MAX)
+    due.push(`${asking.length} groups are not on this computer yet. Open mini-torrent to get them.`);
+  else due.push(...asking.map(waitingText));
+  if (hasNewLoose) due.push(`Files that are directly in ${top} do not sync. Move them into a group's folder.`);
   return { due, announced: [...known].slice(-REMEMBERED_MAX) };
 }
 

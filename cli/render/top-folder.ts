@@ -22,29 +22,29 @@ export function replacedFolderLines(ended: string | undefined): string[] {
 export function topFolderText(top: TopFolderStatus, comparisons?: ReadonlyMap<string, readonly string[]>): string {
   const { path, state, ask_above, folders, waiting, loose, notes, renamed = [], left_behind } = top;
   if (path === null) return 'This computer has no top folder. Choose one: mt top_folder <directory>';
+  const textOf = (lines: readonly string[]): string => lines.map((line) => escapeForTerminal(line)).join('\n');
+  if (state === 'missing') {
+    return textOf([
+      `The top folder ${path} is missing, so no group appears.`,
+      'Mount its disk, or name its new place if you moved it.',
+      `To create it again: mt top_folder ${quoteForShell(path)}`,
+    ]);
+  }
+
   const limit = ask_above === null ? '' : ` Groups above ${formatSize(ask_above)} wait for you.`;
-  const lines =
-    state === 'missing'
-      ? [
-          `The top folder ${path} is missing, so no group appears.`,
-          'Mount its disk, or name its new place if you moved it.',
-          `To create it again: mt top_folder ${quoteForShell(path)}`,
-        ]
-      : [
-          `Your team groups appear in ${path}.${limit}`,
-          ...folders.map((folder) => `  ${folder.group_id}: ${folder.path}`),
-          ...waiting.flatMap((group) => [
-            `${nameWithId(group.group_id, group.display_name)} waits. ${whyWaiting(group)}.`,
-            ...[...(comparisons?.get(group.group_id) ?? []), ...choiceLines(group)].map((line) => `  ${line}`),
-          ]),
-          ...renamed.map((rename) => `${rename.from} was renamed to ${rename.path}, and keeps syncing.`),
-          ...(left_behind
-            ? [leftBehindText(left_behind), `  To move them here: mt top_folder ${quoteForShell(path)} --move`]
-            : []),
-          ...(loose.length > 0 ? [looseFilesText(loose)] : []),
-          ...notes,
-        ];
-  return lines.map((line) => escapeForTerminal(line)).join('\n');
+  const lines = [
+    `Your team groups appear in ${path}.${limit}`,
+    ...folders.map((folder) => `  ${folder.group_id}: ${folder.path}`),
+    ...waiting.flatMap((group) => [
+      `${nameWithId(group.group_id, group.display_name)} waits. ${whyWaiting(group)}.`,
+      ...[...(comparisons?.get(group.group_id) ?? []), ...choiceLines(group)].map((line) => `  ${line}`),
+    ]),
+    ...renamed.map((rename) => `${rename.from} was renamed to ${rename.path}, and keeps syncing.`),
+  ];
+  if (left_behind)
+    lines.push(leftBehindText(left_behind), `  To move them here: mt top_folder ${quoteForShell(path)} --move`);
+  if (loose.length > 0) lines.push(looseFilesText(loose));
+  return textOf([...lines, ...notes]);
 }
 
 function choiceLines({ group_id, directory }: WaitingGroup): string[] {

@@ -75,6 +75,8 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
     }, `Deleted ${what}.`);
 
   const canDownload = isGateway || (!canEdit && entries.every(({ file, state }) => file && state === 'remote'));
+  const canDelete =
+    canEdit || (!isGateway && !isArchived(group_id) && entries.every(({ kind }) => kind !== 'directory'));
   const saveAll = async () => {
     for (const path of paths) {
       if (!isGateway) await download({ group_id, file_name: fileNameOf(path), version: null });
@@ -102,7 +104,7 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
           Move
         </button>
       )}
-      {canEdit || (!isGateway && !isArchived(group_id) && entries.every(({ kind }) => kind !== 'directory')) ? (
+      {canDelete ? (
         <ConfirmButton
           action="Delete"
           of={what}

@@ -86,6 +86,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
   const transfer = downloads.value.find(
     (row) => row.group_id === group_id && row.file_name === fileNameOf(path) && row.state !== 'complete',
   );
+  const canDownload = isGateway || (isAbsent && !transfer && state === 'remote' && !hasFolder);
 
   const launch = (route: string) => attempt(() => request('POST', route, { body: JSON.stringify({ group_id, path }) }));
   const remove = async () => {
@@ -101,7 +102,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
   return (
     <>
       {isAbsent && transfer && <ProgressLine transfer={transfer} />}
-      {(isGateway || (isAbsent && !transfer && state === 'remote' && !hasFolder)) && (
+      {canDownload && (
         <button type="button" onClick={() => onDownload(null)}>
           Download
         </button>

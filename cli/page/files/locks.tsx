@@ -29,7 +29,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
       () => rpc('lock', { group_id, path, life_ms: TTL_MS }),
       `For the next 8 hours, only you can change ${path}.`,
     ).then(onChanged);
-  const end = (force: boolean) =>
+  const end = ({ force }: { force: boolean }) =>
     attempt(() => rpc('unlock', { group_id, path, force }), `Unlocked ${path}.`).then(onChanged);
 
   if (!lock)
@@ -40,7 +40,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
     );
   if (lock.user_id === userId.value)
     return (
-      <button type="button" class="quiet-button" onClick={() => end(false)}>
+      <button type="button" class="quiet-button" onClick={() => end({ force: false })}>
         Unlock
       </button>
     );
@@ -50,7 +50,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
       action="Unlock"
       of={path}
       question={`${personName(lock.user_id)} may still be editing ${path}. Unlock it anyway?`}
-      onYes={() => end(true)}
+      onYes={() => end({ force: true })}
     />
   );
 }

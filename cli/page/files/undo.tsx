@@ -38,16 +38,16 @@ interface UndoProps {
 export function UndoDialog({ groupId, row, label, onClose }: UndoProps): JSX.Element {
   const [preview, setPreview] = useState<string | null>(null);
   const [problem, setProblem] = useState<RequestError | null>(null);
-  const undo = async (dry_run: boolean): Promise<string> => {
+  const undo = async ({ dry_run }: { dry_run: boolean }): Promise<string> => {
     const { effect, path } = await rpc('undo_change', { group_id: groupId, key: row.key, at: row.at, dry_run });
     if (!dry_run) void warnOfSuspendedLinks(groupId, path);
     return MESSAGES[effect](path)[dry_run ? 'preview' : 'done'];
   };
 
-  useEffect(() => void undo(true).then(setPreview, setProblem), []);
+  useEffect(() => void undo({ dry_run: true }).then(setPreview, setProblem), []);
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
-      showNotice(await undo(false));
+      showNotice(await undo({ dry_run: false }));
       onClose();
     }),
   );

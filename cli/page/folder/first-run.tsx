@@ -185,7 +185,9 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
   const firstSync = useFirstSync();
 
   const sync = async () => {
-    if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
+    const trimmed = path.replace(/[\\/]+$/, '');
+    const containsHome = home.startsWith(trimmed);
+    if (containsHome) {
       const suggestion = 'Choose a folder inside it.';
       throw new RequestError({
         code: 'INVALID_ARGUMENT',

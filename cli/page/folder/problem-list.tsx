@@ -75,13 +75,11 @@ function RemedyButton({
   const reveal = () =>
     attempt(() => request('POST', '/reveal', { body: JSON.stringify({ group_id, path: files[0] }) }));
   const stop = async () => {
-    if (
-      !(await attempt(
-        () => rpc('unsync', { group_id }),
-        'The folder no longer syncs. Its files stay on this computer.',
-      ))
-    )
-      return;
+    const isStopped = await attempt(
+      () => rpc('unsync', { group_id }),
+      'The folder no longer syncs. Its files stay on this computer.',
+    );
+    if (!isStopped) return;
     await refreshGroups();
     navigate();
   };

@@ -75,6 +75,11 @@ export function Login() {
     invitation.value = null;
     setTyped(code === null ? '' : null);
   };
+  const toggleLabel = (): string => {
+    if (code === null) return 'I have an invitation or login code';
+    if (isByLoginCode) return 'Use another account';
+    return opened ? 'Log in without joining' : 'I have an account';
+  };
 
   return (
     <section class="welcome">
@@ -126,13 +131,7 @@ export function Login() {
       </form>
       {!isJoining && !field && <ForgottenPassword />}
       <button type="button" class="link" onClick={toggle}>
-        {code === null
-          ? 'I have an invitation or login code'
-          : isByLoginCode
-            ? 'Use another account'
-            : opened
-              ? 'Log in without joining'
-              : 'I have an account'}
+        {toggleLabel()}
       </button>
     </section>
   );

@@ -59,7 +59,10 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
 
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
-      if (dialogs.value.at(-1) !== id || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+      const isTopmost = dialogs.value.at(-1) === id;
+      const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
+      if (!isTopmost || hasModifier) return;
+
       if (event.key === 'Escape') {
         // The dialog stays open until the URL has changed, so that no click on the listing comes between.
         event.preventDefault();

@@ -55,11 +55,10 @@ export function GroupView({ groupId }: { groupId: Id }) {
     [data, hasNone, isServerDown.value],
   );
   const isStopped = problems[0]?.severity === 'stopped';
+  const isStale = problem !== null;
   const progress = `${data?.status} ${data?.devices.filter(({ up_to_date }) => up_to_date).length}`;
 
-  const statusLine = folder && (
-    <StatusLine folder={folder} problems={problems} isStale={problem !== null} onChanged={refresh} />
-  );
+  const statusLine = folder && <StatusLine folder={folder} problems={problems} isStale={isStale} onChanged={refresh} />;
   if (problems[0]?.remedy === 'stop' && folder) {
     return (
       <section class="group">
@@ -113,7 +112,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
           directory={directory}
           canEdit={folder !== null && !isArchived(groupId)}
           hasFolder={!hasNone && data !== null}
-          isStopped={isStopped || (folder !== null && problem !== null)}
+          isStopped={isStopped || (folder !== null && isStale)}
           onShare={canShare ? share : null}
         />
       )}

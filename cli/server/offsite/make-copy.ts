@@ -82,21 +82,8 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
     await inventory.load(signal);
 
     const groups: CopiedGroup[] = [];
-    for (const group of inventory.groups) {
-      const kept = store.folderOf(group);
-      const ofStore = kept && (await copyGroup(job, inventory, group, kept, stored));
-      // The member's folder goes last, so that `restic restore latest` finds the one that has the ignored files.
-      const own = folders.find(({ group_id }) => group_id === group.group_id);
-      const ofOwn = own && (await copyGroup(job, inventory, group, own, stored));
-      // Another computer may be the store.
-      const lack = (): CopiedGroup => uncopied(inventory, group, group.stored === 'on' ? 'not_here' : 'no_folder');
-      groups.push({
-        ...(betterOf(ofOwn, ofStore) ?? lack()),
-        ...(group.stored && { stored: group.stored }),
-        folder: ofOwn?.folder ?? null,
-        ...(ofStore?.folder && { store_folder: ofStore.folder }),
-      });
-    }
+    for (const group of inventory.groups)
+      groups.push(await copyFoldersOf(job, inventory, group, { store, folders, stored }));
 
     if (
       pass < PASSES_MAX &&
@@ -155,6 +142,29 @@ async function catchUp({ rpc, waitMsMax }: Job, folder: Folder): Promise<void> {
   folder.reached = answer && { revision: answer.revision, atMs: answer.has_open ? 0 : atMs };
 }
 
+/** Copies the store's and the member's folder of a group, and returns the better coverage of the two. */
+async function copyFoldersOf(
+  job: Job,
+  inventory: Inventory,
+  group: InventoryGroup,
+  { store, folders, stored }: { store: StoreFolders; folders: readonly Folder[]; stored: Snapshot[] },
+): Promise<CopiedGroup> {
+  const kept = store.folderOf(group);
+  const ofStore = kept && (await copyGroup(job, inventory, group, kept, stored));
+  // The member's folder goes last, so that `restic restore latest` finds the one that has the ignored files.
+  const own = folders.find(({ group_id }) => group_id === group.group_id);
+  const ofOwn = own && (await copyGroup(job, inventory, group, own, stored));
+
+  // Another computer may be the store.
+  const lack = (): CopiedGroup => uncopied(inventory, group, group.stored === 'on' ? 'not_here' : 'no_folder');
+  return {
+    ...(betterOf(ofOwn, ofStore) ?? lack()),
+    ...(group.stored && { stored: group.stored }),
+    folder: ofOwn?.folder ?? null,
+    ...(ofStore?.folder && { store_folder: ofStore.folder }),
+  };
+}
+
 /** Makes a snapshot of a group's folder, and measures its coverage. @param stored receives the new snapshot. */
 async function copyGroup(
   job: Job,
@@ -184,11 +194,12 @@ async function copyGroup(
   const ignored = folder.isStore ? undefined : await ignoredInGroup(job, inventory, group_id);
 
   const isAllLost = counts.lost > 0 && counts.files === 0;
+  const isComplete = isHere && counts.missing === 0 && !isAllLost;
   return {
     group_id,
     number,
     ...counts,
-    reason: isHere && counts.missing === 0 && !isAllLost ? null : hasChanged ? 'changing' : 'not_here',
+    reason: isComplete ? null : hasChanged ? 'changing' : 'not_here',
     folder: { snapshot, mode: folder.mode === 'two-way' ? 'two-way' : 'receive', local_rules, ignored, bytes },
   };
 }

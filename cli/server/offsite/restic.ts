@@ -97,15 +97,8 @@ export class Restic {
   }
 
   async #spawn(words: readonly string[], call: Call, signal = this.#options.signal): Promise<void> {
-    const { variables, cacheDir, limit } = this.#options;
-    const flags = [
-      cacheDir ? `--cache-dir=${cacheDir}` : '--no-cache',
-      ...(limit ? ['upload', 'download'].map((way) => `--limit-${way}=${Math.ceil(limit / 1024)}`) : []),
-      // 0.14 does not read these two variables.
-      ...(variables.RESTIC_CACERT ? [`--cacert=${variables.RESTIC_CACERT}`] : []),
-      ...(variables.RESTIC_TLS_CLIENT_CERT ? [`--tls-client-cert=${variables.RESTIC_TLS_CLIENT_CERT}`] : []),
-    ];
-    const child = spawn(this.#program, [...words, ...flags], {
+    const { variables } = this.#options;
+    const child = spawn(this.#program, [...words, ...globalFlagsOf(this.#options)], {
       cwd: call.cwd,
       env: { ...environmentOf(variables), PATH: this.#directories.join(delimiter) },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -162,12 +155,8 @@ export class Restic {
     if (child.exitCode !== 0 || child.killed) {
       if (child.signalCode && !child.killed) stderrLines.push(`killed by ${child.signalCode}`);
       const error = resticError(stderrLines, variables, isSilent);
-      const hasSkippedFiles =
-        child.exitCode === EXIT_PARTIAL ||
-        (stderrLines.some((line) => /^Fatal: There were \d+ errors/.test(line)) &&
-          !stderrLines.some((line) => line.startsWith('Load(')) &&
-          isMtError(error, 'PERMISSION', 'NEEDS_ATTENTION'));
-      if (!call.mayBePartial || !hasSkippedFiles || child.killed) throw error;
+      const isAccepted = call.mayBePartial && !child.killed && hasSkippedFiles(child.exitCode, stderrLines, error);
+      if (!isAccepted) throw error;
     }
     this.#hasResponded = true;
   }
@@ -192,6 +181,24 @@ export class Restic {
       if (silentMs >= STALL_MS_MAX && words[0] !== 'restore') return;
     }
   }
+}
+
+function globalFlagsOf({ variables, cacheDir, limit }: ResticOptions): string[] {
+  const flags = [cacheDir ? `--cache-dir=${cacheDir}` : '--no-cache'];
+  if (limit) flags.push(...['upload', 'download'].map((way) => `--limit-${way}=${Math.ceil(limit / 1024)}`));
+  // restic 0.14 does not read these two variables.
+  if (variables.RESTIC_CACERT) flags.push(`--cacert=${variables.RESTIC_CACERT}`);
+  if (variables.RESTIC_TLS_CLIENT_CERT) flags.push(`--tls-client-cert=${variables.RESTIC_TLS_CLIENT_CERT}`);
+  return flags;
+}
+
+/** Reports whether a failed run has only skipped single files, and could read the repository. */
+function hasSkippedFiles(exitCode: number | null, stderrLines: readonly string[], error: unknown): boolean {
+  if (exitCode === EXIT_PARTIAL) return true;
+
+  const hasCountedErrors = stderrLines.some((line) => /^Fatal: There were \d+ errors/.test(line));
+  const hasLoadError = stderrLines.some((line) => line.startsWith('Load('));
+  return hasCountedErrors && !hasLoadError && isMtError(error, 'PERMISSION', 'NEEDS_ATTENTION');
 }
 
 function environmentOf(variables: ResticVariables): NodeJS.ProcessEnv {

@@ -57,19 +57,13 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
     ...(adopted ?? same?.variables ?? fresh),
     ...(envFile !== null && readEnvFile(envFile)),
   });
-  const unused = unusedKeysOf(variables);
-  if (unused) {
-    throw new MtError(
-      'INVALID_ARGUMENT',
-      `${address} is a directory on this computer, but ${unused.name} is for remote storage`,
-      `Give the storage's whole address, such as ${unused.example}. For a directory, leave out the keys.`,
-    );
-  }
+  refuseUnusedKeys(address, variables);
 
   const restic = new Restic({ variables, signal });
   const created = (await restic.probe().catch(nullOn('PATH_NOT_FOUND'))) === null;
   // A new repository on the empty mount point would put every later copy on the server's own disk.
-  if (created && same?.started_at && isAbsolute(address)) {
+  const isDiskMissing = created && same?.started_at && isAbsolute(address);
+  if (isDiskMissing) {
     throw new MtError(
       'PATH_NOT_FOUND',
       `The repository at ${address} is gone`,
@@ -97,6 +91,18 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   writeDocument('offsite', settings);
   removeDocument('offsite-restored');
   return { settings, created };
+}
+
+/** Throws if keys for remote storage come with a local directory, whose address then probably lacks its scheme. */
+function refuseUnusedKeys(address: string, variables: OffsiteSettings['variables']): void {
+  const unused = unusedKeysOf(variables);
+  if (unused) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${address} is a directory on this computer, but ${unused.name} is for remote storage`,
+      `Give the storage's whole address, such as ${unused.example}. For a directory, leave out the keys.`,
+    );
+  }
 }
 
 function writeRecoveryFile(path: string, variables: ResticVariables): void {
