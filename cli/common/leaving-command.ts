@@ -19,7 +19,6 @@ interface Departure {
   readonly user_id: string | null;
 }
 
-/** The base class of the commands that withdraw computers from a group. It prompts before a last copy is lost. */
 export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<N> {
   static override flags = {
     yes: Flags.boolean({ description: 'Do not ask about files that no other computer has' }),

@@ -14,7 +14,6 @@ interface LockRequest {
   readonly timeout_ms: number | undefined;
 }
 
-/** The base class of `mt lock` and `mt unlock`. */
 export abstract class LockCommand<N extends CommandName> extends BaseCommand<N> {
   /** Builds the request from the arguments. `args.path` is in the group, or on this disk. */
   protected async lockRequest(args: { group_id: string; path: string }): Promise<LockRequest> {

@@ -7,7 +7,6 @@ import { isFullOutput } from '../render/screen.ts';
 
 const SHOWN_MAX = 20;
 
-/** Formats a warning that lists the versions that only a retired or leaving computer has. */
 export function onlyCopiesLines(copies: readonly OnlyCopy[], computer?: ComputerRow): string[] {
   if (copies.length === 0) return [];
   return [onlyCopiesSentence(copies.length, computer), ...onlyCopyListLines(copies, 'which mt sync <group_id> names')];

@@ -19,7 +19,6 @@ export interface Credentials {
   readonly otp?: string;
 }
 
-/** The base class of the commands that may prompt for a second-factor code. */
 export abstract class OtpCommand<N extends CommandName> extends BaseCommand<N> {
   override execute(): Promise<void> {
     this.argv = joinOtpWords(this.argv);

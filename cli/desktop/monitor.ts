@@ -36,7 +36,6 @@ interface MonitorOptions {
   readonly onQuit: () => void;
 }
 
-/** Polls the daemon, drives the status icon and notifications, and restarts the daemon after a crash. */
 export class Monitor {
   readonly #options: MonitorOptions;
   readonly #closed = new AbortController();

@@ -29,7 +29,6 @@ export const storedStallsSchema = v.array(
   }),
 );
 
-/** Works out which desktop notifications are due, such as for stalls, conflict copies and join requests. */
 export class Notices {
   readonly #rpc: DaemonRpc;
   readonly #storedStalls: Announced<Stall>;

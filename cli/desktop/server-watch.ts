@@ -9,7 +9,6 @@ const POLL_MS = 60_000;
 /** The tracker may wait 5 s for the health. */
 const RESPONSE_MS_MAX = 8_000;
 
-/** Polls the server's health for an operator, and turns its warnings into desktop notifications. */
 export class ServerWatch {
   readonly #rpc: DaemonRpc;
   readonly #known: Announced<KnownWarning>;

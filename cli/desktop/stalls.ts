@@ -28,7 +28,6 @@ export interface Stall {
   readonly announcedMs: number | null;
 }
 
-/** Tracks why syncing has stopped, and decides when to notify the user: after a delay, and then daily. */
 export class Stalls {
   #known: readonly Stall[];
   #observedMs = Number.NEGATIVE_INFINITY;

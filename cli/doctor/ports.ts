@@ -17,7 +17,6 @@ export interface Listeners {
   readonly server: (Pick<ServerStatus, 'url' | 'gateway_port'> & Partial<Pick<ServerStatus, 'store'>>) | null;
 }
 
-/** Returns a finding that lists which ports must be open, and for whom. It probes none of them. */
 export function listPorts({ daemon, trackers, gatewayUrl, hasTunnel, server }: Listeners): Finding {
   const isOwn = server !== null && server.url === gatewayUrl;
   const whom = trackers.length > 1 ? 'every member and the other trackers' : 'every member';

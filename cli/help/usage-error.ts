@@ -18,7 +18,6 @@ interface ParseErrorFields {
   flags?: readonly string[];
 }
 
-/** Converts an oclif parse error to a USAGE error with a suggestion. */
 export async function usageError(error: CLIError, { name, command, argv }: ResolvedLine): Promise<MtError> {
   const { args, flags } = error as CLIError & ParseErrorFields;
   const help = `See how to use it with: mt help ${name}`;

@@ -17,7 +17,6 @@ const HOST = '127.0.0.1';
  */
 const KEEP_ALIVE_MS = 120_000;
 
-/** Serves file trees over WebDAV on loopback, each under a secret URL, for `mt mount`. */
 export class LoopbackServer {
   readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (...call) => void this.#handleRequest(...call));
   /** The served trees, by the hash of their secret, so that a lookup's timing reveals nothing about the secret. */

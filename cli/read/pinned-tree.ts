@@ -26,7 +26,6 @@ interface Listing {
   readonly reuseUntilMs: number;
 }
 
-/** A file tree that keeps each open file at its listed version, so that rclone never mixes two versions. */
 export class PinnedTree implements FileTree {
   readonly #tree: FileTree;
   readonly #openPaths: () => Promise<ReadonlySet<string>>;

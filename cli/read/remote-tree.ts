@@ -13,7 +13,6 @@ import { ControlClient } from '../client/control-client.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { connectForBytes } from './bytes-connection.ts';
 
-/** A group's file tree, read through the daemon's control socket. */
 export class RemoteTree implements FileTree {
   readonly #daemon: DaemonClient;
   readonly #at: { readonly group_id: string; readonly revision: number | null };

@@ -25,7 +25,6 @@ export interface FeedState {
 
 type Read = (range: Pick<ActivityQuery, 'before' | 'after'>) => Promise<ActivityPage>;
 
-/** Loads a group's history backwards on demand, and polls for newer events. */
 export class ActivityFeed {
   readonly #read: Read;
   #loaded: ActivityPage | null = null;

@@ -16,7 +16,6 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   moved_in: "moved here from another group's folder, perhaps by mistake",
 };
 
-/** Formats the result of `mt sync --guard`, `--confirm` or `--undo`. */
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
   const { group_id, released, held, archived = [] } = answer;
   const where = escapeForTerminal(answer.path);

@@ -6,7 +6,6 @@ const ENTER = '\x1b[?25l'; // Hides the cursor.
 const LEAVE = '\x1b[?25h';
 const CLEAR_BELOW = '\x1b[J';
 
-/** A block of terminal lines that is redrawn in place. */
 export class LiveLines {
   readonly #screen: NodeJS.WriteStream;
   #shownLines: readonly string[] = [];

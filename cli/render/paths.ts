@@ -1,5 +1,4 @@
-// Paths in a group, for display. A flat file name has U+2215 for each slash. The page cannot bundle
-// codec/group-path.ts, which needs Node.
+// Paths in a group, for display. A flat file name has U+2215 for each slash.
 const DIVISION_SLASH = '\u2215';
 
 /** Returns the last segment of a path or of a flat file name. */

@@ -3,7 +3,6 @@
 import type { GroupStoreStatus, StoreProblem } from '../../codec/tracker/store-api.ts';
 import { describeStoreProblem } from './store-problems.ts';
 
-/** Describes whether the server stores a group and, if not, why. */
 export function storedSentence(groupId: string, stored: GroupStoreStatus, problem?: StoreProblem): string {
   if (problem) return `Storing is turned on for ${groupId}. ${describeStoreProblem(problem).text}`;
   if (stored === 'on') return `The server stores ${groupId}.`;

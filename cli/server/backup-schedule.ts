@@ -29,7 +29,6 @@ const RETRY = { minMs: 10_000, maxMs: 900_000 };
  */
 const CHECK_MS = 3_000;
 
-/** Runs `mt server backup` daily, and soon after each change of access. */
 export class BackupSchedule {
   /** Why the last attempt failed. */
   problem: string | null = null;

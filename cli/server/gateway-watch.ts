@@ -10,7 +10,6 @@ import { RESTART_COMMANDS, type ServerWarning } from './status.ts';
 
 type Known = Pick<LastStart, 'url' | 'is_own_address' | 'had_https_port'>;
 
-/** Detects when the running gateway's address or port no longer fits this computer. */
 export class GatewayWatch {
   #known: Known | null;
   #report: ProgramReport = {};

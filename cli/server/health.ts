@@ -9,7 +9,6 @@ const STATUS_MS_MAX = 60_000;
 /** How long the check of the installers is cached, because it hashes all of them. */
 const PACKAGES_CHECK_MS = 3_600_000;
 
-/** Reads the server's health for its tracker, by running `mt server status` in a subprocess. */
 export class HealthReader {
   readonly #socket: string;
   #packages: { readonly atMs: number; readonly warnings: readonly ServerWarning[] } | null = null;

@@ -12,7 +12,6 @@ import { errorSentenceOf } from './status.ts';
 /** How often the schedule checks the clock and the settings of `mt offsite start`. */
 const CHECK_MS = 3_000;
 
-/** Runs `mt offsite run` whenever an off-site copy is due. */
 export class OffsiteSchedule {
   readonly #socket: string;
   readonly #stopping = new AbortController();

@@ -90,7 +90,6 @@ interface StoreSpec extends Pick<ProgramSpec, 'env' | 'isForeground'> {
   readonly beside: () => string | undefined;
 }
 
-/** Supervises the store, the server's second daemon, which keeps a copy of every team group. */
 export class Store {
   readonly #spec: StoreSpec;
   readonly #program: Program<'store'>;

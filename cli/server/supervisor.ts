@@ -47,7 +47,6 @@ const NETWORK_CHECK_MS = 500;
 const GATEWAY_CHECK_MS = 3_000;
 const LOG_CHECK_MS = 3_600_000;
 
-/** Starts the tracker, gateway, daemon and store, keeps them running, and stops them in order. */
 export class Supervisor {
   readonly #options: ServerOptions;
   readonly #programs: Record<ProgramName, Program>;

@@ -6,7 +6,6 @@ import { isFromOwnUser } from '../../../codec/system/network/connections.ts';
 
 const TTL_MS = 60_000;
 
-/** Issues and redeems the single-use tokens that open the page without putting its key on a command line. */
 export class LaunchTokens {
   /** Each token's expiry, by performance.now(). */
   readonly #expiries = new Map<string, number>();

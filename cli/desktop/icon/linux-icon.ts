@@ -17,7 +17,6 @@ const CALL_MS_MAX = 25_000;
 
 const property = (type: string, get: () => unknown): PropertyDefinition => ({ type, access: 'read', get });
 
-/** The status icon and desktop notifications on Linux, over the D-Bus session bus. */
 export class LinuxIcon {
   readonly #owner: IconOwner;
   readonly #bus: ReturnType<typeof sessionBus>;

@@ -21,7 +21,6 @@ interface Grant {
   readonly file: Servable;
 }
 
-/** Issues and serves unguessable URLs, each of which opens one version of one file. */
 export class Previews {
   readonly #grants = new LRUCache<string, Grant>({ max: GRANTS_MAX });
 

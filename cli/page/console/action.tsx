@@ -71,7 +71,6 @@ interface ActionProps<P> {
   readonly children: (plan: P) => ComponentChildren;
 }
 
-/** A dialog that previews an operator's action, prompts for a second factor if required, and runs the action. */
 export function ActionDialog<P = undefined>(props: ActionProps<P>) {
   const { title, action, isDanger = false, fields, run, children } = props;
   const { previewed, problem, refresh } = usePreview(props);

@@ -4,7 +4,6 @@ import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { plural } from '../../render/numbers.ts';
 import { InvitationList } from '../people/invitation-list.tsx';
 
-/** Shows which invitations a suspension or removal revokes, and which stay open. */
 export function InvitationPreview({ name, plan }: { name: string; plan: InvitationEffects }) {
   const [revokedHere, setRevokedHere] = useState<readonly string[]>([]);
   const { revoked_invitations: used = [], unlisted_invitations: unlisted = 0 } = plan;

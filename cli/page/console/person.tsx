@@ -21,7 +21,6 @@ import { changeCount, Details } from './pages.tsx';
 import { detailsOf } from './people.tsx';
 import { LoginCodeDialog, ResetAppDialog, ResetPasswordDialog } from './resets.tsx';
 
-/** The operator's view of one account, with its groups, computers, links and actions. */
 export function PersonView({ id }: { id: Id }) {
   const [person, setPerson] = useState<Person | null | undefined>(undefined);
   const [problem, setProblem] = useState<RequestError | null>(null);

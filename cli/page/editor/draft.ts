@@ -42,7 +42,6 @@ export class EncodingError extends RequestError {
   }
 }
 
-/** The text that a user is editing in the browser, with the file version that it is based on. */
 export class Draft {
   readonly groupId: Id;
   readonly file: ViewedFile;

@@ -25,7 +25,6 @@ interface EditorProps {
   readonly onClose: () => void;
 }
 
-/** The modal text editor for a draft, with a preview and a prompt before unsaved text is discarded. */
 export function Editor({ draft, onLogIn, onClose }: EditorProps) {
   const { dialog, id } = useModal();
   const field = useRef<HTMLTextAreaElement>(null);

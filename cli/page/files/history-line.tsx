@@ -32,7 +32,6 @@ export function activityKeyOf({ key }: Activity): string {
   return `${key.log_index}.${key.position}`;
 }
 
-/** One line of a group's history: a single change, or a burst that expands to its changes. */
 export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element {
   const [shownCount, setShownCount] = useState(0);
   const { rows, rewindTo, isCut, at } = line;

@@ -19,7 +19,6 @@ interface VersionsProps {
   readonly onDownload: (version: number) => void;
 }
 
-/** Lists a file's versions, newest first, with buttons to download or restore an earlier one. */
 export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProps) {
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
   const { data, problem, refresh } = useQuery('list_versions', ref, REFRESH_MS);

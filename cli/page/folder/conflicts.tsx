@@ -30,7 +30,6 @@ interface Props {
   readonly onChanged: () => Promise<void>;
 }
 
-/** Summarises a folder's conflict copies in one line, which opens their list. */
 export function Conflicts({ groupId, conflicts: listed, onChanged }: Props) {
   const [showsList, setShowsList] = useState(false);
   const [compared, setCompared] = useState<Conflict | null>(null);

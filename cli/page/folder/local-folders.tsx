@@ -19,7 +19,6 @@ import { folderSummaryOf } from './problems.ts';
 const REFRESH_MS = 3_000;
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
-/** Lists this computer's two-way, receive-only and send-only folders with their status. */
 export function LocalFolders() {
   const { data, refresh } = useQuery('list_folders', {}, REFRESH_MS);
   const folders = data?.folders ?? [];

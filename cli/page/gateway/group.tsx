@@ -18,7 +18,6 @@ import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 
-/** The view of one group at a gateway, where there is no local folder. */
 export function GatewayGroup({ groupId }: { groupId: Id }) {
   const picker = useRef<HTMLInputElement>(null);
   const [, , tab = 'files', ...names] = currentRoute.value;

@@ -7,7 +7,6 @@ import { currentRoute, groups, hrefTo, userId } from '../state/page-state.ts';
 import { Banner } from '../widgets/banners.tsx';
 import { Icon } from '../widgets/icons.tsx';
 
-/** Shows who has added the user to which groups, until it is dismissed. */
 export function AdditionsBanner() {
   const storageKey = `mini-torrent additions ${userId.value}`;
   // A browser may refuse storage.

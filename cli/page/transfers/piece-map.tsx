@@ -9,7 +9,6 @@ const GAP_PX = 2;
 /** Colours of the members, from the style sheet: --peer-1 … --peer-6, then again. */
 const COLOUR_COUNT = 6;
 
-/** Draws a download's pieces, coloured by the member that each came from. */
 export function PieceMap({ group_id, file_name }: { group_id: Id; file_name: string }) {
   const { data } = useQuery('show_pieces', { group_id, file_name }, MAP_MS);
   const canvas = useRef<HTMLCanvasElement>(null);

@@ -36,7 +36,6 @@ export function loadTus(): Promise<Library> {
   return library;
 }
 
-/** A resumable upload of one file to a gateway, over the tus protocol. */
 export class TusTask implements Task {
   readonly #endpoint: string;
   readonly #file: File;

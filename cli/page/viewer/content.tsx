@@ -45,7 +45,6 @@ const VIEWS: Readonly<Record<PreviewKind, (props: Props) => ComponentChildren>> 
   none: () => <ViewerMessage problem={noPreview()} />,
 };
 
-/** Renders a file's content with the view for its kind. */
 export function Content({ file }: Props) {
   const View = VIEWS[previewKindOf(file.path)];
   return <View file={file} />;

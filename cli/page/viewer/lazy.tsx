@@ -3,7 +3,6 @@ import type { ComponentChildren, FunctionComponent } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { NOT_LOADED, withStyles } from './load.ts';
 
-/** Returns a component whose code is fetched when it is first rendered. */
 export function lazy<P extends object>(load: () => Promise<FunctionComponent<P>>): (props: P) => ComponentChildren {
   let Loaded: FunctionComponent<P> | undefined;
   return (props) => {

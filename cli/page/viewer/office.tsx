@@ -12,7 +12,6 @@ const OFFICE_BYTES_MAX = 64 * 2 ** 20;
 /** The time limit for rendering. A small file can still cause endless work, such as one picture a million times. */
 const RENDER_MS_MAX = 30_000;
 
-/** Previews a docx or xlsx file in a sandboxed frame. */
 export function Office({ file }: { file: ViewedFile }) {
   const office = useLoaded(file.key, (signal) => load(file, signal));
   if (office === null || office instanceof Error) return <ViewerMessage problem={office} />;

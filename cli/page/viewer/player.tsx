@@ -10,7 +10,6 @@ interface Video extends HTMLVideoElement {
   readonly audioTracks?: { readonly length: number };
 }
 
-/** Plays a video or audio file, and explains a missing codec. */
 export function Player({ file }: { file: ViewedFile }) {
   const url = useLoaded(file.key, file.locate);
   const [problem, setProblem] = useState<Error | null>(null);

@@ -32,7 +32,6 @@ interface ViewerProps {
   readonly children: ComponentChildren;
 }
 
-/** The modal file preview, with versions, details, and buttons for the previous and next file. */
 export function Viewer({ path, file, files, onLast, details, versions, children }: ViewerProps) {
   const { dialog, id } = useModal();
   const panels: Record<string, ComponentChildren> = { Versions: versions, Details: details };

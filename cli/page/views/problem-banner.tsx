@@ -8,7 +8,6 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProxyDialog } from './proxy.tsx';
 
-/** Shows a problem that stops every folder: a stopped daemon, unreachable trackers, or a logout. */
 export function ProblemBanner() {
   const why = connectionProblem.value;
   if (why?.code === 'DAEMON_UNREACHABLE') {

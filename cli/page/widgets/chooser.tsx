@@ -16,7 +16,6 @@ interface ChooserProps {
   readonly children: (folder: Folder) => ComponentChildren;
 }
 
-/** Browses this computer's directories, for choosing a file or directory. */
 export function PathChooser({ start, onFile, children }: ChooserProps) {
   const [folder, setFolder] = useState<Folder | null>(null);
   const [typed, setTyped] = useState(start);

@@ -5,7 +5,6 @@ import { maskBidi } from '../../../codec/text/bidi.ts';
 
 const SHOWN_PROPS = ['children', 'title', 'aria-label', 'aria-valuetext', 'alt', 'placeholder'];
 
-/** Installs a Preact hook that masks bidirectional control characters in displayed text. */
 export function maskBidiInViews(): void {
   const next = options.vnode;
   options.vnode = (vnode) => {

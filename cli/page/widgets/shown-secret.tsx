@@ -5,7 +5,6 @@ import { QrCode } from './qr-code.tsx';
 
 const ROWS = { code: 4, address: 4, link: 3, password: 2 } as const;
 
-/** Shows an invitation, a link or an app password as text to copy and as a QR code. */
 export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; label: string; text: string }) {
   const field = useRef<HTMLTextAreaElement>(null);
   // Copies the text. Behind a proxy without TLS there is no clipboard API, so the text is also selected for the user to

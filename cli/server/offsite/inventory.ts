@@ -20,7 +20,6 @@ const SCHEMA = `PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN;
   CREATE TABLE entries (group_id TEXT, path TEXT, hash TEXT, line TEXT);
   CREATE INDEX by_path ON entries (group_id, path)`;
 
-/** The entries of a server's backup, indexed in a scratch SQLite database to bound memory. */
 export class Inventory implements Disposable {
   readonly groups: InventoryGroup[] = [];
   /** The scratch database, to which callers may add tables. */

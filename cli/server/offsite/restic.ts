@@ -60,7 +60,6 @@ export function findToolDirs(): string[] {
   return pathDirectories().filter((directory) => programs.some((path) => path && dirname(path) === resolve(directory)));
 }
 
-/** Runs the restic program against one repository, passing secrets only through its environment. */
 export class Restic {
   readonly #directories: readonly string[];
   readonly #program: string;

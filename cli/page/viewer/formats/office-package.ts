@@ -25,7 +25,6 @@ interface Visitor {
   close?(name: string): void;
 }
 
-/** Finds the parts of an unpacked docx or xlsx file by their relationships, and reads their XML. */
 export class OfficePackage {
   readonly #parts: Parts;
   /** The parts' paths by their lower case, since part names ignore case. */

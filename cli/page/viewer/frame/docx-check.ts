@@ -16,7 +16,6 @@ export interface Comparison {
   readonly hiddenCount: number;
 }
 
-/** Tags each text of a docx file before rendering, to find afterwards which texts were lost. */
 export class TextCheck {
   readonly #texts: { readonly text: string; readonly root: Element; readonly paragraph: Element | null }[] = [];
 

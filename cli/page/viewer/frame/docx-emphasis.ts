@@ -14,7 +14,6 @@ import {
 /** The luma, out of 255, up to which a fill is too dark for black text. */
 const DARK_LUMA_MAX = 80;
 
-/** Copies into each docx run the inherited formatting that docx-preview would lose. */
 export function resolveEmphasis(root: Element, styles: Styles): void {
   for (const paragraph of queryAll(root, 'p')) {
     const chain = styleChainOf(styles, valueAt(paragraph, 'pPr', 'pStyle'));

@@ -47,7 +47,6 @@ interface List {
   readonly restarts: Set<number>;
 }
 
-/** Writes each list item's number or bullet into its docx paragraph. */
 export function labelLists(root: Element, numbering: MaybeElement, styles: Styles, omissions: Omissions): void {
   const lists = listsOf(numbering, styles);
   for (const paragraph of queryAll(root, 'p')) {

@@ -68,7 +68,6 @@ function raise(noteRef: Element, label: string): void {
   noteRef.remove();
 }
 
-/** Rewrites the docx containers that docx-preview mishandles, and counts the objects that it cannot render. */
 export function simplifyStructure(root: Element, omissions: Omissions): void {
   for (const properties of queryAll(root, 'sdtPr, sdtEndPr')) properties.remove();
   for (const wrapper of queryAll(root, WRAPPERS)) unwrap(wrapper);

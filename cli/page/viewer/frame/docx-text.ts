@@ -29,7 +29,6 @@ interface Field {
   hasResult: boolean;
 }
 
-/** Replaces a docx part's special characters, symbol fonts and field values with plain text. */
 export function spellOutText(root: Element, styles: Styles, omissions: Omissions): void {
   for (const run of queryAll(root, 'r')) {
     const font = [run, ...styleChainOf(styles, valueAt(run, 'rPr', 'rStyle'))].map(fontOf).find(Boolean);
