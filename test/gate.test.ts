@@ -159,7 +159,7 @@ test('two files of real programs run once more, each alone, and the run ends wit
 
 test('a file that fails twice fails the run, and gets no third run', async () => {
   const { code, output, runs } = await gateOn({ 'e2e/a': `throw new Error('log ' + run);` });
-  assert.equal([code, runs], [1, 2]);
+  assert.equal({ code, runs }, { code: 1, runs: 2 });
   assert.match(output, /────[^─]*log 1[^─]*────[^─]*log 2/);
   assert.not.match(output, 'FLAKY');
 });
@@ -220,7 +220,7 @@ test('a share runs the required files first, and the others in the order of its 
 test('a share without time finishes the required files, names the others, and does not count them', async () => {
   const outlastsShare = 'while (performance.now() < 1100);';
   const { code, output, lastLine, runs } = await gateOn({ 'e2e/a': '', [REQUIRED]: outlastsShare }, shareOf('x', 1));
-  assert.equal([code, lastLine, runs], [0, '1 passed, 0 failed', 1], output);
+  assert.equal({ code, lastLine, runs }, { code: 0, lastLine: '1 passed, 0 failed', runs: 1 }, output);
   assert.match(output, /LEFT OUT 1 of 2 files.*\n {2}e2e\/a\.test\.ts/);
 });
 
@@ -266,7 +266,7 @@ test('CI resumes its stages only on the same tree, reruns failed ones, and does 
 
 test('--repeat runs a file that often, and hides no failure', async () => {
   const { code, lastLine, runs } = await gateOn({ 'e2e/a': FAILS_ONCE }, ['--long', '--repeat', '3']);
-  assert.equal([code, lastLine, runs], [1, '2 passed, 1 failed', 3]);
+  assert.equal({ code, lastLine, runs }, { code: 1, lastLine: '2 passed, 1 failed', runs: 3 });
   assert.is((await gate('good', ['--repeat', 'often'])).code, 2);
 });
 

@@ -192,7 +192,10 @@ test('of several heirs, the one with the longest log is asked to take over', () 
 test('what is addressed to another node is not taken', () => {
   const c = new TestCluster(3);
   const output = c.step(2, input({ ...requestVote, to: '3', from: '1', ...NOTHING }));
-  assert.equal([output.write, output.sendAfterDurable], [null, []]);
+  assert.equal(
+    { write: output.write, sendAfterDurable: output.sendAfterDurable },
+    { write: null, sendAfterDurable: [] },
+  );
   c.step(2, input({ type: 'heartbeat', from: '1', to: '3', term: 7, round: 0 }));
   assert.is(c.node(2).raft.status().term, 0);
 });

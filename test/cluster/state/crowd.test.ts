@@ -73,7 +73,10 @@ test('an edit in a large group takes one entry for all reports, which stores one
   };
   for (const report of reports.slice(0, -1)) assert.equal(propose([report]), []);
   const [applied, ...others] = propose(reports.slice(-1));
-  assert.equal([others.length, inserted, folders[0]!.copies('a')], [0, 1, ['v1:60']]);
+  assert.equal(
+    { others: others.length, inserted, copies: folders[0]!.copies('a') },
+    { others: 0, inserted: 1, copies: ['v1:60'] },
+  );
   assert.ok(repliesOf(applied!).every((reply) => reply.ok && reply.result.outcome === 'applied'));
   assert.is(new Set(applied!.byEvent!.values()).size, 60, 'the audit names each sender');
   checkTree(world.state);
@@ -115,7 +118,7 @@ test('waiting reports enter the log before a member leaves, and before any other
     const propose = leaderOf(world);
     assert.equal(propose(folders.slice(2, 4).map((folder) => reportOf(world, folder, { hold: ['a'] }))), []);
     const entries = propose([make(world, folders[1]!)]);
-    assert.equal([entries.length, repliesOf(entries[0]!).length], [2, 2], what);
+    assert.equal({ entries: entries.length, replies: repliesOf(entries[0]!).length }, { entries: 2, replies: 2 }, what);
     assert.equal(folders[0]!.picture(), ['a v1'], what);
   }
 });

@@ -310,8 +310,8 @@ test('a link ends for good when it is revoked, expires, or its maker loses the r
     end(world);
     world.restart();
     assert.equal(
-      [codeOf(() => linkOf(world, 's')), standing(), world.state.gateway.links.size],
-      ['NO_SUCH_LINK', 'logged_out', 0],
+      { code: codeOf(() => linkOf(world, 's')), standing: standing(), links: world.state.gateway.links.size },
+      { code: 'NO_SUCH_LINK', standing: 'logged_out', links: 0 },
       name,
     );
   }
@@ -599,7 +599,10 @@ test("a leaver's uploads pass to the owner's spool, which learns only of what it
       evict: ['up', 'mine', 'secret'].map((text) => ({ hash: hashOf(text), others: 1, by: [0] })),
       proof: { asked_at: world.index, confirmers: [fingerprintOf('ann')] },
     });
-    assert.equal([reply, spool().shareCount, mayReach()], [{ ok: true, result: { kept: [2] } }, 0, false]);
+    assert.equal(
+      { reply, shares: spool().shareCount, mayReach: mayReach() },
+      { reply: { ok: true, result: { kept: [2] } }, shares: 0, mayReach: false },
+    );
   }
 });
 

@@ -178,7 +178,10 @@ test('it is no old copy either once the trackers have forgotten the version', ()
   cat.commit([cat.put('f', 'first')]);
   bob.commit([bob.put('f', 'second')]);
   for (const user_id of ['bob', 'cat']) ok(world.run('ann', 'remove_member', { ...G, user_id }));
-  assert.equal([ann.picture(), ann.had('f', 'second'), ann.had('f', 'first')], [[], false, false]);
+  assert.equal(
+    { files: ann.picture(), hadSecond: ann.had('f', 'second'), hadFirst: ann.had('f', 'first') },
+    { files: [], hadSecond: false, hadFirst: false },
+  );
 });
 
 test.run();

@@ -66,7 +66,7 @@ test('a later field waits for its rules, unless it is undefined', () => {
   const group = (team: boolean | undefined): Command => withPayload(EXAMPLES.create_group, { team });
   assert.is(encodeForLog(group(false), 2).rules, 3);
   const { rules, command } = encodeForLog(group(undefined), 2);
-  assert.equal([rules, 'team' in command.payload], [1, false]);
+  assert.equal({ rules, hasTeam: 'team' in command.payload }, { rules: 1, hasTeam: false });
 });
 
 test('the gate refuses what would stop a tracker', () => {

@@ -97,7 +97,7 @@ test('while registration is open, only an operator adds somebody who has not ask
   refused(world.runCluster('grant_membership', { ...granted, role: 'admin' }), 'ALREADY_MEMBER');
   restart(world);
   const { added, arrives_unasked } = ownGroup(world, 'eve', 'h');
-  assert.equal([added?.user_id, arrives_unasked], [null, true]);
+  assert.equal({ userId: added?.user_id, arrives_unasked }, { userId: null, arrives_unasked: true });
 });
 
 test('a group arrives unasked only from somebody who may edit a group that the person has accepted', () => {

@@ -241,7 +241,10 @@ test('a lost content stays lost after many edits of its fallback', () => {
   for (const text of ['old', 'new']) alice.commit([alice.put('f', text)]);
   alice.commit([], { release: ['new'] });
   for (let edit = 0; edit < 40; edit++) alice.commit([alice.put('f', `edit ${edit}`)]);
-  assert.equal([alice.had('f', 'new'), alice.had('f', 'edit 38'), alice.at('f').lost.length], [false, true, 1]);
+  assert.equal(
+    { hadNew: alice.had('f', 'new'), hadEdit38: alice.had('f', 'edit 38'), lost: alice.at('f').lost.length },
+    { hadNew: false, hadEdit38: true, lost: 1 },
+  );
 });
 
 test('earlier rules get no field of a step that rules 5 brought', () => {

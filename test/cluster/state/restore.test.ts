@@ -76,7 +76,7 @@ test('a rewind of a renamed directory acts on it under its new name', async () =
   alice.commit([alice.remove('p/a.txt'), alice.put('p/b.txt', 'new'), alice.put('p/later')]);
   alice.commit([alice.move('p', 'q')]);
   const { restored, removed } = await rewindIn(world, 'alice', { path: 'q', to: { revision } });
-  assert.equal([restored, removed, paths()], [2, 1, ['q/', 'q/a.txt', 'q/b.txt']]);
+  assert.equal({ restored, removed, paths: paths() }, { restored: 2, removed: 1, paths: ['q/', 'q/a.txt', 'q/b.txt'] });
   assert.equal(alice.at('q/b.txt')!.hash, hashOf('old'));
 });
 

@@ -70,7 +70,10 @@ test('a file that changed after the preview is left alone', async () => {
   const preview = await run('alice', { to: { revision }, dry_run: true });
   alice.commit([alice.put('b', 'third')]);
   const { restored, skipped } = await run('alice', { to: { revision }, until: preview.undo });
-  assert.equal([preview.restored, restored, skipped, alice.at('b')!.hash], [2, 1, ['b'], hashOf('third')]);
+  assert.equal(
+    { previewed: preview.restored, restored, skipped, hashOfB: alice.at('b')!.hash },
+    { previewed: 2, restored: 1, skipped: ['b'], hashOfB: hashOf('third') },
+  );
 });
 
 test('a revert is refused if its path has another revision than it expects, also as the target of a move', () => {

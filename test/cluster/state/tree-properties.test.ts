@@ -217,8 +217,13 @@ test('commits agree with the naive tree, and the feed keeps a replica equal', ()
       const { state } = run.world;
       checkTree(state);
       assert.equal(
-        [state.totals.entries, state.folders.size, contentsOf(state).length, shareCountOf(state)],
-        [0, 0, 0, 0],
+        {
+          entries: state.totals.entries,
+          folders: state.folders.size,
+          contents: contentsOf(state).length,
+          shares: shareCountOf(state),
+        },
+        { entries: 0, folders: 0, contents: 0, shares: 0 },
       );
       assert.is(hashHex(restoreFrom(snapshotOf(state))), hashHex(state));
     }),

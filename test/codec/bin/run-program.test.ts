@@ -75,7 +75,10 @@ testOrSkip(
     try {
       const { stdout, status } = spawnSync(old!, [bin, 'exit', 'a b', '--flag'], { encoding: 'utf8' });
       const { version, args, env } = JSON.parse(stdout);
-      assert.equal([version, args, env, status], [process.version, ['exit', 'a b', '--flag'], undefined, 7]);
+      assert.equal(
+        { version, args, env, status },
+        { version: process.version, args: ['exit', 'a b', '--flag'], env: undefined, status: 7 },
+      );
       assert.is(spawnSync(old!, [bin, 'cat'], { encoding: 'utf8', input: 'typed' }).stderr, 'typed');
     } finally {
       rmSync(dir, { recursive: true });
@@ -99,7 +102,8 @@ testOrSkip(test, 'signals pass on, and kill -9 of the outer process ends the inn
       outer.kill(signal);
       const code = await closed;
       await until('the inner process is gone', () => !isAlive(pid));
-      if (signal === 'SIGTERM') assert.equal([code, stdout.includes('asked to end')], [3, true]);
+      if (signal === 'SIGTERM')
+        assert.equal({ code, wasAskedToEnd: stdout.includes('asked to end') }, { code: 3, wasAskedToEnd: true });
     }
   } finally {
     rmSync(dir, { recursive: true });

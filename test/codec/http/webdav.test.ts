@@ -115,7 +115,15 @@ test('ranges and conditions follow RFC 9110', async () => {
   }
   const empty = await send('GET', '/empty', { range: 'bytes=0-' });
   const head = await send('HEAD', '/breaks');
-  assert.equal([empty.status, empty.text, head.status, head.headers['content-length']], [200, '', 200, '2']);
+  assert.equal(
+    {
+      emptyStatus: empty.status,
+      emptyText: empty.text,
+      headStatus: head.status,
+      headLength: head.headers['content-length'],
+    },
+    { emptyStatus: 200, emptyText: '', headStatus: 200, headLength: '2' },
+  );
   assert.ok(Date.parse(head.headers['last-modified']) <= Date.now());
   assert.is((await send('HEAD', '/offline')).status, 503);
 });
@@ -144,7 +152,10 @@ test('PROPFIND answers the properties that were asked for, in UTF-8 or UTF-16', 
     assert.equal(textsOf(text, 'status'), ['HTTP/1.1 200 OK', 'HTTP/1.1 404 Not Found']);
   }
   const { text } = await send('PROPFIND', '/digits', {}, propfind('<x:propname/>'));
-  assert.equal([text.includes('getetag'), textsOf(text, 'getetag')], [true, []]);
+  assert.equal(
+    { namesEtag: text.includes('getetag'), etags: textsOf(text, 'getetag') },
+    { namesEtag: true, etags: [] },
+  );
 });
 
 test('bad requests get a status of their own, and nothing writes', async () => {

@@ -33,7 +33,7 @@ test('a pipe that nobody empties loses lines, waits for it once, and says how ma
   const [rest, missing, ...after] = bytes.toString('utf8', 0, readSync(fd, bytes)).split('\n');
   assert.is(rest, '', 'the torn line ends');
   const { msg, tracker, level } = JSON.parse(missing!);
-  assert.equal([tracker, level], [7, 40]);
+  assert.equal({ tracker, level }, { tracker: 7, level: 40 });
   assert.is(msg, `${40 - (before.length - 1)} lines are missing here: the log could not be written (EAGAIN)`);
   assert.equal(after, ['after', 'again', '']);
   closeSync(fd);

@@ -96,7 +96,10 @@ test('mt-peerd takes all of its options from a file, and flags stand over it', (
   const args = parseArguments(['--config', config, '--upload-limit', '1M'], env);
   assert.equal(args.listen, { host: '127.0.0.1', port: 1 });
   assert.is(args.trackerInfoFile, join(folder, 't.txt'));
-  assert.equal([args.uploadLimit, args.metricsPort, args.config], [1024 * 1024, 0, null]);
+  assert.equal(
+    { uploadLimit: args.uploadLimit, metricsPort: args.metricsPort, config: args.config },
+    { uploadLimit: 1024 * 1024, metricsPort: 0, config: null },
+  );
   const shown = parseArguments(['--config', config, '--print-config'], env).config!;
   assert.match(shown, `upload-limit = 2097152  # ${config}`);
   assert.match(shown, '# announce is not set');

@@ -119,7 +119,7 @@ test('the endgame offers what somebody is getting elsewhere, if I have it and he
   for (let seed = 0; seed < 20; seed++) {
     const { core, candidates } = setUp(picture, seed);
     const offer = pickEndgameOffer(core, candidates, () => true)!;
-    assert.equal([offer.piece, offer.receiver.neighbour.id], [1, 1]);
+    assert.equal({ piece: offer.piece, receiver: offer.receiver.neighbour.id }, { piece: 1, receiver: 1 });
     assert.is(
       pickEndgameOffer(core, candidates, () => false),
       null,

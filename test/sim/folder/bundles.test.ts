@@ -522,7 +522,10 @@ for (const isOffline of [false, true]) {
       bob.computer.start();
       await sim.rest();
       await bob.configure({ localRules: [] });
-      assert.equal([listing(bob), bob.archivedNodes(), sim.trackers.tree()], ['s/c/#', [], []]);
+      assert.equal(
+        { listing: listing(bob), archived: bob.archivedNodes(), tree: sim.trackers.tree() },
+        { listing: 's/c/#', archived: [], tree: [] },
+      );
     },
   );
 }
@@ -639,7 +642,10 @@ play('after a restore, its unchanged files are deleted', async (script) => {
   DOUBTS['finds the trackers restored'](script);
   bob.computer.start();
   await sim.rest();
-  assert.equal([group(), listing(bob), bob.archived()], ['s/b', 's/b', []]);
+  assert.equal(
+    { group: group(), listing: listing(bob), archived: bob.archived() },
+    { group: 's/b', listing: 's/b', archived: [] },
+  );
 });
 
 play('of a purged bundle that was renamed and edited meanwhile, only the edit is published', async (script) => {
@@ -685,7 +691,10 @@ for (const [commands, overwritten, deleted] of [
       const changed = bob.content();
       await sim.rest();
       const { hold } = bob.computer.engine!.view.guard;
-      assert.equal([group(), hold?.overwritten, hold?.deleted, hold?.added], ['s', overwritten, deleted, 0]);
+      assert.equal(
+        { group: group(), overwritten: hold?.overwritten, deleted: hold?.deleted, added: hold?.added },
+        { group: 's', overwritten, deleted, added: 0 },
+      );
       bob.computer.command((engine) => engine.guard(answer));
       await sim.rest();
       assert.equal([ann.content(), bob.content()], Array(2).fill(answer === 'undo' ? before : changed));
@@ -771,7 +780,10 @@ play('a purge of one file reaches an archived bundle that the trackers do not kn
   assert.ok(removePath(sim, 's/a') && sim.purges.purge('s/a'));
   await sim.rest();
   const has = (path: string) => bob.computer.fs.entries().some(([, { text }]) => text === before[path]);
-  assert.equal([has('s/a'), has('s/b'), bob.status().status], [false, true, 'up_to_date']);
+  assert.equal(
+    { hasA: has('s/a'), hasB: has('s/b'), status: bob.status().status },
+    { hasA: false, hasB: true, status: 'up_to_date' },
+  );
 });
 
 for (const trackers of ['these', 'older'])

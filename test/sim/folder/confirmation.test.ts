@@ -411,7 +411,7 @@ for (const ending of ['rule', 'gitignore'])
       bob.write({ 'r/.gitignore': rules });
       await sim.rest();
     }
-    assert.equal([named(bob), await confirm(script)], [[], []]);
+    assert.equal({ named: named(bob), confirmed: await confirm(script) }, { named: [], confirmed: [] });
     sim.trackers.setRules([], [ending === 'rule' ? 'p/d/.env' : GITIGNORE_DIRECTIVE]);
     await sim.rest();
     assert.equal([published(script), named(bob)], [['r/.gitignore', 'r/main'], ending === 'rule' ? ['r/d/.env'] : []]);

@@ -170,7 +170,10 @@ play(
     } finally {
       SimDisk.prototype.stat = stat;
     }
-    assert.equal([missed, listing(bob), bob.archived().length], [[], '', NESTED.length]);
+    assert.equal(
+      { missed, listing: listing(bob), archived: bob.archived().length },
+      { missed: [], listing: '', archived: NESTED.length },
+    );
   },
 );
 

@@ -40,7 +40,7 @@ play('a disk that is unmounted just after it got its marker is missed', { a: 'a'
   sim.onStep.add(unmount);
   computer.configure({}, true);
   await sim.rest();
-  assert.equal([computer.isMissing, computer.fs.entries()], [true, []]);
+  assert.equal({ isMissing: computer.isMissing, entries: computer.fs.entries() }, { isMissing: true, entries: [] });
 });
 
 const ALTERED = [
@@ -290,7 +290,10 @@ for (const who of ['ann', 'bob'] as const) {
       script[who].computer.fs.rename('d', 'e');
       await sim.rest();
       await sim.settle();
-      assert.equal([fs.find('e/f') === node, node.isReadOnly], [true, false]);
+      assert.equal(
+        { isSameFile: fs.find('e/f') === node, isReadOnly: node.isReadOnly },
+        { isSameFile: true, isReadOnly: false },
+      );
     },
   );
 }
@@ -304,7 +307,10 @@ play('a locked file that its user has made writable stays so', { f: 'f', g: 'g' 
   fs.modify(fs.find('g')!, { isReadOnly: false });
   ann.write({ f: 'new' });
   await sim.rest();
-  assert.equal([bob.content().f, fs.find('f')!.isReadOnly, fs.find('g')!.isReadOnly], ['new', true, false]);
+  assert.equal(
+    { content: bob.content().f, isFReadOnly: fs.find('f')!.isReadOnly, isGReadOnly: fs.find('g')!.isReadOnly },
+    { content: 'new', isFReadOnly: true, isGReadOnly: false },
+  );
 });
 
 play('a deletion is published although a restless file has taken a deselected name', { 'd/f': 'f' }, async (script) => {

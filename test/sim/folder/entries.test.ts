@@ -60,7 +60,10 @@ for (const [commands, atAnn, atBob] of [
       await stopShare(script, ann, 'd/m');
       bob.computer.start();
       await during(script, [ann, away], ann, commands);
-      assert.equal([listing(ann), listing(bob), ann.archived()], [atAnn, atBob, []]);
+      assert.equal(
+        { atAnn: listing(ann), atBob: listing(bob), archived: ann.archived() },
+        { atAnn, atBob, archived: [] },
+      );
       assert.is(ann.status().status, 'up_to_date');
     });
   }
@@ -148,7 +151,10 @@ for (const taker of ['m', 'm/inner']) {
     await stopShare(script, ann, 'm');
     await during(script, [bob, 'stopped'], bob, `put ${taker}`);
     assert.is(ann.content()['m (ann 2023-11-14)'], 'ann m');
-    assert.equal([ann.content()[taker], listing(bob), ann.archived()], [`bob ${taker}`, taker, []]);
+    assert.equal(
+      { atAnn: ann.content()[taker], atBob: listing(bob), archived: ann.archived() },
+      { atAnn: `bob ${taker}`, atBob: taker, archived: [] },
+    );
   });
 }
 
@@ -265,7 +271,10 @@ play(
     await during(script, [bob, 'online'], ann, 'mv f g; put f');
     ann.write({ f: 'private' });
     await sim.rest();
-    assert.equal([isCounted(), holdings.read(hashOf('private'))], [true, null]);
+    assert.equal(
+      { isCounted: isCounted(), content: holdings.read(hashOf('private')) },
+      { isCounted: true, content: null },
+    );
     assert.equal(ann.computer.engine!.confirm([{ hash: hashOf('ann f'), path: null }]), [false]);
     await during(script, [bob, 'online'], ann, 'put g');
     assert.not.ok(isCounted());

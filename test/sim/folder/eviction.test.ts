@@ -82,7 +82,10 @@ play(
   async (script) => {
     const { sim, ann, bob } = script;
     await withEvictedFile(script);
-    assert.equal([ann.content(), ann.archived(), isHolder(sim, ann)], [{}, ['text'], true]);
+    assert.equal(
+      { content: ann.content(), archived: ann.archived(), isHolder: isHolder(sim, ann) },
+      { content: {}, archived: ['text'], isHolder: true },
+    );
     await bob.configure({ isPaused: false });
     assert.equal(ann.archived(), []);
   },

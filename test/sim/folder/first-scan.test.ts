@@ -47,7 +47,10 @@ play('a new folder publishes before its scan ends', {}, async ({ ann, newcomer, 
     isEarly ||= isListed('a/first');
     assert.is.not(newcomer.status().status, 'up_to_date');
   });
-  assert.equal([isEarly, newcomer.status().status, ann.content()], [true, 'up_to_date', newcomer.content()]);
+  assert.equal(
+    { isEarly, status: newcomer.status().status, content: ann.content() },
+    { isEarly: true, status: 'up_to_date', content: newcomer.content() },
+  );
 });
 
 play('old copies do not return, wherever the scan finds them', { 'a/old': 'a', 'z/old': 'z' }, async (script) => {
@@ -56,7 +59,10 @@ play('old copies do not return, wherever the scan finds them', { 'a/old': 'a', '
   await sim.rest();
   newcomer.write({ 'a/old': 'a', 'z/old': 'z' });
   await scan(() => {});
-  assert.equal([isListed('a/old'), isListed('z/old'), newcomer.archived()], [false, false, ['a', 'z']]);
+  assert.equal(
+    { listsAOld: isListed('a/old'), listsZOld: isListed('z/old'), archived: newcomer.archived() },
+    { listsAOld: false, listsZOld: false, archived: ['a', 'z'] },
+  );
 });
 
 play('files that the group has are recognised', { 'z/same': 'same', 'z/other': 'ann' }, async (script) => {
@@ -98,14 +104,17 @@ play('after a purge, nothing is published before the scan ends', { secret: 'secr
   await scan(() => {
     isEarly ||= isListed('a/first') && newcomer.computer.engine!.view.rows.get('z/last').local === null;
   });
-  assert.equal([isEarly, isListed('a/first'), isListed('z/copy')], [false, true, false]);
+  assert.equal(
+    { isEarly, listsFirst: isListed('a/first'), listsCopy: isListed('z/copy') },
+    { isEarly: false, listsFirst: true, listsCopy: false },
+  );
 });
 
 play('a first scan that was interrupted runs to its end before anything more is published', {}, async (script) => {
   const { newcomer, scan, isListed } = script;
   const { computer } = newcomer;
   await scan(() => computer.engine!.view.rows.get('a/first').base && computer.kill());
-  assert.equal([computer.running, isListed('z/last')], [null, false]);
+  assert.equal({ running: computer.running, listsLast: isListed('z/last') }, { running: null, listsLast: false });
   newcomer.write({ 'a/new': 'new' });
   await scan(() => assert.not.ok(isListed('a/new') && computer.engine!.view.rows.get('z/last').local === null));
   assert.equal([isListed('a/new'), isListed('z/last')], [true, true]);
@@ -142,7 +151,10 @@ play('a rejoin during the scan makes the rest wait for its end', {}, async ({ si
     sim.trackers.admit('cat');
     sim.reconnect();
   });
-  assert.equal([hasRejoined, isListed('a/first'), isListed('m40')], [true, true, true]);
+  assert.equal(
+    { hasRejoined, listsFirst: isListed('a/first'), listsM40: isListed('m40') },
+    { hasRejoined: true, listsFirst: true, listsM40: true },
+  );
 });
 
 play('a purge during the scan makes the rest wait for its end', { secret: 'secret' }, async (script) => {
@@ -154,7 +166,7 @@ play('a purge during the scan makes the rest wait for its end', { secret: 'secre
     assert.not.ok(isListed('m40'));
     if (newcomer.computer.engine!.view.rows.get('a/first').base) isPurged ||= Boolean(sim.purges.purge('secret'));
   });
-  assert.equal([isPurged, isListed('m40')], [true, true]);
+  assert.equal({ isPurged, listsM40: isListed('m40') }, { isPurged: true, listsM40: true });
 });
 
 play('with an inherited rule that names a path, the scan ends first', {}, async ({ newcomer, scan, isListed }) => {

@@ -100,7 +100,10 @@ play('until the scan ends, the folder is not up to date and confirms no copy', {
     assert.equal([bob.status().status, confirms()], ['syncing', false]);
     seen = stateForOthers();
   });
-  assert.equal([seen, stateForOthers(), confirms()], ['syncing', 'up_to_date', true]);
+  assert.equal(
+    { seen, stateForOthers: stateForOthers(), confirms: confirms() },
+    { seen: 'syncing', stateForOthers: 'up_to_date', confirms: true },
+  );
 });
 
 play('a rename to a place that is scanned later is a move', files('a/many', 15), async (script) => {
@@ -139,7 +142,7 @@ play('the guard judges all changes from before the start', { ...files('a', 6), .
   for (const path of ['a/3', 'a/4', 'a/5']) bob.computer.fs.remove(path);
   await scan(script);
   const { deleted, overwritten } = bob.status().held!;
-  assert.equal([stepsOf(script), deleted, overwritten], [[], 3, 9]);
+  assert.equal({ steps: stepsOf(script), deleted, overwritten }, { steps: [], deleted: 3, overwritten: 9 });
 });
 
 play("a member's edit meets changes that are not scanned yet", files('z', 3), async (script) => {
@@ -172,7 +175,10 @@ play("a member's rename of a directory takes an unscanned file along", {}, async
   await sim.rest();
   bob.write({ 'z/new': 'new' });
   await scan(script);
-  assert.equal([textAt(bob, 'z'), textAt(bob, 'y/new'), bob.archived()], [undefined, 'new', []]);
+  assert.equal(
+    { oldFile: textAt(bob, 'z'), newFile: textAt(bob, 'y/new'), archived: bob.archived() },
+    { oldFile: undefined, newFile: 'new', archived: [] },
+  );
 });
 
 play("a member's rename of a file leaves it in place while its destination waits", {}, async (script) => {

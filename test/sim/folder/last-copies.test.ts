@@ -52,7 +52,10 @@ play('so does an archive', { f: 'pinned', twin: 'pinned' }, async ({ sim, ann, b
   ann.computer.fs.remove('twin');
   await sim.rest();
   await skip(ann, 'f');
-  assert.equal([ann.content(), ann.archived(), bob.archived()], [{}, [], ['pinned']]);
+  assert.equal(
+    { content: ann.content(), archivedByAnn: ann.archived(), archivedByBob: bob.archived() },
+    { content: {}, archivedByAnn: [], archivedByBob: ['pinned'] },
+  );
 });
 
 play('the file leaves once the snapshot is removed', { f: 'pinned' }, async ({ sim, ann }) => {
@@ -176,7 +179,7 @@ play('an edit also succeeds a lost file that is just being published again', { f
   sim.onStep.add(freezeOnceAnswered);
   await sim.rest();
   sim.onStep.delete(freezeOnceAnswered);
-  assert.equal([bob.computer.isFrozen, sim.trackers.tree()], [true, []]);
+  assert.equal({ isFrozen: bob.computer.isFrozen, tree: sim.trackers.tree() }, { isFrozen: true, tree: [] });
   ann.computer.start();
   await sim.rest();
   await sim.settle();

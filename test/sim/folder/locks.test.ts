@@ -25,7 +25,10 @@ test(
     ann.write({ report: 'second' });
     await sim.rest();
     await Promise.all([engine.rescan(), sim.rest()]);
-    assert.equal([bob.content().report, listed.includes(''), listed.includes('cache')], ['second', true, false]);
+    assert.equal(
+      { report: bob.content().report, listedRoot: listed.includes(''), listedCache: listed.includes('cache') },
+      { report: 'second', listedRoot: true, listedCache: false },
+    );
   }),
 );
 

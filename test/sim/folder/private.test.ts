@@ -444,7 +444,10 @@ for (const what of ['edits', 'deletes', 'edits and moves']) {
     await restart(script);
     const source = bob.computer.fs.find('p/src') ? 'p/src' : 'q/src';
     await setUnreadable(script, source, false);
-    assert.equal([isLeaked(script), troubles(bob).some((path) => path!.endsWith('my.key'))], [false, true]);
+    assert.equal(
+      { isLeaked: isLeaked(script), isKeyReported: troubles(bob).some((path) => path!.endsWith('my.key')) },
+      { isLeaked: false, isKeyReported: true },
+    );
     await confirm(script);
     assert.equal([isLeaked(script), bob.status().status], [true, 'up_to_date']);
   });

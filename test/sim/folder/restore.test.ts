@@ -67,7 +67,10 @@ for (const { name, before, add, remove, command } of NARROWINGS) {
       await start(script, bob);
       await restore(script);
       const { status, notes } = bob.status();
-      assert.equal([published(script), status, notes.length], [['.gitignore'], 'up_to_date', 1]);
+      assert.equal(
+        { published: published(script), status, notes: notes.length },
+        { published: ['.gitignore'], status: 'up_to_date', notes: 1 },
+      );
       assert.ok(notes[0]!.endsWith(command), notes[0]);
       sim.privacy.removeKeptRules();
       await sim.rest();

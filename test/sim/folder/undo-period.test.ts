@@ -73,7 +73,10 @@ play('a version and a deleted file can be restored until the last day', async (s
 play('afterwards they go, and a longer period does not claim to reach them', async (script, store) => {
   await ageGroup(script.sim, 62);
   await ageGroup(script.sim, 1);
-  assert.equal([store.archived(), retiredOf(script.sim.trackers.world.state).length], [[], 0]);
+  assert.equal(
+    { archived: store.archived(), retired: retiredOf(script.sim.trackers.world.state).length },
+    { archived: [], retired: 0 },
+  );
   await store.keepFor(365);
   assert.is(daysAgo(script, store.computer.engine!.view.undo.sinceMs), 30);
   assert.is(trashOf(script).stored_since, undefined);

@@ -123,7 +123,10 @@ test('a file that cannot be staged does not fail the others of its batch', () =>
     bob.computer.fails = (call, place) => call === 'write' && place === 'staged' && (++count === 1 || count > 3);
     ann.write({ a: 'a', b: 'b', c: 'c' });
     await sim.rest();
-    assert.equal([Object.keys(bob.content()).length, bob.status().troubles.length], [2, 1]);
+    assert.equal(
+      { files: Object.keys(bob.content()).length, troubles: bob.status().troubles.length },
+      { files: 2, troubles: 1 },
+    );
   })());
 
 test.run();

@@ -40,7 +40,7 @@ async function poll({ sim, bob }: Script): Promise<void> {
   const { view } = engine;
   assert.is(bob.status().status, 'up_to_date');
   assert.ok(view.rows.sharedCount() > view.rows.sharedPaths('outdated').length);
-  assert.equal([view.waiting(), view.conflictFiles()], [[], []]);
+  assert.equal({ waiting: view.waiting(), conflictFiles: view.conflictFiles() }, { waiting: [], conflictFiles: [] });
 }
 
 async function listDirectory({ bob }: Script): Promise<void> {

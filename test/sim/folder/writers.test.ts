@@ -36,7 +36,7 @@ async function append({ sim, ann }: Script, path: string, { count, pauseMs }: Re
 
 function expectPending({ ann }: Script, path: string): void {
   const { status, pending, troubles, notes } = ann.status();
-  assert.equal([status, pending, troubles], ['syncing', 1, []]);
+  assert.equal({ status, pending, troubles }, { status: 'syncing', pending: 1, troubles: [] });
   assert.match(notes.join(), `${path} is pending`);
 }
 
@@ -52,7 +52,10 @@ play('an emptied file waits for its writer for any time, also across a restart',
   expectPending(script, 'results');
   ann.write({ results: 'new' });
   await close(script);
-  assert.equal([bob.content().results, bob.archived(), ann.status().notes], ['new', [CONTENT.results], []]);
+  assert.equal(
+    { results: bob.content().results, archived: bob.archived(), notes: ann.status().notes },
+    { results: 'new', archived: [CONTENT.results], notes: [] },
+  );
 });
 
 play('a file that is emptied and closed is published', async (script) => {
@@ -73,7 +76,10 @@ for (const pauseMs of [500, 8_000]) {
     expectPending(script, 'film');
     await append(script, 'film', { count: 1, pauseMs: 1_000 });
     await close(script);
-    assert.equal([bob.content(), bob.archived(), statuses.has('attention')], [ann.content(), [], false]);
+    assert.equal(
+      { content: bob.content(), archived: bob.archived(), neededAttention: statuses.has('attention') },
+      { content: ann.content(), archived: [], neededAttention: false },
+    );
   });
 }
 

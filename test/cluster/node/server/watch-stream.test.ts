@@ -32,7 +32,7 @@ test('given up while it waits for the barrier, it is never opened, and its place
     () => null,
     (caught: MtError) => caught.code,
   );
-  assert.equal([error, isOpened, taken], ['CANCELLED', false, 0]);
+  assert.equal({ error, isOpened, taken }, { error: 'CANCELLED', isOpened: false, taken: 0 });
 });
 
 test.run();

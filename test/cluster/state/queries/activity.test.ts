@@ -104,7 +104,7 @@ test('a stranger, an applicant and a former member see nothing', async () => {
   const row = act('put secret');
   const search = (user: string) =>
     searchGroups(async (params) => browse(world.state, world.actor(user), params), ['g', 'none'], 'secret');
-  assert.equal([recent('bob').length, (await search('bob')).total], [1, 1]);
+  assert.equal({ recent: recent('bob').length, found: (await search('bob')).total }, { recent: 1, found: 1 });
   ok(world.run('eve', 'join_group', G));
   ok(world.run('ann', 'remove_member', { ...G, user_id: 'bob' }));
   for (const user of ['eve', 'bob']) {

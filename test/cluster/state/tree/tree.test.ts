@@ -124,7 +124,10 @@ test('the upgrade builds the tree, keeps a file that is also a parent, and chang
   assert.equal(seen(), before);
   const alice = new TestFolder(world, 'alice');
   assert.equal(alice.picture(), ['.env v2', 'a v1', 'a/b/', 'a/b/c v1', 'x∕∕y v1']);
-  assert.equal([alice.at('a')!.began, alice.at('a')!.mtime_ms, alice.had('.env', '.env')], [index, null, true]);
+  assert.equal(
+    { began: alice.at('a')!.began, mtime: alice.at('a')!.mtime_ms, hadEnv: alice.had('.env', '.env') },
+    { began: index, mtime: null, hadEnv: true },
+  );
   ok(world.run('alice', 'remove_file', fileAt('a')));
   assert.is(alice.at('a')!.kind, 'directory');
 });
@@ -386,7 +389,7 @@ test('a file without holders outlasts a cancelled download, and ends with its gr
   ok(world.run('carol', 'stop_share', fileAt('f')));
   assert.equal(alice.copies('f'), ['v1:0']);
   ok(world.runCluster('remove_group', G));
-  assert.equal([world.state.totals.files, world.state.totals.entries], [0, 0]);
+  assert.equal({ files: world.state.totals.files, entries: world.state.totals.entries }, { files: 0, entries: 0 });
 });
 
 test('a deleted file stays restorable under a reused name, but never comes back by itself', () => {
@@ -418,7 +421,10 @@ test('a deleted file stays restorable under a reused name, but never comes back 
   ok(world.run('alice', 'record_share', copyOf('f', 'newer')));
   const { index } = ok(world.run('alice', 'restore_file', { ...fileAt('f'), version: 1 }));
   const { hash, executable, mtime_ms, began } = alice.at('f')!;
-  assert.equal([hash, executable, mtime_ms, began], [hashOf('old'), true, MTIME_MS, index]);
+  assert.equal(
+    { hash, executable, mtime_ms, began },
+    { hash: hashOf('old'), executable: true, mtime_ms: MTIME_MS, began: index },
+  );
 });
 
 test('a path remembers its contents after every holder has gone, and when its name is reused', () => {

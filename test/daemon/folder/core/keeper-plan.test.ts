@@ -65,7 +65,10 @@ test('two keepers begin with different files', () => {
 test('room: what fits, and no more; what is too large leaves it to the next', () => {
   const contents = [file('a'), file('b'), file('c'), file('large', { sizeBytes: 9 * MB })];
   const found = plan(contents, { roomBytes: 2 * MB });
-  assert.equal([found.fetch.length, found.short, found.evict], [2, 2, []]);
+  assert.equal(
+    { fetches: found.fetch.length, short: found.short, evict: found.evict },
+    { fetches: 2, short: 2, evict: [] },
+  );
 });
 
 test('when room is short, removed files and earlier versions go first, the oldest first', () => {

@@ -135,7 +135,7 @@ testOrSkip(
     const handle = fs.openSync(at('d/f'), 'a');
     const whileOpen = disk.hasWriter('d/f');
     fs.closeSync(handle);
-    assert.equal([whileOpen, disk.hasWriter('d/f')], [true, false]);
+    assert.equal({ whileOpen, afterClose: disk.hasWriter('d/f') }, { whileOpen: true, afterClose: false });
   }),
 );
 
@@ -188,8 +188,8 @@ test(
       await disk.flush(['d/f'], ['d'], { onWhole() {}, onFailed() {} });
       const { code, message, suggestion } = fileError(await disk.flush(['d/f'], []).catch((error) => error), 'd/f');
       assert.equal(
-        [code, message, suggestion],
-        ['DISK_FAILED', 'The system reports an error for "d/f" (EDEADLK)', undefined],
+        { code, message, suggestion },
+        { code: 'DISK_FAILED', message: 'The system reports an error for "d/f" (EDEADLK)', suggestion: undefined },
       );
     });
   }),
@@ -232,7 +232,10 @@ test(
     ]) {
       assert.ok(disk.stat(`${from}/f`));
       disk.rename(from, to);
-      assert.equal([disk.stat(`${from}/f`), disk.stat(`${to}/f`)?.size], [null, 4]);
+      assert.equal(
+        { source: disk.stat(`${from}/f`), targetSize: disk.stat(`${to}/f`)?.size },
+        { source: null, targetSize: 4 },
+      );
     }
   }),
 );

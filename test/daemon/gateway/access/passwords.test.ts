@@ -31,7 +31,10 @@ test('a verdict is remembered for its address: a right one while others guess, a
       );
   await Promise.all(['right', 'old', 'right', 'old'].map((password) => send(password)));
   nowMs += REFUSAL_TTL_MS;
-  assert.equal([await send('old'), await send('right'), askedCount], ['BAD_CREDENTIALS', 'in', 2]);
+  assert.equal(
+    { oldPassword: await send('old'), rightPassword: await send('right'), askedCount },
+    { oldPassword: 'BAD_CREDENTIALS', rightPassword: 'in', askedCount: 2 },
+  );
   nowMs += 1;
   assert.equal([await send('old'), askedCount], ['BAD_CREDENTIALS', 3]);
   for (let guess = 0; guess < 5_000; guess++) await send(`guess ${guess}`);

@@ -153,7 +153,10 @@ test('a revoked certificate is replaced, also if the CA refuses to be told which
   await running(() => until('it says why', () => status().problem?.includes('may have revoked it')));
   ca.orders = [];
   ca.refusal = (replaces) => (replaces ? 'alreadyReplaced' : null);
-  assert.equal([await running(askedAbout(SECOND)), ca.orders, status().problem], [[2], [FIRST, null], null]);
+  assert.equal(
+    { running: await running(askedAbout(SECOND)), orders: ca.orders, problem: status().problem },
+    { running: [2], orders: [FIRST, null], problem: null },
+  );
 });
 
 test('a window that has passed for every certificate causes one early order', async () => {

@@ -44,7 +44,7 @@ test('replaced symlinks are followed, and only a whole, valid pair replaces the 
   renew({ cert: 'missing' });
   renew({ cert: 'expired', key: 'expired' });
   renew({ cert: 'renewed' });
-  assert.equal([served, errors.length], [[], 3]);
+  assert.equal({ served, errors: errors.length }, { served: [], errors: 3 });
   renew({ key: 'renewed' });
   assert.equal(served, [pems.renewed]);
 });

@@ -110,7 +110,10 @@ test(
     assert.equal(events, [...flushed, 'published']);
     for (const what of flushed) {
       [events, failing] = [[], what];
-      assert.equal([await accept('lost', publish), events.includes('published'), stored()], ['EIO', false, ['kept']]);
+      assert.equal(
+        { code: await accept('lost', publish), isPublished: events.includes('published'), stored: stored() },
+        { code: 'EIO', isPublished: false, stored: ['kept'] },
+      );
     }
   }),
 );
@@ -139,7 +142,7 @@ test(
       assert.equal(stored(), ['plan'], why);
     }
     await drainOnce(spool, confirmed, accepted);
-    assert.equal([stored(), spool.usedBytes], [[], 0]);
+    assert.equal({ stored: stored(), usedBytes: spool.usedBytes }, { stored: [], usedBytes: 0 });
   }),
 );
 
@@ -214,7 +217,10 @@ test(
     const client = { registerClient: async () => 'c' };
     const publish = mock.fn(async () => {});
     const code = await spool.publishStaged(id, { client, publish, signal }).catch((error) => error.code);
-    assert.equal([code, publish.mock.callCount(), stored()], ['EIO', 0, ['plan']]);
+    assert.equal(
+      { code, publishCalls: publish.mock.callCount(), stored: stored() },
+      { code: 'EIO', publishCalls: 0, stored: ['plan'] },
+    );
   }),
 );
 
@@ -242,7 +248,10 @@ test(
     await publishWith(null);
     assert.equal(requests, ['c1/1', 'c1/2', 'c1/2', 'c2/1', 'c1/2']);
     await drainOnce(spool, confirmed, async () => ({ kept: [] }));
-    assert.equal([stored(), spool.usedBytes, spool.staging.get(id)!.state], [[], 0, 'published']);
+    assert.equal(
+      { stored: stored(), usedBytes: spool.usedBytes, state: spool.staging.get(id)!.state },
+      { stored: [], usedBytes: 0, state: 'published' },
+    );
   }),
 );
 

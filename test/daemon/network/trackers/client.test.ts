@@ -261,7 +261,7 @@ test('the event stream of a file continues under another session, and ends with 
   const port = makeTrackerPort(daemon, pino({ level: 'silent' }));
   port.watchFile({ groupId: 'g', fileName: 'f' }, (event) => events.push(event), new AbortController().signal);
   await until('the end', () => events.length > 0);
-  assert.equal([asked, events[0]!.removed], [2, true]);
+  assert.equal({ asked, removed: events[0]!.removed }, { asked: 2, removed: true });
 });
 
 test('what the trackers decide is passed on at once', async () => {

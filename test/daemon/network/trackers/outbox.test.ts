@@ -116,7 +116,7 @@ test('a disk that cannot sync is no answer: nobody is told, and the command goes
   const { shares, outbox } = daemon(directory, [one.address]);
   shares.reportCancelled(FILE, new Uint8Array(32));
   await until('it was tried again', () => failures >= 2);
-  assert.equal([told, outbox.size], [0, 1]);
+  assert.equal({ notifications: told, queued: outbox.size }, { notifications: 0, queued: 1 });
   isBroken = false;
   await until('delivered', () => outbox.size === 0);
   assert.is(told, 1);
@@ -169,13 +169,13 @@ test('what no tracker heard before a restart is not told to another group of the
   };
   const same = await restart();
   await until('delivered', () => same.outbox.size === 0);
-  assert.equal([told, same.shares.records().length], [2, 1]);
+  assert.equal({ notifications: told, shares: same.shares.records().length }, { notifications: 2, shares: 1 });
   await same.shares.stop(FILE).catch(() => {});
   await same.close();
   [created_at, told] = [2, 0];
   const another = await restart();
   await until('given up', () => another.outbox.size === 0);
-  assert.equal([told, another.shares.records().length], [1, 0]);
+  assert.equal({ notifications: told, shares: another.shares.records().length }, { notifications: 1, shares: 0 });
 });
 
 test('nor is it announced there after the next login', async () => {
@@ -201,7 +201,7 @@ test('nor is it announced there after the next login', async () => {
   client.setSession(next.token);
   shares.session = next;
   await announceShares({ client, shares, log }, next, AbortSignal.timeout(60_000));
-  assert.equal([told, shares.records().length], [2, 0]);
+  assert.equal({ notifications: told, shares: shares.records().length }, { notifications: 2, shares: 0 });
 });
 
 test('trackers without room hear of an ended share when they have some; a new share is refused and taken back', async () => {
@@ -216,7 +216,7 @@ test('trackers without room hear of an ended share when they have some; a new sh
   const one = await tracker({ stop_share: answer, share_file: answer as never });
   const { shares, outbox } = daemon(directory, [one.address]);
   await failsWith('DISK_FULL', shares.publish(share(directory)));
-  assert.equal([shares.find(FILE), outbox.size], [null, 0]);
+  assert.equal({ share: shares.find(FILE), queued: outbox.size }, { share: null, queued: 0 });
   asked = 0;
   shares.reportCancelled(FILE, new Uint8Array(32));
   await until('it was tried again', () => asked >= 2);

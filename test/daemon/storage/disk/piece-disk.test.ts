@@ -70,7 +70,7 @@ for (const [who, fileBytes, isUpdate = false, hashing = 'multi-buffer'] of [
       assert.equal(readFileSync(join(dir, 'data')), whole);
       assert.equal([...readFileSync(join(dir, 'map'))], [1, 1, 1]);
       const tooFar = await asked((done) => disk.check(target, place(3), sha256(pieces[2]!), done));
-      assert.equal([tooFar.ok, tooFar.error], [false, undefined], 'the file is shorter');
+      assert.equal({ ok: tooFar.ok, error: tooFar.error }, { ok: false, error: undefined }, 'the file is shorter');
       const closed = await asked((done) =>
         disk.verify({ fd: 1_000_000, map, fileBytes }, place(0), sha256(pieces[0]!), slots[0]!, done),
       );

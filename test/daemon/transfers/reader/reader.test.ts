@@ -323,7 +323,7 @@ for (const pieceSize of [MIB, 4 * MIB]) {
     inScene(async (scene) => {
       scene.publish(12 * MIB, pieceSize);
       const path = scene.copyTo(scene.bob);
-      assert.equal([await scene.cost(), scene.cached()], [0, []]);
+      assert.equal({ cost: await scene.cost(), cached: scene.cached() }, { cost: 0, cached: [] });
       assert.ok((await scene.cost({ onBytes: once(() => corrupt(path, MIB)) })) >= 8 * MIB);
     }),
   );
@@ -431,7 +431,10 @@ test(
     scene.publish(MIB);
     const eve = await scene.world.daemon('eve');
     await scene.cost();
-    assert.equal([await scene.read({ by: eve }), eve.plane.rates().bytesDownloaded], [null, 0]);
+    assert.equal(
+      { read: await scene.read({ by: eve }), bytesDownloaded: eve.plane.rates().bytesDownloaded },
+      { read: null, bytesDownloaded: 0 },
+    );
     const refusal = async (by: TestDaemon) =>
       (await scene.read({ by, onBytes: () => assert.unreachable('a byte') }))?.code;
     scene.world.removed.add('eve');

@@ -287,10 +287,10 @@ test('a copy of a removed file outlives a disk that is away, new inode numbers a
   const { versions, place, shared, dropped, isKept } = await removed(temporary());
   const check = () => versions.check(Date.now());
   renameSync(place, `${place}.away`);
-  assert.equal([await check(), isKept()], [[], true]);
+  assert.equal({ check: await check(), isKept: isKept() }, { check: [], isKept: true });
   assert.equal(versions.shortfalls(), [{ group_id: 'g', file_name: 'file.bin', pieces: 0 }]);
   mkdirSync(place);
-  assert.equal([await check(), isKept()], [[], true], 'an empty place for a mount');
+  assert.equal({ check: await check(), isKept: isKept() }, { check: [], isKept: true }, 'an empty place for a mount');
   rmdirSync(place);
   renameSync(`${place}.away`, place);
   await check();
@@ -299,9 +299,12 @@ test('a copy of a removed file outlives a disk that is away, new inode numbers a
   execFileSync('cp', ['-p', shared.path, `${shared.path}.backup`]);
   renameSync(`${shared.path}.backup`, shared.path);
   const renumbered = await check();
-  assert.equal([renumbered.length, isKept()], [1, true]);
+  assert.equal({ renumbered: renumbered.length, isKept: isKept() }, { renumbered: 1, isKept: true });
   versions.recordMove(renumbered[0]!, shared.path, identityOf(lstatSync(shared.path, { bigint: true })));
-  assert.equal([await check(), versions.shortfalls(), isKept()], [[], [], true]);
+  assert.equal(
+    { check: await check(), shortfalls: versions.shortfalls(), isKept: isKept() },
+    { check: [], shortfalls: [], isKept: true },
+  );
 
   writeFileSync(shared.path, 'something else');
   versions.isCompared = false;

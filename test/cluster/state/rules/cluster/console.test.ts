@@ -351,10 +351,17 @@ test('a suspension stops everything of the account in one entry, deletes no file
   firm.reload();
   const { sessions, appPasswords, invitations, locks, factors } = firm.state;
   safety.not.ok([...sessions.values()].some(({ daemon }) => daemon.user.id === 'bob'));
-  safety.equal([appPasswords.of('bob').length, invitations.size, locks.size], [0, 0, 0]);
   safety.equal(
-    [firm.isOpen('plain'), firm.isOpen('newest'), factors.code(codeOf('key').id)!.isSpent],
-    [false, false, true],
+    { appPasswords: appPasswords.of('bob').length, invitations: invitations.size, locks: locks.size },
+    { appPasswords: 0, invitations: 0, locks: 0 },
+  );
+  safety.equal(
+    {
+      isPlainOpen: firm.isOpen('plain'),
+      isNewestOpen: firm.isOpen('newest'),
+      isCodeSpent: factors.code(codeOf('key').id)!.isSpent,
+    },
+    { isPlainOpen: false, isNewestOpen: false, isCodeSpent: true },
   );
   const { links } = listLinks(firm.state, firm.actor('cat'), { ...G, from: null, check: true });
   assert.equal(
@@ -433,7 +440,10 @@ test("the key's removal suspends an active account's links, and one that ends a 
     'NEEDS_ATTENTION',
   );
   ok(firm.runCluster('remove_user', BOB));
-  safety.equal([firm.isOpen('plain'), firm.state.gateway.linkCountOf(firm.user('cat'))], [false, 2]);
+  safety.equal(
+    { isPlainOpen: firm.isOpen('plain'), links: firm.state.gateway.linkCountOf(firm.user('cat')) },
+    { isPlainOpen: false, links: 2 },
+  );
 });
 
 test("removing a member who has the only copies needs a code and a yes, and members' answers say what stays", async () => {
@@ -470,7 +480,10 @@ test('only a stolen computer takes plain links, browsers and invitations along',
     const { session } = firm.logInWith('bob', 'gateway', { browser });
     ok(firm.run('ops', 'operator_forget', { ...BOB, fingerprint: fingerprintOf('bob'), stolen }));
     const { sessions, invitations } = firm.state;
-    safety.equal([sessions.has(firm.session('bob')), firm.isOpen('newest')], [false, false]);
+    safety.equal(
+      { hasSession: sessions.has(firm.session('bob')), isNewestOpen: firm.isOpen('newest') },
+      { hasSession: false, isNewestOpen: false },
+    );
     safety.equal([firm.isOpen('plain'), sessions.has(session!), invitations.size === 1], Array(3).fill(!stolen));
   }
 });
@@ -501,7 +514,10 @@ test('a theft also ends what a browser has made, even a logged-out one, but not 
   }
   const laptop = { ...BOB, fingerprint: fingerprintOf('bob'), stolen: true };
   const plan = planComputerRetirement(firm.state, firm.user('bob'), laptop, NO_VIEWER);
-  assert.equal([plan.suspended_links, plan.ended_app_passwords], [4, 2]);
+  assert.equal(
+    { suspendedLinks: plan.suspended_links, endedAppPasswords: plan.ended_app_passwords },
+    { suspendedLinks: 4, endedAppPasswords: 2 },
+  );
   ok(firm.run('ops', 'operator_forget', laptop));
   safety.equal(
     makers.map((name) => firm.isOpen(name)),

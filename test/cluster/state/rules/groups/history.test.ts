@@ -66,7 +66,7 @@ test('it lasts 30 days, and then the time at which it begins is known', async ()
   const replacedAt = world.at;
   world.passHours(30 * DAY_HOURS - 2);
   const third = save(alice, 1, 'third');
-  assert.equal([since(), eventsIn(world.state).length], [null, 3]);
+  assert.equal({ since: since(), events: eventsIn(world.state).length }, { since: null, events: 3 });
   assert.is((await rewindIn(world, 'alice', { to: { revision: first }, dry_run: true })).restored, 1);
 
   world.passHours(2 * DAY_HOURS);
@@ -112,7 +112,7 @@ test("no activity in another group shortens it, even by the same user and beyond
   for (let round = 0; round < 8; round++) save(other, 100, `round ${round}`);
   world.finishJobs();
   assert.ok(since('other')! > 0);
-  assert.equal([since(), eventsIn(world.state).length], [null, 100]);
+  assert.equal({ since: since(), events: eventsIn(world.state).length }, { since: null, events: 100 });
   assert.is(await rewindTo(first), '50 restored, 0 unavailable');
 });
 

@@ -134,7 +134,10 @@ test('a file that was renamed away keeps its past, and one that was renamed here
   ok(purge('here'));
   const then = (path: string) => findEntry(world.state, world.actor('bob'), { ...G, path, revision }).entry?.path;
   assert.equal([then('here'), then('before')], ['here', undefined]);
-  assert.equal([verdictOf('before', 'secret').at_path, verdictOf('away', 'stays').purged], [true, false]);
+  assert.equal(
+    { isSecretPurgedAtPath: verdictOf('before', 'secret').at_path, isOtherPurged: verdictOf('away', 'stays').purged },
+    { isSecretPurgedAtPath: true, isOtherPurged: false },
+  );
 });
 
 test('a purge covers the forgotten versions of the directory that had the name then', () => {

@@ -196,7 +196,10 @@ test('it never inherits, and its files are named when the last member leaves', (
   ok(world.run('bob', 'leave_group', G));
   world.finishJobs();
   world.restart();
-  assert.equal([world.state.groups.size, world.state.store!.user.groups.size], [0, 0]);
+  assert.equal(
+    { groups: world.state.groups.size, groupsOfStore: world.state.store!.user.groups.size },
+    { groups: 0, groupsOfStore: 0 },
+  );
   assert.is(world.state.store!.user.shareCount, 0);
 });
 

@@ -43,8 +43,8 @@ test('marks are written in chunks, and only on change', () => {
   );
   rowsWritten(() => table.set('e/5.o', null, DIRECTORY));
   assert.equal(
-    [[...table.byPath()].length, table.at('e/5.o'), table.at('e/6.o')],
-    [20_003, undefined, markOf('d/6.o')],
+    { marks: [...table.byPath()].length, mark5: table.at('e/5.o'), mark6: table.at('e/6.o') },
+    { marks: 20_003, mark5: undefined, mark6: markOf('d/6.o') },
   );
 });
 

@@ -51,7 +51,10 @@ test('1,000 files of all sizes take one tracker read and one connection, which t
     assert.ok(Buffer.from(encodeManifest(manifestOf(content))).equals(got.get(`f${i}`)!.manifest));
   }
   assert.equal((await bob.batch([alice.sync('later', randomBytes(9))])).errors, {});
-  assert.equal([world.batchLocates, world.locates, relay.connections], [2, 1, 1]);
+  assert.equal(
+    { batchLocates: world.batchLocates, locates: world.locates, connections: relay.connections },
+    { batchLocates: 2, locates: 1, connections: 1 },
+  );
   assert.ok(bob.plane.rates().bytesDownloaded >= Buffer.concat(contents).length);
   assert.ok(alice.plane.rates().bytesUploaded >= Buffer.concat(contents).length);
 });
@@ -147,7 +150,7 @@ test('a download from a folder survives a rename there, and ends when the folder
   await until('it runs', () => done() > 0);
   alice.folder.rename(hash, 'renamed');
   await until('two checks have passed', () => done() > 800_000);
-  assert.equal([relay.connections, alice.folder.reported], [1, []]);
+  assert.equal({ connections: relay.connections, reported: alice.folder.reported }, { connections: 1, reported: [] });
   alice.folder.contents.clear();
   await until('it is refused', () => bob.row('big')?.reason_code === 'NO_SUCH_SHARE');
 });
@@ -164,7 +167,11 @@ test('a source that stops in the middle holds up nothing that another one has', 
   relay.stallsAt = 300_000;
   assert.equal((await bob.batch(items)).errors, {});
   assert.ok(relay.bytes >= 300_000);
-  assert.equal([relay.connections, relay.isConnected], [1, true], 'before its silence ends the link');
+  assert.equal(
+    { connections: relay.connections, isConnected: relay.isConnected },
+    { connections: 1, isConnected: true },
+    'before its silence ends the link',
+  );
 });
 
 for (const side of ['up', 'down'] as const) {
@@ -216,7 +223,7 @@ test('an abort, or an error of the caller, ends the batch at both sides and leav
   alice.plane.limits({ up: 0, down: null });
   const { got } = await bob.batch(items);
   assert.ok(got.get('file-0')!.bytes.equals(readFileSync(join(alice.folder.root, 'd0/0'))));
-  assert.equal([calls, relay.connections], [1, 1]);
+  assert.equal({ calls, connections: relay.connections }, { calls: 1, connections: 1 });
   assert.ok(alice.plane.rates().bytesUploaded < 3_000_000);
 });
 

@@ -77,7 +77,10 @@ test('a file arrives with its manifest and attributes, and leaves no share, row 
     assert.ok(readFileSync(staged.destination).equals(content));
     assert.ok(world.files.get('big')!.encoded.equals(manifest));
     if (content.length > 0) assert.is(attributes!.isExecutable, false);
-    assert.equal([tree, bob.shares.size, bob.plane.list(), mapsOf(bob)], [null, 0, [], []]);
+    assert.equal(
+      { tree, shares: bob.shares.size, downloads: bob.plane.list(), maps: mapsOf(bob) },
+      { tree: null, shares: 0, downloads: [], maps: [] },
+    );
     assert.equal(readdirSync(stagingOf(bob)), ['staged']);
   }
 });
@@ -245,7 +248,7 @@ test('it serves its pieces while it runs, and obeys pause, resume and cancel', a
   await until('it goes on', () => bob.row('big')!.bytes_done > bytes_done);
   await bob.plane.cancel(file);
   assert.is(await staged.code, 'CANCELLED');
-  assert.equal([readdirSync(stagingOf(bob)), mapsOf(bob)], [[], []]);
+  assert.equal({ staged: readdirSync(stagingOf(bob)), maps: mapsOf(bob) }, { staged: [], maps: [] });
 });
 
 test('a large one is announced before its first piece, so that members fetch from each other', async ({
