@@ -22,12 +22,16 @@ import { type Policy, rest, type Step } from './steps.ts';
 export function localMove(row: Row, local: Local, view: TreeView, policy: Policy): Step | null {
   const source = sourceOf(row, local, view);
   if (!source || isBelow(row.path, source.path)) return null;
+
+  // It is a rename only if the entry is known to have left its old path. A hard link has the same inode too.
   const base = source.base!;
   const ancestors = ancestorsOf(source.path, view);
   if (isUnsettled(source) || ancestors.some(isUnsettled) || source.state === 'publishing') return rest('moving');
   if ((source.local !== null && !isReplaced(source)) || ancestors.some(hidesDescendants)) return null;
+
   if (isMovedInGroup(row, base)) return { op: 'rebase', from: source.path };
   if (row.remote) return null;
+
   const { remote } = source;
   // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
   if (isWithdrawn(source) && (!remote || base.remote.id !== 0)) return { op: 'rebase', from: source.path };
@@ -37,12 +41,22 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
   if ((!remote || isBundleSupplanted(source)) && isEditedBundle && !row.marks.unverified)
     return { op: 'rebase', from: source.path };
+
+  return !row.marks.unmovable && mayPublishMove(source, policy) ? { op: 'move', from: source.path } : null;
+}
+
+/** Reports whether the group still has the base's entry at this path, and this folder may move it away. */
+function mayPublishMove({ path, base, remote }: Row, policy: Policy): boolean {
+  if (policy.mode === 'receive' || policy.isReader || !remote) return false;
+
   // The base of a new entry has no id until the change feed has been reconciled with it.
-  const isKnown = base.remote.id === 0 ? remote?.began === base.remote.began : remote?.id === base.remote.id;
-  if (policy.mode === 'receive' || policy.isReader || row.marks.unmovable || !remote || !isKnown) return null;
-  const isAllowed = remote.kind === base.remote.kind && (remote.kind === 'directory' || policy.mayEdit(remote));
-  const isSynced = policy.ignoredBy(source.path, remote.kind === 'directory') === null;
-  return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
+  const agreed = base!.remote;
+  const isSameEntry = agreed.id === 0 ? remote.began === agreed.began : remote.id === agreed.id;
+  if (!isSameEntry) return false;
+
+  const isAllowed = remote.kind === agreed.kind && (remote.kind === 'directory' || policy.mayEdit(remote));
+  const isSynced = policy.ignoredBy(path, remote.kind === 'directory') === null;
+  return isAllowed && isSynced;
 }
 
 /** Reports whether the group has or had the base's entry at this row's path. */
@@ -174,7 +188,7 @@ export function awaitsMove(row: Row, view: TreeView): boolean {
  * that.
  * @param mayRemove false for a watch, which publishes no removal and only stops serving the entry.
  */
-export function awaitsDestination(row: Row, view: TreeView, mayRemove = true): boolean {
+export function awaitsDestination(row: Row, view: TreeView, { mayRemove = true } = {}): boolean {
   return successorsOf(row, view).some(({ base, local, remote, state }) => {
     if (local!.kind === 'unsettled' && local!.note === '') return true;
     // Another file may have reused the inode.
@@ -191,16 +205,21 @@ export function awaitsDestination(row: Row, view: TreeView, mayRemove = true): b
  */
 export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Policy): Step | null {
   const source = row.marks.unmovable ? undefined : view.withBaseId(remote.id).find(({ path }) => path !== row.path);
+  // The base must prove that this disk had the entry at a path where the group no longer has it.
   if (!source?.base || source.base.remote.began === UNCONFIRMED || source.remote?.id === remote.id) return null;
+
   const { local, base } = source;
   const concurrent = remote.kind === 'directory' && policy.mode === 'two-way' && concurrentMove(source, view);
   if (concurrent) return concurrent;
+
   // A bundle that was edited here is a directory on the disk.
   const isEditedBundle = remote.kind === 'bundle' && local?.kind === 'directory' && isSameFile(base.local, local);
   if (!local || (local.kind !== remote.kind && !isEditedBundle)) return null;
   if (base.local.kind !== remote.kind || source.state === 'publishing') return null;
+  // An ignored entry stays where it is, and so does one whose state on the disk is unknown.
   if (policy.ignoredBy(source.path, local.kind === 'directory') !== null) return null;
   if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
+
   // A symlink's target may mean another place after a move. A keeper renames no local edit, and a directory may contain
   // one.
   if (remote.kind === 'link') return null;

@@ -68,17 +68,22 @@ export interface ArchivedFacts extends RetentionStatus {
  */
 export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason | null {
   const { retiredAtMs, isOverLimit } = file;
+  // Such a file may have, or may still get, bytes that exist nowhere else.
   if (!file.isVerified || file.handle === 'write') return null;
+
   if (file.isPurged) return 'purged';
   if (file.hasDuplicate && file.handle === null) return 'duplicate';
   if (file.isLinkEnded && retiredAtMs === null && !file.isPinned) return 'link ended';
+
   const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > retentionMsOf(file);
   if (retiredAtMs === null || file.isPinned) {
-    const isUnwanted =
-      isOverLimit || (retiredAtMs === null && (file.disposition === 'evicted' || (isOld && !file.isPinned)));
-    return isUnwanted && file.isProven ? 'held elsewhere' : null;
+    // The group needs a current or pinned version, so this copy goes only with proof of another.
+    const isLeftOver = retiredAtMs === null && (file.disposition === 'evicted' || (isOld && !file.isPinned));
+    return (isOverLimit || isLeftOver) && file.isProven ? 'held elsewhere' : null;
   }
+
   if (isOld && !file.isKeptVersion) return 'expired';
+  // This may be the only copy, so it stays for its whole period.
   if (isUnreceived(file)) return null;
   if (isOverLimit) return 'over the limit';
   return file.isThinned && !file.isKeptVersion ? 'thinned' : null;

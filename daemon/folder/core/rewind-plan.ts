@@ -17,85 +17,126 @@ export interface RewindPlan {
   readonly skipped: readonly string[];
 }
 
+/** A plan in the making. A difference that leaves `wanted` is reported only if it joins `skipped`. */
+interface Draft {
+  readonly differences: readonly Difference[];
+  readonly byPath: ReadonlyMap<string, Difference>;
+  readonly wanted: Set<Difference>;
+  readonly skipped: Set<Difference>;
+}
+
 /**
  * Returns the reverts that undo the differences, and the paths that cannot be rewound.
  * @param differences sorted by path.
  */
 export function planRewind(differences: readonly Difference[]): RewindPlan {
-  const byPath = new Map(differences.map((one) => [one.path, one]));
-  const withVerdict = (...verdicts: Difference['verdict'][]) =>
-    differences.filter(({ verdict }) => verdicts.includes(verdict));
-  const ancestorsOf = ({ path }: Difference): Difference[] => {
-    const found: Difference[] = [];
-    for (let parent = parentOf(path); parent !== ''; parent = parentOf(parent)) {
-      if (byPath.has(parent)) found.push(byPath.get(parent)!);
-    }
-    return found;
+  const draft: Draft = {
+    differences,
+    byPath: new Map(differences.map((difference) => [difference.path, difference])),
+    wanted: new Set(withVerdict(differences, 'revert', 'thinned')),
+    skipped: new Set(withVerdict(differences, 'overridden')),
   };
-  const wanted = new Set(withVerdict('revert', 'thinned'));
-  const skipped = new Set(withVerdict('overridden'));
-  const skip = (one: Difference): void => void (wanted.delete(one) && skipped.add(one));
 
+  keepSuccessors(draft);
+  // Each revert that is dropped leaves an entry in place, which may block further reverts.
+  for (let size = -1; size !== draft.wanted.size; ) {
+    size = draft.wanted.size;
+    dropBlocked(draft);
+  }
+
+  return {
+    reverts: orderReverts(draft),
+    unavailable: withVerdict(differences, 'unavailable').map(({ path }) => path),
+    skipped: [...draft.skipped].map(({ path }) => path).sort(),
+  };
+}
+
+/** Drops the reverts that would remove what is left of a lost content, or duplicate a renamed file that stays. */
+function keepSuccessors(draft: Draft): void {
+  const { differences, wanted } = draft;
   // A renamed file stays as it is if its earlier content is lost, or if somebody else has changed it under the new
   // name.
-  const lostIds = new Set(withVerdict('unavailable').map(({ before }) => before!.id));
+  const lostIds = new Set(withVerdict(differences, 'unavailable').map(({ before }) => before!.id));
   const keptIds = new Set(
-    withVerdict('overridden', 'others').flatMap(({ now }) => (now?.kind === 'file' ? now.id : [])),
+    withVerdict(differences, 'overridden', 'others').flatMap(({ now }) => (now?.kind === 'file' ? now.id : [])),
   );
   // So does a directory in the place of a lost content, which may be all that is left of a bundle. What was moved into
   // it moves back.
   const returningIds = new Set([...wanted].map(({ before }) => before?.id));
-  const replacesLost = (one: Difference): boolean =>
-    lostIds.has(one.now!.id) ||
-    (!returningIds.has(one.now!.id) && ancestorsOf(one).some(({ verdict }) => verdict === 'unavailable'));
-  for (const one of wanted) {
-    if (one.before === null && lostIds.size > 0 && replacesLost(one)) wanted.delete(one);
-    else if (one.now === null && keptIds.has(one.before!.id)) skip(one);
+  const replacesLost = (added: Difference): boolean =>
+    lostIds.has(added.now!.id) ||
+    (!returningIds.has(added.now!.id) && ancestorsOf(draft, added).some(({ verdict }) => verdict === 'unavailable'));
+
+  for (const difference of wanted) {
+    if (difference.before === null && lostIds.size > 0 && replacesLost(difference)) wanted.delete(difference);
+    else if (difference.now === null && keptIds.has(difference.before!.id)) skip(draft, difference);
   }
-  const isFileNow = ({ now }: Difference): boolean => now !== null && now.kind !== 'directory';
-  for (let size = -1; size !== wanted.size; ) {
-    size = wanted.size;
-    // An entry that stays keeps its directories, and a file that stays has no descendants.
-    for (const one of differences) {
-      if (wanted.has(one) || one.now === null) continue;
-      for (const ancestor of ancestorsOf(one)) {
-        if (ancestor.before === null) wanted.delete(ancestor);
-        else if (ancestor.before.kind !== 'directory') skip(ancestor);
-      }
-    }
-    for (const one of wanted) {
-      if (one.before === null) continue;
-      for (const ancestor of ancestorsOf(one)) if (!wanted.has(ancestor) && isFileNow(ancestor)) skip(one);
-    }
-    // A moved file that cannot return keeps its present name.
-    const blockedIds = new Set([...skipped].map(({ before }) => before?.id));
-    for (const one of wanted) {
-      if (!isFileNow(one) || !blockedIds.has(one.now!.id)) continue;
-      if (one.before === null) wanted.delete(one);
-      else skip(one);
+}
+
+/** Drops the reverts that an entry which stays makes impossible. */
+function dropBlocked(draft: Draft): void {
+  const { differences, wanted, skipped } = draft;
+  // An entry that stays keeps its directories.
+  for (const difference of differences) {
+    if (wanted.has(difference) || difference.now === null) continue;
+    for (const ancestor of ancestorsOf(draft, difference)) {
+      if (ancestor.before === null) wanted.delete(ancestor);
+      else if (ancestor.before.kind !== 'directory') skip(draft, ancestor);
     }
   }
 
-  const removals = new Map([...wanted].filter(({ before }) => before === null).map((one) => [one.now!.id, one]));
+  // A file that stays has no descendants.
+  for (const difference of wanted) {
+    if (difference.before === null) continue;
+    for (const ancestor of ancestorsOf(draft, difference))
+      if (!wanted.has(ancestor) && isFileNow(ancestor)) skip(draft, difference);
+  }
+
+  // A moved file that cannot return keeps its present name.
+  const blockedIds = new Set([...skipped].map(({ before }) => before?.id));
+  for (const difference of wanted) {
+    if (!isFileNow(difference) || !blockedIds.has(difference.now!.id)) continue;
+    if (difference.before === null) wanted.delete(difference);
+    else skip(draft, difference);
+  }
+}
+
+/** Orders the wanted reverts. A file's removal and its return to a free path become one move. */
+function orderReverts(draft: Draft): PlannedRevert[] {
+  const { wanted } = draft;
+  const removals = new Map([...wanted].filter(({ before }) => before === null).map((added) => [added.now!.id, added]));
   const moves: PlannedRevert[] = [];
   const writes: PlannedRevert[] = [];
   for (const difference of wanted) {
     const { now, before } = difference;
     if (before === null) continue;
-    const isFree = now === null && before.kind !== 'directory' && !ancestorsOf(difference).some(isFileNow);
+    const isFree = now === null && before.kind !== 'directory' && !ancestorsOf(draft, difference).some(isFileNow);
     const from = (isFree && removals.get(before.id)) || null;
     if (from) removals.delete(before.id);
     (from ? moves : writes).push({ difference, from });
   }
-  return {
-    reverts: [
-      ...moves,
-      ...[...removals.values()].reverse().map((difference) => ({ difference, from: null })),
-      ...writes,
-    ],
-    unavailable: withVerdict('unavailable').map(({ path }) => path),
-    skipped: [...skipped].map(({ path }) => path).sort(),
-  };
+
+  return [...moves, ...[...removals.values()].reverse().map((difference) => ({ difference, from: null })), ...writes];
+}
+
+function withVerdict(differences: readonly Difference[], ...verdicts: Difference['verdict'][]): Difference[] {
+  return differences.filter(({ verdict }) => verdicts.includes(verdict));
+}
+
+function ancestorsOf({ byPath }: Draft, { path }: Difference): Difference[] {
+  const found: Difference[] = [];
+  for (let parent = parentOf(path); parent !== ''; parent = parentOf(parent)) {
+    if (byPath.has(parent)) found.push(byPath.get(parent)!);
+  }
+  return found;
+}
+
+function skip({ wanted, skipped }: Draft, difference: Difference): void {
+  if (wanted.delete(difference)) skipped.add(difference);
+}
+
+function isFileNow({ now }: Difference): boolean {
+  return now !== null && now.kind !== 'directory';
 }
 
 /**
