@@ -271,7 +271,7 @@ export class Engine {
    */
   rescan(): Promise<number> {
     return this.#tasks.change(() => {
-      if (this.#workspace.fullScan.isRunning) this.#deps.scanner.request('', true);
+      if (this.#workspace.fullScan.isRunning) this.#deps.scanner.requestDeep('');
       this.#maintenance.expedite();
       this.#keeper.expedite();
       return this.#workspace.fullScanCount;
@@ -291,7 +291,7 @@ export class Engine {
   /** Scans one path with its descendants, and reads the change feed, by the end of the next round. */
   refresh(path: string): Promise<void> {
     return this.#tasks.change(async () => {
-      this.#deps.scanner.request(path, true);
+      this.#deps.scanner.requestDeep(path);
       // A round would read only one step of the whole folder.
       if (path === '') await this.#loop.scanPending();
       this.#deps.committer.isFeedCurrent = false;
@@ -311,7 +311,7 @@ export class Engine {
     return this.#tasks.change(async () => {
       const { scanner } = this.#deps;
       if (this.#workspace.db.progress.hasPublished) return true;
-      scanner.request('', true);
+      scanner.requestDeep('');
       await this.#loop.scanPending();
       for (const row of this.#workspace.trees.below('')) {
         const isUsers = row.path !== PRIVATE_DIRECTORY && !isOsMetadata(row);
@@ -412,7 +412,7 @@ export class Engine {
   confirmWaiting(only?: readonly WaitingEntry[]): Promise<WaitingEntry[]> {
     return this.#tasks.change(() => {
       const released = this.#workspace.confirmations.confirm(only);
-      for (const { path, cause } of released) if (cause === 'uncovered') this.#deps.scanner.request(path, true);
+      for (const { path, cause } of released) if (cause === 'uncovered') this.#deps.scanner.requestDeep(path);
       return released;
     });
   }

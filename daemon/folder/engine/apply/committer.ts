@@ -95,17 +95,17 @@ export class Committer {
     if (hasSteps && this.#workspace.record.isArrived) this.#workspace.db.progress.hasPublished = true;
     // No step may overtake the report of a replaced entry.
     while (hasSteps && (this.#workspace.db.progress.replaced?.length ?? 0) > BATCH_ITEMS_MAX) {
-      const early = await this.#send(NO_STEPS, true);
+      const early = await this.#send(NO_STEPS, { isPublishing: true });
       if (early.outcome !== 'applied') return early;
     }
-    return await this.#send(batch, hasSteps);
+    return await this.#send(batch, { isPublishing: hasSteps });
   }
 
   /**
    * Stores the intent, sends one commit and records its outcome.
    * @param isPublishing this commit has steps, or is sent ahead of one that has.
    */
-  async #send(batch: Batch, isPublishing: boolean): Promise<CommitResult> {
+  async #send(batch: Batch, { isPublishing }: { isPublishing: boolean }): Promise<CommitResult> {
     const workspace = this.#workspace;
     const { db, contents, trees } = workspace;
     const replaced = isPublishing || this.#mayPublish() ? db.progress.replaced?.slice(0, BATCH_ITEMS_MAX) : undefined;
@@ -117,12 +117,16 @@ export class Committer {
     const claims = isDeleting ? NO_CLAIMS : this.#claims(BATCH_ITEMS_MAX - put.size);
     const { held, released, isWithheld } = claims;
     for (const hash of released) put.delete(hash);
+
+    // The intent is durable before the commit is sent. Tokens advance by even steps, which leaves `next + 1` for
+    // `settle`.
     const next = db.progress.token + 2 * workspace.ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
     // A backup from before this commit must not be mistaken for the state after it. Advancing the marker also proves
     // the root once more.
     if (batch.effects.length > 0) trees.isBaseChanged = true;
     await workspace.checkpoint();
+
     if (batch.steps.length > 0) this.isFeedCurrent = false;
     const report = this.#report();
     const hold = [...new Set([...held, ...put])].map(hashBytesOf);
@@ -135,6 +139,7 @@ export class Committer {
       ...(isWithheld && { ignored: true }),
       ...(replaced && { replaced }),
     });
+
     if (result.outcome === 'applied') {
       db.progress.reported = reportKey(report);
       // The trackers ignore a reader's report, and a revision that the feed has not brought may have made this user
@@ -143,6 +148,7 @@ export class Committer {
         db.progress.replaced?.splice(0, replaced?.length ?? 0);
       else if (replaced) this.isFeedCurrent = false;
       if (db.progress.replaced?.length === 0) delete db.progress.replaced;
+
       this.#recordClaims(claims);
       if (db.progress.isCorrectingClaims && !db.progress.hasStaleClaims && contents.claims(1).length === 0)
         delete db.progress.isCorrectingClaims;
@@ -179,6 +185,8 @@ export class Committer {
     this.isFeedCurrent = false;
     const fence = intent.next + 1;
     const result = await this.#commit(fence, this.#report(), { steps: [], evict: [], hold: [], release: [] });
+
+    // The trackers have `intent.next` if the commit was applied, and `fence` if an earlier call's response was lost.
     if (result.outcome === 'other_token') {
       if (result.token === intent.next) {
         this.#apply(intent.effects, result.revision);
@@ -187,6 +195,7 @@ export class Committer {
       if (result.token === intent.next || result.token === fence) db.progress.token = result.token;
       else this.#takeOver(result.token);
     }
+
     db.progress.intent = null;
     db.progress.reported = '';
     this.#workspace.trees.wake(['publishing']);
@@ -311,6 +320,7 @@ export class Committer {
     // brings the new ones.
     const isFeedOlder = db.progress.revision < revision;
     if (isFeedOlder && effects.length > 0) anchorSelection(this.#workspace);
+
     for (const effect of effects) {
       if ('from' in effect) {
         recordMove(this.#workspace, { from: effect.from, to: effect.path, revision }, isFeedOlder);
@@ -331,6 +341,8 @@ export class Committer {
         state: 'dirty',
       });
     }
+
+    // The trackers have also created the missing ancestors of the new entries.
     for (const { path, local } of effects.flatMap(({ parents = [] }) => parents)) {
       const base = { local, remote: { ...assumedRemote(local), began: revision } };
       // The base of a directory that the group had removed would make this one look like another member's.
@@ -370,8 +382,8 @@ export class Committer {
   #report(state = this.#state()): Report {
     const { record, db } = this.#workspace;
     const mode = record.isActive ? record.mode : 'off';
-    // Older trackers and daemons know no state.
     const applied = state === 'missing' ? 0 : db.progress.applied;
+    // Older trackers and daemons know no state.
     if (!db.progress.cursor) return { mode, applied };
     const { versions } = record.keep;
     return { mode, applied, state, ...(versions > 0 && { versions }) };

@@ -67,6 +67,7 @@ export class Publisher {
     const { trees } = this.#workspace;
     // Such a step changes what other rows mean, so it is committed alone.
     const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
+
     // Before the stamp is checked: a transaction that ends in between has changed the stamp, or has left the file as it
     // was hashed.
     const isFile = step.op === 'put' && row.local!.kind === 'file';
@@ -74,10 +75,12 @@ export class Publisher {
     this.#preconditions.require(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
     if (step.op === 'move') this.#preconditions.require(trees.get(step.from));
+
     const queued = this.#describe(row, step);
     this.#bytes += stepBytes(queued.step);
     this.isFull = isAlone || this.#bytes > COMMIT_BYTES_MAX;
     if (this.isFull && this.#queue.length > 0) return;
+
     const endsBundle = step.op === 'mkdir' && row.remote?.kind === 'bundle';
     // Unlike `mkdir`, this is refused if somebody else has turned the bundle into a directory first.
     if (endsBundle) {
@@ -89,6 +92,7 @@ export class Publisher {
     this.#queue.push({ ...queued, otherDirectories, endsBundle });
     noteReplacedAbove(this.#workspace, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
+
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');
       this.#workspace.flushes.addScanned(trees.get(path));
@@ -109,6 +113,7 @@ export class Publisher {
   async flush(): Promise<string[]> {
     const queue = this.clear();
     if (queue.length === 0) return [];
+
     const { trees } = this.#workspace;
     const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
     const steps = queue.map(({ step }) => step);
@@ -117,10 +122,12 @@ export class Publisher {
     const result = await reportingReplaced(this.#workspace, entered, () =>
       this.#committer.send({ steps, evict: [], effects }),
     );
+
     if (result.outcome === 'refused')
       for (const refusal of decisive(queue, result.refusals)) this.#onRefused(queue, refusal);
     const areWrites = queue.every(({ effect }) => effect && 'base' in effect && effect.base);
     if (areWrites && !isRetry && result.outcome === 'applied') return effects.map(({ path }) => path);
+    // One refused row is retried for all (`Loop.retry`), so its success wakes the others.
     trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
     return [];
   }
@@ -130,32 +137,26 @@ export class Publisher {
     const at = { path, expect: remote?.revision ?? 0 };
     const into = remote ? null : this.#expectedParent(path);
     const paths = [path];
-    const becomes = (change: Partial<Remote>, isNewVersion: boolean): Effect => {
+    const becomes = (change: Partial<Remote> = {}): Effect => {
       const before = remote?.kind === local!.kind ? remote : assumedRemote(local!);
       return {
         path,
         base: { local: local!, remote: { ...before, content: local!.content, ...change } },
-        isNewVersion,
+        isNewVersion: step.op !== 'touch',
         ...(!remote && this.#createdParents(path)),
       };
     };
+
     switch (step.op) {
       case 'put':
       case 'touch': {
         const { executable } = step;
-        // Trackers before rules 4, which give no cursor, take no time before 1970.
-        const earliestMs = this.#workspace.db.progress.cursor ? Number.NEGATIVE_INFINITY : 0;
-        const mtimeMs = local!.kind === 'file' ? Math.max(earliestMs, mtimeMsOf(local!)) : 0;
+        const mtimeMs = local!.kind === 'file' ? Math.max(this.#earliestMtimeMs, mtimeMsOf(local!)) : 0;
         // If the published bit is the group's and not this disk's, the feed then shows it as a change to apply.
-        const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
+        const effect = becomes({ mtimeMs, executable: local!.executable });
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
         if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
-        const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
-        const credit = publisher && publisher !== this.#workspace.userId && { publisher };
-        const fallback = remote && row.marks.fallbackFor === remote.content && ({ fallback: true } as const);
-        // The feed does not show whether a missing entry was deleted, was renamed, or has left with its last holder.
-        const edited = isEditOfMissing(row) && { edited: hashBytesOf(row.base!.local.content) };
-        const origin = { ...credit, ...(formerOf(row) ?? edited), ...fallback };
+        const origin = this.#originOf(row);
         return {
           paths,
           effect,
@@ -169,12 +170,13 @@ export class Publisher {
         };
         return {
           paths,
-          effect: becomes({}, true),
+          effect: becomes(),
+          // `add` queues the bundle's removal first, so the path is free by then.
           step: { op: 'mkdir', path, expect: remote?.kind === 'bundle' ? 0 : at.expect, ...into, ...unpacked },
         };
       }
       case 'link':
-        return { paths, effect: becomes({}, true), step: { op: 'link', ...at, ...into, target: local!.content } };
+        return { paths, effect: becomes(), step: { op: 'link', ...at, ...into, target: local!.content } };
       case 'remove':
         return {
           paths,
@@ -195,6 +197,23 @@ export class Publisher {
         };
       }
     }
+  }
+
+  /** Trackers before rules 4, which give no cursor, take no time before 1970. */
+  get #earliestMtimeMs(): number {
+    return this.#workspace.db.progress.cursor ? Number.NEGATIVE_INFINITY : 0;
+  }
+
+  /** Returns the fields of a `put` that relate its content to a version that the group no longer has. */
+  #originOf(row: Row): Pick<Extract<CommitStep, { op: 'put' }>, 'publisher' | 'former' | 'edited' | 'fallback'> {
+    const { base, remote, marks } = row;
+    // A lost file returns under the name of the member who had published it.
+    const publisher = !remote && isLostCopy(row) && marks.lost!.publisher;
+    const credit = publisher && publisher !== this.#workspace.userId && { publisher };
+    const fallback = remote && marks.fallbackFor === remote.content && ({ fallback: true } as const);
+    // The feed does not show whether a missing entry was deleted, was renamed, or has left with its last holder.
+    const edited = isEditOfMissing(row) && { edited: hashBytesOf(base!.local.content) };
+    return { ...credit, ...(formerOf(row) ?? edited), ...fallback };
   }
 
   /**
@@ -234,14 +253,17 @@ export class Publisher {
     const { trees } = this.#workspace;
     const refused = queue[index];
     if (!refused) return;
+
     const path = refused.paths[0]!;
     const from = refused.paths[1];
     const isDirectoryMove = from !== undefined && trees.get(path).local?.kind === 'directory';
     if (isDirectoryMove && reason === 'locked' && this.#workspace.policy.mode === 'two-way') {
       const about = { group: this.#workspace.groupId, from, to: path, reason: message };
       this.#workspace.ports.log.warn(about, 'the rename of a directory with a locked file is taken back');
+      // With its bases at the new path, the directory looks as if the group had moved it to the old one.
       adoptMove(this.#workspace, from, path);
     } else if (refused.step.op === 'move' && reason !== 'stale') {
+      // The reconciler then reaches the same tree without a move.
       trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
     } else if (reason === 'stale' || reason === 'locked') {
       // The feed that follows brings the change that made it stale, and wakes the row. An earlier step's limit may have

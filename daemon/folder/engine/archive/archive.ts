@@ -393,7 +393,7 @@ export class Archive {
     const isReplacedBundle = file.local.kind === 'bundle' && file.disposition === 'retired';
     const base = isReplacedBundle ? { local: file.local, remote: assumedRemote(file.local) } : null;
     trees.update(path, { base, local: NO_LOCAL, state: 'dirty' });
-    this.#scanner.request(path, true);
+    this.#scanner.requestDeep(path);
     this.returned.set(path, true);
   }
 }

@@ -198,7 +198,7 @@ export class Edits {
     const outcome = await this.#tasks.change(async () => {
       const { scanner, preconditions } = this.#deps;
       const scan = (): Promise<void> => {
-        for (const path of paths) scanner.request(path, true);
+        for (const path of paths) scanner.requestDeep(path);
         return scanner.scan('none');
       };
       await scan();
@@ -244,7 +244,7 @@ function replace(deps: Deps, from: string, path: string): void {
   if (row.local?.kind === 'file') discard(deps, row);
   else requireFree(deps, path);
   workspace.disk.rename(from, workspace.diskPath(path));
-  deps.scanner.request(path, true);
+  deps.scanner.requestDeep(path);
 }
 
 function discard({ workspace, preconditions, archive }: Deps, row: Row): void {

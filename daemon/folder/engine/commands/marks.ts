@@ -11,7 +11,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** Scans a directory for upload_file, and clears its `stopped` mark. @returns whether the group lacks the directory. */
 export function shareDirectory({ workspace: { trees }, scanner }: Deps, path: string): boolean {
   const row = trees.get(path);
-  scanner.request(path, true);
+  scanner.requestDeep(path);
   if (!row.marks.stopped) return path !== '' && row.remote === null;
   trees.update(path, { marks: { ...row.marks, stopped: undefined }, state: 'dirty' });
   trees.wake(['ignored']);

@@ -683,31 +683,44 @@ export class Trees implements TreeView {
 
   #change(before: Row, change: RowChange): Row {
     const row = { ...before, ...change };
+    // In a split move, one stored row stands for two paths. Both are stored before either changes.
     const found = this.#splitAt(row.path);
     if (found) this.#writeOut(found.plain, found.split);
     // A new plain row would be mistaken for one that has moved.
     if (this.#splits.all.size > 0 && isPlain(row) && this.#splits.around(parentOf(row.path)))
       this.expand(parentOf(row.path), ({ from }) => !isBelow(row.path, from));
+
     if (isStored(before) && !isLegalChange(before.state, row.state))
       this.#onBug(new Error(`${row.path} changes from ${before.state} to ${row.state}`));
     const kept = isStored(row) ? row : emptyRow(row.path);
     this.#put(isStored(before) && !this.#woken.has(before) ? before : null, kept);
     this.#tallies.onWritten(before, kept);
+    this.#onChanged(before, row);
+    return row;
+  }
+
+  /** Passes a row's change on to the next checkpoint, the contents and the rows that wait for it. */
+  #onChanged(before: Row, row: Row): void {
     if (before.base !== row.base) this.isBaseChanged = true;
     if (before.remote !== row.remote) this.isRemoteChanged = true;
+
+    // A new `changeCount` wakes the waiting rows. Counting every change of state would wake them without end.
     const isChanged = !isIdentical(before.local, row.local) || !isIdentical(before.remote, row.remote);
     const isSolved = before.problem !== null && row.problem === null;
     const isDecided = isSolved || (row.state !== before.state && DECIDED.has(row.state));
     if (isChanged || isDecided || before.base !== row.base) this.changeCount++;
+
+    // A directory without a base may be the destination of a move.
     const isDirectory =
       row.local?.kind === 'directory' || row.remote?.kind === 'directory' || row.remote?.kind === 'bundle';
     if (isDirectory && !row.base && (isChanged || before.base)) this.#arrivals?.add(row.path);
+
     const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
     if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
+
     if (row.state === 'problem') this.#reviewedDirectory = '';
     if (isChanged || before.base !== row.base || (isDecided && row.state === 'ignored'))
       this.#wakeDependents(before, row);
-    return row;
   }
 
   /**

@@ -52,10 +52,11 @@ export function keptTotals(
 /** Explains which files a keeper has left out. @returns null if nothing is left out. */
 export function describeShortfall({ short, isDiskFull, sourceless }: Shortfall): Reason | null {
   const files = (count: number): string => (count === 1 ? '1 file' : `${count} files`);
-  const reasons = [
-    ...(short > 0 ? [`There is no room for ${files(short)}${isDiskFull ? ' on the disk. Free some space' : ''}`] : []),
-    ...(sourceless > 0 ? [`Nobody who has ${files(sourceless)} can send now`] : []),
-  ];
+  const reasons: string[] = [];
+  if (short > 0)
+    reasons.push(`There is no room for ${files(short)}${isDiskFull ? ' on the disk. Free some space' : ''}`);
+  if (sourceless > 0) reasons.push(`Nobody who has ${files(sourceless)} can send now`);
+
   const message = reasons.join('. ');
   if (short > 0) return { message, cause: isDiskFull ? 'disk_full' : 'over_quota', args: { count: String(short) } };
   return sourceless > 0 ? withCause(message, 'no_source') : null;

@@ -41,12 +41,12 @@ const VERIFIED_MARKS = { lost: undefined, unverified: undefined, listedAtMs: und
 
 /**
  * Reconciles one batch of rows, and commits their steps.
- * @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones.
+ * @param state of the rows to take. Those in the state `removing` are taken children first.
  * @returns the published paths that only wait for the feed's echo.
  */
-export async function runBatch(deps: Deps, removals: boolean): Promise<string[]> {
+export async function runBatch(deps: Deps, state: 'dirty' | 'removing'): Promise<string[]> {
   await deps.guard.review();
-  return await new Batch(deps, removals).run();
+  return await new Batch(deps, state).run();
 }
 
 /**
@@ -54,7 +54,7 @@ export async function runBatch(deps: Deps, removals: boolean): Promise<string[]>
  * another step stays dirty.
  */
 export function recordEcho(deps: Deps, paths: readonly string[]): void {
-  new Batch(deps, false).recordEcho(paths);
+  new Batch(deps, 'dirty').recordEcho(paths);
 }
 
 class Batch {
@@ -80,9 +80,9 @@ class Batch {
    */
   #needsCheckpoint = false;
 
-  constructor(deps: Deps, removals: boolean) {
+  constructor(deps: Deps, state: 'dirty' | 'removing') {
     this.#deps = deps;
-    this.#removals = removals;
+    this.#removals = state === 'removing';
     this.#strays = new UnscannableEntries(deps.workspace);
   }
 
@@ -90,6 +90,7 @@ class Batch {
     const { workspace, publisher, preconditions, guard, directoryMoves } = this.#deps;
     preconditions.reset();
     workspace.inUse.reset();
+
     const stepper: Stepper = {
       reconcile: (path) => this.#reconcile(path),
       pause: () => this.#pause(),
@@ -97,9 +98,11 @@ class Batch {
     };
     const isOver = !this.#removals && !workspace.fullScan.isRunning && (await directoryMoves.run(stepper));
     if (!isOver && !directoryMoves.expandStuck()) await this.#reconcileRows();
+
     let published: string[] = [];
     if (guard.admitsCommit() && !this.#hasStalePart) published = await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) workspace.trees.setState(path, 'dirty');
+
     if (this.#unverified.length > 0) await checkOldCopies(this.#deps, this.#unverified);
     if (this.#suspects.length > 0) await this.#checkSuspects();
     return published;
@@ -193,10 +196,12 @@ class Batch {
     const { workspace, executor } = this.#deps;
     const { trees } = workspace;
     const { path } = row;
+    // Another row may turn out to be this entry's new place, so removals have a later batch of their own.
     if (isRemoval(step, row) && !this.#removals) {
       trees.setState(path, 'removing');
       return false;
     }
+
     switch (step.op) {
       case 'rest':
         this.#rest(step.state === 'synced' ? this.#checkUse(row) : row, step);
@@ -243,12 +248,18 @@ class Batch {
     if (instead) return void this.#apply(row, instead);
     if (!row.remote && step.op !== 'move' && !isUnchangedBundlePart(row) && this.#awaitsRules(row)) return;
     if (this.#awaitsConfirmation(row, step)) return;
-    const mayBeRenamed = step.op === 'remove' && !row.local && this.#strays.has(row.base!.local);
-    const move = step.op === 'remove' && !row.local ? this.#deps.outgoingMoves.review(row) : 'publish';
+
+    // A missing entry may have got a name that cannot be scanned, or have moved into another group's folder.
+    const isDeletion = step.op === 'remove' && !row.local;
+    const mayBeRenamed = isDeletion && this.#strays.has(row.base!.local);
+    const move = isDeletion ? this.#deps.outgoingMoves.review(row) : 'publish';
     if (move === 'refused') return;
+
     const state = mayBeRenamed ? 'waiting' : (guard.blocks(step) ?? (move === 'pending' ? 'waiting' : null));
     if (state) workspace.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
+
+    // The publisher leaves a row for the next commit if this one is full.
     if (workspace.trees.get(row.path).state !== 'publishing') return;
     guard.onPublishing(row, step);
     if (isUnpacking(row)) this.#followers = [...(this.#followers ?? []), ...onUnpackingQueued(workspace, row)];
@@ -272,6 +283,7 @@ class Batch {
     const hashes = this.#suspects.map(({ local }) => local!.content);
     const bundled = await inPurgedBundles(this.#deps.workspace, hashes);
     const suspected = await suspectedOf(this.#deps.workspace, hashes);
+
     for (const [index, row] of this.#suspects.entries()) {
       const { kind, content } = row.local!;
       const isWhole = verdicts[index]!.purged || bundled.has(content);
@@ -280,7 +292,7 @@ class Batch {
       const isGuess = !isWhole && !isLostCopy(row) && suspected.has(content);
       const verdict = { ...verdicts[index]!, purged: isWhole || isPart || isGuess };
       confirmations.onChecked(row, verdict, { ...(isPart && { isPart }), ...(isGuess && { isGuess }) });
-      if (isPart) this.#deps.scanner.request(row.path, true);
+      if (isPart) this.#deps.scanner.requestDeep(row.path);
     }
   }
 
@@ -290,7 +302,7 @@ class Batch {
    */
   #awaitsRules({ path, local, problem }: Row): boolean {
     const { workspace, scanner } = this.#deps;
-    for (const directory of workspace.exclusions.refreshAbove(path)) scanner.request(directory, true);
+    for (const directory of workspace.exclusions.refreshAbove(path)) scanner.requestDeep(directory);
     if (workspace.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
       throw new StaleScan(path);
     const isWaiting = workspace.exclusions.awaitsGitignore(path);
@@ -329,9 +341,10 @@ class Batch {
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#deps.workspace.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+
     // Until that scan, the mark also covers what the user writes there from now on.
     if (marks.wasIn && row.local?.kind === 'directory' && (state === 'synced' || state === 'lingering'))
-      this.#deps.scanner.request(row.path, true);
+      this.#deps.scanner.requestDeep(row.path);
     if (state === 'synced' || state === 'lingering') this.#deps.workspace.waitingEntries.release(row);
     if (state === 'waiting') this.#deps.holdings.onWaiting(row);
     if (state === 'lingering') this.#deps.workspace.exclusions.reviewGitignores(row.path);
@@ -350,11 +363,12 @@ class Batch {
     const { spelling, wasIn } = row.marks;
     const marks = base ? { ...row.marks, rule } : { spelling, wasIn, rule, lost, incoming, placed };
     workspace.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
+
     // A move may have brought the base to a path that the scanner did not read.
-    if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);
+    if (base && row.local?.kind === 'ignored') scanner.requestDeep(row.path);
     // Such a rule spares the entries that the group has, and another member has published this path.
-    if (row.remote && row.local?.kind === 'ignored' && isLeftoverRule(rule)) scanner.request(row.path, true);
-    if (workspace.exclusions.privateFiles.review(row)) scanner.request(row.path, true);
+    if (row.remote && row.local?.kind === 'ignored' && isLeftoverRule(rule)) scanner.requestDeep(row.path);
+    if (workspace.exclusions.privateFiles.review(row)) scanner.requestDeep(row.path);
   }
 
   #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {

@@ -28,6 +28,7 @@ export async function readFeed(workspace: Workspace): Promise<void> {
   let after: string | null = null;
   /** Removals after this revision are needed. */
   let needed = since;
+
   for (let pageCount = 1; ; pageCount++) {
     workspace.disk.release();
     const { epoch, joined, cursor, isForgotten: hasLostCommits } = db.progress;
@@ -38,25 +39,31 @@ export async function readFeed(workspace: Workspace): Promise<void> {
       ...(wantsWholeMove && { whole_move: true }),
     });
     wantsWholeMove = false;
+
     // Only a first page has the settings, which a reopening changes.
     if (after !== null && page.reopened !== db.progress.reopened) {
       after = null;
       continue;
     }
-    const madeAt = db.progress.settings?.created_at ?? workspace.record.groupMadeAt;
-    if (page.settings && madeAt !== null && page.settings.created_at !== madeAt)
-      throw new GroupReplaced(workspace.groupId);
+    requireSameGroup(workspace, page.settings);
+
     // Older trackers know no cursor, and are noticed only until they have passed the revision.
     const isOtherLog = page.epoch !== epoch || page.forked === true || page.revision < since || hasLostCommits === true;
+    // After a restore or a new membership, the group may lack files that nobody has deleted.
     const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
-    const move = isForgotten || page.horizon > needed ? undefined : page.move;
+    // The trackers have forgotten the removals up to their horizon, so only the whole tree shows those.
+    const mustReload = isForgotten || page.horizon > needed;
+
+    const move = mustReload ? undefined : page.move;
     if (move) anchorSelection(workspace);
     const { ownMove } = db.progress;
     const isMoveTaken = move && (ownMove ? isDeepStrictEqual(move, ownMove) : takeMove(workspace, move, page.changes));
     // The expanded feed names a file that was deleted before the move only by its old path.
     if (ownMove && !isMoveTaken) await forgetRemote(workspace, ownMove.to);
     delete db.progress.ownMove;
+    // The same page is requested again, with a change for each moved entry.
     if (move && !isMoveTaken) continue;
+
     // A purge that this page brings counts as later than the loss. The trackers go by its time, and their clock may
     // have gone back.
     if (isForgotten) delete db.progress.isPurgedSinceLoss;
@@ -66,12 +73,15 @@ export async function readFeed(workspace: Workspace): Promise<void> {
     if (isForgotten) await distrustGroup(workspace, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
     db.updateProgress({ epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
+
     const isFirstOfLoad = since === 0 && after === null;
-    if (!isFirstOfLoad && (isForgotten || page.horizon > needed)) {
+    if (!isFirstOfLoad && mustReload) {
       db.progress.revision = 0;
-      [since, after] = [0, null];
+      since = 0;
+      after = null;
       continue;
     }
+
     if (isFirstOfLoad || page.changes.length > 0) anchorSelection(workspace);
     if (isFirstOfLoad) {
       needed = page.revision;
@@ -79,12 +89,8 @@ export async function readFeed(workspace: Workspace): Promise<void> {
       await forgetRemote(workspace, '');
     }
     if (page.settings) adoptSettings(workspace, page.settings);
-    delete db.progress.isRemoteExact;
-    workspace.trees.preload(page.changes.map(({ path }) => path));
-    for (const change of page.changes) setRemote(workspace, change.path, remoteOf(change));
-    for (const change of page.changes) markLostCopies(workspace, change);
-    recordLocks(workspace, page.changes, move);
-    moveAnchors(workspace, page.changes, move);
+    applyChanges(workspace, page.changes, move);
+
     after = page.next;
     if (after === null) {
       db.updateProgress({ revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
@@ -94,6 +100,22 @@ export async function readFeed(workspace: Workspace): Promise<void> {
     }
     if (pageCount % PAGES_PER_CHECKPOINT === 0) await workspace.checkpoint();
   }
+}
+
+/** @throws GroupReplaced if the group was deleted, and another has its name. */
+function requireSameGroup(workspace: Workspace, settings: GroupSettings | null): void {
+  const madeAt = workspace.db.progress.settings?.created_at ?? workspace.record.groupMadeAt;
+  if (settings && madeAt !== null && settings.created_at !== madeAt) throw new GroupReplaced(workspace.groupId);
+}
+
+/** Writes one page of the feed into the remote tree, the locks and the selection's anchors. */
+function applyChanges(workspace: Workspace, changes: readonly Change[], move?: DirectoryMove): void {
+  delete workspace.db.progress.isRemoteExact;
+  workspace.trees.preload(changes.map(({ path }) => path));
+  for (const change of changes) setRemote(workspace, change.path, remoteOf(change));
+  for (const change of changes) markLostCopies(workspace, change);
+  recordLocks(workspace, changes, move);
+  moveAnchors(workspace, changes, move);
 }
 
 /** Records the group's latest purge. Another log may have given the same revision to another purge. */
@@ -181,6 +203,8 @@ async function forgetRemote(workspace: Workspace, directory: string): Promise<vo
  */
 async function distrustGroup(workspace: Workspace, isOtherLog: boolean): Promise<void> {
   const { db, trees, archived, clock } = workspace;
+  // In the same log, a commit without a response may have been applied. `inferOutcome` finds that out from the new
+  // tree.
   if (isOtherLog) delete db.progress.unconfirmedEffects;
   else if (db.progress.intent) db.progress.unconfirmedEffects = db.progress.intent.effects;
   db.updateProgress({ revision: 0, intent: null, applied: 0, reported: '', token: 0 });
@@ -190,9 +214,11 @@ async function distrustGroup(workspace: Workspace, isOtherLog: boolean): Promise
   if (isOtherLog) db.updateProgress({ hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
   if (isOtherLog) anchorOverRestore(workspace);
   else anchorSelection(workspace);
+
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
   workspace.fullScan.isOfNewFolder = false;
+
   for (const row of trees.below('')) {
     noteIfOnlyArchived(workspace, row);
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
@@ -214,6 +240,8 @@ async function distrustGroup(workspace: Workspace, isOtherLog: boolean): Promise
     });
     if (clock.isSliceOver()) await workspace.pause();
   }
+
+  // The archive may now have the only copy of a version, which limits and thinning must spare.
   for (const page of archived.pages(1_000)) {
     for (const file of page) archived.put({ ...file, disposition: 'unreceived' });
   }

@@ -132,51 +132,70 @@ export class Maintenance {
     const loop = this.#loop;
     const beganMs = this.#workspace.clock.monotonicMs();
     const hasMore = await loop.round(isOnline, () => this.#before(beganMs));
+
     const nowMs = this.#workspace.clock.monotonicMs();
     this.#roundAtMs = nowMs;
     this.#problemCount = this.#workspace.trees.problemCount();
-    const { fullScan, fullScanCount } = this.#workspace;
-    if (fullScanCount !== this.#scanCount)
-      this.#cleanScanCount = fullScan.hasFoundMissed ? 0 : this.#cleanScanCount + 1;
-    if (fullScanCount !== this.#scanCount && this.#scanAtMs !== 0) {
-      const costMs = Math.max(nowMs - beganMs, fullScan.costMs);
-      this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs() * this.#pauseFactor, costMs / SCAN_SHARE);
-    }
-    this.#scanCount = fullScanCount;
-    if (loop.deps.archive.addedCount !== this.#archivedCount) {
-      this.#archivedCount = loop.deps.archive.addedCount;
-      if (this.#hasGrown()) this.#collectSoon(COLLECT_MS);
-      loop.deps.budget.onArchived();
-      this.#isPolling = true;
-      this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
-    }
-    if (loop.deps.archive.evictedCount !== this.#evictedCount) {
-      this.#evictedCount = loop.deps.archive.evictedCount;
-      // A download that waits for this space must not wait fifty times as long as a slow collection took.
-      if (loop.deps.budget.isShort) this.#collectCostMs = 0;
-      if (this.#workspace.archived.hasEvicted()) this.#collectSoon(0);
-    }
-    // A collection announces the recovered files.
-    if (loop.deps.archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
-    this.#recoveredCount = loop.deps.archive.recoveredCount;
-    if (loop.deps.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#workspace.record.isPaused)
-      this.#collectSoon(0, AWAITED_SHARE);
-    if (loop.deps.budget.isShort && loop.deps.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
-    const { archiveLimitBytes } = this.#workspace.db.progress;
-    if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
-    this.#archiveLimitBytes = archiveLimitBytes;
+    this.#scheduleScan(nowMs, nowMs - beganMs);
+    this.#scheduleCollection(nowMs, isOnline);
+
     // A collection stays due until the folder is settled. Postponed, it would meet the retried downloads of every later
     // tick.
     if (hasMore || !isOnline || !loop.isSettled || nowMs < this.#collectAtMs) return hasMore;
     const isCollected = await loop.collectArchive();
     this.#collectCostMs = this.#workspace.clock.monotonicMs() - nowMs;
     this.#collectedAtMs = nowMs;
+
     const { growth, longTermCount } = loop.deps.archive;
     const pauseMs =
       HOUR_MS * this.#pauseFactor + longTermPauseMs(HOUR_MS, { all: growth.foundCount, longTerm: longTermCount });
     this.#collectAtMs = nowMs + (isCollected ? pauseMs : COLLECT_MS);
     if (isCollected && this.#workspace.isDormant) this.#workspace.db.releaseMemory();
     return isCollected;
+  }
+
+  /** Schedules the next safety scan, if a full scan has ended. */
+  #scheduleScan(nowMs: number, roundCostMs: number): void {
+    const { fullScan, fullScanCount } = this.#workspace;
+    if (fullScanCount === this.#scanCount) return;
+    this.#cleanScanCount = fullScan.hasFoundMissed ? 0 : this.#cleanScanCount + 1;
+    // 0: `expedite` has requested another scan meanwhile.
+    if (this.#scanAtMs !== 0) {
+      const costMs = Math.max(roundCostMs, fullScan.costMs);
+      this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs() * this.#pauseFactor, costMs / SCAN_SHARE);
+    }
+    this.#scanCount = fullScanCount;
+  }
+
+  /** Brings the archive's next collection and poll forward, if the archive or the need for space has changed. */
+  #scheduleCollection(nowMs: number, isOnline: boolean): void {
+    const { archive, budget, evictor } = this.#loop.deps;
+    if (archive.addedCount !== this.#archivedCount) {
+      this.#archivedCount = archive.addedCount;
+      if (this.#hasGrown()) this.#collectSoon(COLLECT_MS);
+      budget.onArchived();
+      this.#isPolling = true;
+      this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
+    }
+
+    if (archive.evictedCount !== this.#evictedCount) {
+      this.#evictedCount = archive.evictedCount;
+      // A download that waits for this space must not wait fifty times as long as a slow collection took.
+      if (budget.isShort) this.#collectCostMs = 0;
+      if (this.#workspace.archived.hasEvicted()) this.#collectSoon(0);
+    }
+
+    // A collection announces the recovered files.
+    if (archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
+    this.#recoveredCount = archive.recoveredCount;
+
+    if (budget.isAwaitingCollection && this.#loop.isSettled && isOnline && !this.#workspace.record.isPaused)
+      this.#collectSoon(0, AWAITED_SHARE);
+    if (budget.isShort && evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
+
+    const { archiveLimitBytes } = this.#workspace.db.progress;
+    if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
+    this.#archiveLimitBytes = archiveLimitBytes;
   }
 
   reportFailure(): Promise<void> {
@@ -228,7 +247,7 @@ export class Maintenance {
     const isScanDue = this.#scanAtMs === 0 || (nowMs >= this.#scanAtMs && !this.#workspace.fullScan.isRunning);
     if (isScanDue) {
       this.#scanAtMs = Number.POSITIVE_INFINITY;
-      loop.deps.scanner.request('', true);
+      loop.deps.scanner.requestDeep('');
     }
     if (this.#workspace.hasMarker) await this.#checkArchive(nowMs, isScanDue);
   }

@@ -36,6 +36,7 @@ export async function checkOldCopies({ workspace, bundles, guard }: Deps, asked:
   const past = [...(await trackers.checkPast(questions))];
   await checkOldMembers(workspace, asked, questions, past);
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(workspace, questions, past);
+
   const originals = await possibleOriginals(
     workspace,
     asked.filter((_, index) => past[index]),
@@ -47,6 +48,7 @@ export async function checkOldCopies({ workspace, bundles, guard }: Deps, asked:
     workspace,
     asked.filter((_, index) => !past[index]),
   );
+
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
     const listedRevision = revisions.get(row.marks.listedAtMs) ?? 0;
@@ -55,9 +57,12 @@ export async function checkOldCopies({ workspace, bundles, guard }: Deps, asked:
       trees.update(path, { marks: { ...row.marks, unverified: undefined, reverted }, state: 'dirty' });
       continue;
     }
+
+    // The group has had this content, but the user may have put it here on purpose.
     const isChosen = (row.marks.wasMissing && isEditedFile(row)) || originals.has(path);
     const isPast = (past[index]! && !isChosen && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
     if (isPast) workspace.relyOn(workspace.diskPath(path), row.local?.kind === 'file');
+
     // The directory that succeeds a bundle may still have lost some of its files.
     const lost = isPast && !mayBeUnpacked(path) ? undefined : row.marks.lost;
     const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
@@ -66,15 +71,18 @@ export async function checkOldCopies({ workspace, bundles, guard }: Deps, asked:
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
     // With this mark, the file is checked for a purge before it is published, whatever its times say.
     if (originals.has(path)) marks.preexisting = true;
+
     const base = baseAfterQuery(row, isPast, listedRevision);
     const isNew = !base && !row.remote && row.local?.kind === 'file';
     trees.update(path, { base, marks: { ...marks, queried: isNew ? row.local!.content : undefined }, state: 'dirty' });
   }
+
   // After the results for the files below it, which would drop their new bases.
   for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {
     noteIfReplaced(workspace, row);
     bundles.unpackBase(row, mayBeUnpacked(row.path));
   }
+  // The move of an edited bundle has waited for the response about its old path.
   if (asked.some(({ local }) => !local)) trees.wake(['moving']);
   guard.invalidate();
 }

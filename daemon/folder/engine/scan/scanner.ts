@@ -106,10 +106,16 @@ export class Scanner {
     return Math.min(bursts.dueMs, debounce.nextDueMs, this.hasRequests ? Number.POSITIVE_INFINITY : debounce.loneDueMs);
   }
 
-  /** Requests a scan of a path. @param path '' for the whole folder. */
-  request(path: string, isDeep = false): void {
+  /** Requests a scan of a path. */
+  request(path: string): void {
     this.#isUrgent = true;
-    this.#add(path, isDeep);
+    this.#add(path, false);
+  }
+
+  /** Requests a scan of a path and of everything below it. @param path '' for the whole folder. */
+  requestDeep(path: string): void {
+    this.#isUrgent = true;
+    this.#add(path, true);
   }
 
   #add(path: string, isDeep: boolean): void {
@@ -135,25 +141,31 @@ export class Scanner {
   async scan(extent: 'none' | 'step' | 'all'): Promise<void> {
     const { fullScan, clock, trees } = this.#workspace;
     for (const path of this.debounce.due()) this.request(path);
+    // If only the watcher has made requests, a burst of its events is scanned together.
     const mayWait =
       extent === 'step' &&
       !this.isDue &&
       this.#workspace.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
     if (mayWait && this.hasRequests && this.bursts.isCollecting(clock.monotonicMs())) return;
+
     this.bursts.onScan();
     this.#readGitignores();
+    // Requests that arrive during this scan are left for the next.
     const requests = this.#requests;
     this.#requests = new Map();
     this.#servingSinceMs = this.#requestedAtMs;
     this.#requestedAtMs = Number.POSITIVE_INFINITY;
     this.#isUrgent = false;
     this.#checkpointAt = trees.changeCount + CHANGES_PER_CHECKPOINT;
+
     try {
       const isBeginning = requests.delete('');
       if (isBeginning) fullScan.begin([...requests.keys(), ...this.debounce.paths]);
       if (extent !== 'none') await this.#continueFullScan(extent === 'all' || fullScan.isStarving);
+      // The whole folder has just been read, and with it every requested path.
       if (isBeginning && !fullScan.hasUnread) return;
       if (isBeginning && this.#workspace.fullScanCount === 0) await this.#watchKnown();
+
       for (const path of [...requests.keys()].sort()) {
         if (fullScan.hasUnread) await this.#readAbove(parentOf(path));
         await this.#scanPath(path, requests.get(path)!);
@@ -222,7 +234,7 @@ export class Scanner {
       if (directory === null) continue;
       const isScanned = directory === '' || trees.get(directory).local?.kind === 'directory';
       const isKnown = exclusions.gitignores.current(directory) !== undefined;
-      if ((isScanned || isKnown) && exclusions.refresh(directory)) this.request(directory, true);
+      if ((isScanned || isKnown) && exclusions.refresh(directory)) this.requestDeep(directory);
     }
   }
 
@@ -242,14 +254,17 @@ export class Scanner {
       this.#scannedAncestors.add(above.path);
       return await this.#scanPath(above.path, false);
     }
+
     let spelling: string | undefined;
     try {
       spelling = this.#spellingOf(parent, leafName(path));
     } catch (error) {
+      // This rethrows whatever is not an error of the disk.
       unreadableEntry(error);
       this.debounce.forget(path);
-      return this.request(parent, true);
+      return this.requestDeep(parent);
     }
+
     const row = trees.get(path);
     if (this.#visit(row, spelling, isDeep)) await this.#scanDirectory(path);
   }
@@ -279,7 +294,7 @@ export class Scanner {
       names = disk.list(diskPath);
     } catch (error) {
       const isGone = errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR';
-      if (isGone) this.request(path, true);
+      if (isGone) this.requestDeep(path);
       this.#store(trees.get(path), isGone ? NO_LOCAL : unreadableEntry(error), leafName(diskPath));
       return [];
     }
@@ -295,6 +310,7 @@ export class Scanner {
     const directories: string[] = [];
     const diskPath = this.#workspace.diskPath(path);
     this.#workspace.exclusions.onReading(path);
+
     for (const [name, spelling] of resolveNames(names)) {
       const child = join(path, name);
       const stamp = stamps.get(name);
@@ -306,6 +322,8 @@ export class Scanner {
       if (!stamps.delete(name)) known.delete(name);
       if (clock.isSliceOver()) await this.#pause();
     }
+
+    // The rows that are left were not in the listing.
     const missing = [...known.values(), ...Array.from(stamps.keys(), (name) => trees.get(join(path, name)))];
     for (const row of missing) this.#visit(row, undefined, true);
     if (path !== '') passMarkDown(this.#workspace, path);
@@ -334,17 +352,20 @@ export class Scanner {
     const workspace = this.#workspace;
     this.#visitCount++;
     if (!workspace.isActive && !row.base) return false;
+
     const diskPath = join(workspace.diskPath(parentOf(row.path)), spelling ?? '');
     let local = spelling === undefined ? null : observe(this.#deps, row, diskPath);
     if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
     if (local?.kind === 'ignored' && !row.base && !row.marks.lost && this.#isInIgnored(row)) local = null;
     if (local?.kind === 'directory') this.#followRename(row, local);
     else if (!row.local && row.base?.local.kind === 'directory') this.#forgetOrphans(row.path);
+
     if (this.#isVanishing(row, local) && this.debounce.missing(row.path) !== 'quiet') {
       local = NO_LOCAL;
     } else if (local?.kind !== 'unsettled') {
       this.debounce.forget(row.path);
     }
+
     this.#store(row, local, spelling);
     if (isOtherFolder(local)) this.#watchMarker(row.path, diskPath);
     if ((local ?? row.local)?.kind === 'ignored') workspace.inUse.onIgnoredSeen(row.path, local !== null);
@@ -395,48 +416,69 @@ export class Scanner {
       if (local) this.#store(trees.get(path), null, undefined);
   }
 
+  /** Records what a scan has found at the row's path, if that has changed. */
   #store(row: Row, local: Local | null, spelling: string | undefined): void {
-    const { trees, policy } = this.#workspace;
+    const workspace = this.#workspace;
     const spelled = spelling === leafName(row.path) ? undefined : spelling;
+    const isUnchanged = isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling);
+    // The mark `vanishing` must end with the debounce, even if the entry is as before.
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
-    if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
-    this.#workspace.flushes.onChange();
-    this.#workspace.fullScan.onChanged(row.path);
-    this.#workspace.exclusions.onReplacing(row, local);
-    if (local) this.#workspace.waitingEntries.onFound(row, local);
-    else keepMarkIfIgnored(this.#workspace, row);
+    if (isUnchanged && !isBack) return;
+
+    workspace.flushes.onChange();
+    workspace.fullScan.onChanged(row.path);
+    workspace.exclusions.onReplacing(row, local);
+    if (local) workspace.waitingEntries.onFound(row, local);
+    else keepMarkIfIgnored(workspace, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
+
     // A removal may wait for this refused name (strays.ts), and no event may have reported where it is now.
-    const isStrayGone = row.local?.kind === 'problem' && !local && !this.#workspace.fullScan.isRunning;
-    if (isStrayGone && !this.isFullScanPending && this.#mayRemoveSoon()) this.request('', true);
+    const isStrayGone = row.local?.kind === 'problem' && !local && !workspace.fullScan.isRunning;
+    if (isStrayGone && !this.isFullScanPending && this.#mayRemoveSoon()) this.requestDeep('');
+
+    const isUnverified = this.#needsVerifying(row, local);
+    const marks = local ? this.#marksOfFound(row, local, spelled, isUnverified) : marksOfMissing(row);
+    const base = renumberedBase(workspace, { ...row, local });
+    workspace.trees.update(row.path, {
+      base,
+      local,
+      marks,
+      state: local ? 'dirty' : stateAfterLoss({ ...row, local }),
+    });
+  }
+
+  /** Reports whether the trackers must be queried about a new entry, since it may be an old copy. */
+  #needsVerifying(row: Row, local: Local | null): boolean {
+    const { policy, db } = this.#workspace;
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
     const wasFile = row.remote?.kind === 'file' || row.marks.incoming !== undefined;
     const mayBeMoved = wasFile && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
     // A watch shares an old copy again, unless it was purged.
-    const isAsked = policy.mode !== 'send' || this.#workspace.db.progress.purged !== undefined;
-    const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
+    const isAsked = policy.mode !== 'send' || db.progress.purged !== undefined;
+    return (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
+  }
+
+  /** Returns the marks of a new or changed entry. A mark that is not named here keeps its value. */
+  #marksOfFound(row: Row, local: Local, spelling: string | undefined, isUnverified: boolean): Marks {
+    const { trees, db, exclusions, confirmations } = this.#workspace;
     const mayBeInstalled = row.marks.rule === undefined && Boolean(row.remote || row.marks.incoming);
-    const isPlaced = local?.kind === 'ignored' && !row.base && !mayBeInstalled && !this.#mayBeOld(row);
-    const marks: Marks = local
-      ? {
-          ...row.marks,
-          spelling: spelled,
-          corrupt: undefined,
-          movedTo: undefined,
-          interrupted: local.kind === 'unsettled' ? row.marks.interrupted : undefined,
-          bornTogether: this.#isBornTogether(row.base, local),
-          placed: isPlaced || undefined,
-          deselected: this.#deselected(row, local),
-          ...(isUnverified && { unverified: true }),
-          withheld: this.#workspace.exclusions.departures.withheldOf(row, local),
-          ...this.#marksOfConflictCopy(row, local),
-          ...markOfMoved(trees, row, local),
-          ...(!row.base && this.#workspace.db.progress.firstScan !== null && { preexisting: true }),
-          ...this.#workspace.confirmations.markOfNew({ ...row, local }),
-        }
-      : marksOfMissing(row);
-    const base = renumberedBase(this.#workspace, { ...row, local });
-    trees.update(row.path, { base, local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
+    const isPlaced = local.kind === 'ignored' && !row.base && !mayBeInstalled && !this.#mayBeOld(row);
+    return {
+      ...row.marks,
+      spelling,
+      corrupt: undefined,
+      movedTo: undefined,
+      interrupted: local.kind === 'unsettled' ? row.marks.interrupted : undefined,
+      bornTogether: this.#isBornTogether(row.base, local),
+      placed: isPlaced || undefined,
+      deselected: this.#deselected(row, local),
+      ...(isUnverified && { unverified: true }),
+      withheld: exclusions.departures.withheldOf(row, local),
+      ...this.#marksOfConflictCopy(row, local),
+      ...markOfMoved(trees, row, local),
+      ...(!row.base && db.progress.firstScan !== null && { preexisting: true }),
+      ...confirmations.markOfNew({ ...row, local }),
+    };
   }
 
   /**
