@@ -25,7 +25,6 @@ export interface FileVerdict extends LocalFile, Pick<ComparisonFinding, 'kind' |
   readonly twins?: readonly string[];
 }
 
-/** Classifies local files by what a first sync would do with each, from the group's entries and history. */
 export class FirstSyncPredictor {
   readonly #entries: ReadonlyMap<string, GroupEntry>;
   readonly #past: GroupHistory;

@@ -3,7 +3,6 @@
 import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import type { PastPage } from '../../../codec/tracker/tree-rpc.ts';
 
-/** A group's past directory moves and contents, for predicting which local files are old copies. */
 export class GroupHistory {
   /** Maps a former path to the current paths of the directories that moved from there. */
   readonly #moves = new Map<string, Set<string>>();

@@ -122,12 +122,16 @@ export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> 
   const isRetained = retention(contents, options, nowMs, neighbours !== undefined);
   const isWanted = (content: C): boolean =>
     content.isCurrent ? options.copies === null || content.keepers < options.copies : isRetained(content);
+
+  // First, give up what is no longer wanted, and whatever exceeds the quota.
   const cancel = contents.filter((content) => content.here === 'fetching' && !isWanted(content));
   const expired = contents.filter((content) => content.here === 'kept' && !content.isCurrent && !isRetained(content));
   const mayEvict = (content: C): boolean => !neighbours || !(content.isCurrent || content.inSnapshot);
   const budget = new Budget(input, new Set(expired), mayEvict);
   const stopped = budget.stopDownloads(new Set(cancel));
   budget.shrink();
+
+  // Current versions come next, and may evict others.
   const wanted = contents.filter((content) => content.here === null && isWanted(content));
   const current = wanted.filter(({ isCurrent }) => isCurrent);
   const fetch: C[] = [];
@@ -138,8 +142,11 @@ export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> 
     else if (budget.reserve(content)) fetch.push(content);
     else short.push(content);
   }
-  const isLacking = short.length + fetch.length > 0 || contents.some((one) => one.isCurrent && one.here === 'fetching');
+  const isLacking =
+    short.length + fetch.length > 0 || contents.some((content) => content.isCurrent && content.here === 'fetching');
   if (neighbours) budget.evictForOthers(neighbours.requestedBytes, isSpare);
+
+  // Retired versions, newest first, evict nothing and leave room for new files.
   const reserve = (options.roomBytes ?? 0) * RESERVE_FOR_NEW;
   const retired = wanted.filter(({ isCurrent, seeders }) => !isCurrent && seeders > 0);
   let leftOutAtMs: number | null = null;
@@ -150,6 +157,7 @@ export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> 
     budget.take(content);
     fetch.push(content);
   }
+
   const evict = [...expired.map((content) => ({ content, others: 0, isExpired: true as const })), ...budget.evictions];
   const retiredSourceless = wanted.length - current.length - retired.length;
   const plan = {
@@ -162,9 +170,10 @@ export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> 
     leftOutAtMs,
   };
   if (!neighbours) return plan;
+
   const spare = budget.evictable
     .filter(isSpare)
-    .map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: diskUsageOf(one) }));
+    .map((content) => ({ retiredAtMs: content.retiredAtMs!, bytes: diskUsageOf(content) }));
   const ownBytes = budget.freeBytes + totalCost(budget.evictable) - deficitBytes;
   return { ...plan, share: { spare, isLacking, neededBytes: neededFor(short, ownBytes, neighbours.spareBytes) } };
 }
@@ -331,7 +340,7 @@ class Budget<C extends Content> {
 
   #evictableFor(copies: number): C[] {
     return this.#candidates.filter(
-      (one) => !one.isCurrent || (one.keepersOnline >= this.#othersMin && one.copies > copies),
+      (other) => !other.isCurrent || (other.keepersOnline >= this.#othersMin && other.copies > copies),
     );
   }
 
@@ -368,9 +377,9 @@ function prefixOf<C extends Content>(contents: readonly C[], bytes: number): C[]
 function minimalSubset<C extends Content>(contents: readonly C[], bytes: number): C[] {
   const prefix = prefixOf(contents, bytes);
   let excess = totalCost(prefix) - bytes;
-  const needed = prefix.toReversed().filter((one) => {
-    if (diskUsageOf(one) > excess) return true;
-    excess -= diskUsageOf(one);
+  const needed = prefix.toReversed().filter((content) => {
+    if (diskUsageOf(content) > excess) return true;
+    excess -= diskUsageOf(content);
     return false;
   });
   return needed.reverse();

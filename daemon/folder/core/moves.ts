@@ -83,7 +83,7 @@ export function formerlyMoved({ base, local, marks }: Row, view: TreeView): Form
   if (base || local?.kind !== 'file') return undefined;
   const sources = marks.formerIncoming?.flatMap(({ remote }) => view.withBaseId(remote.id));
   const source = sources?.find(
-    (one) => !one.marks.stopped && isSame(one.base!.local, local) && isSameFile(one.base!.local, local),
+    (other) => !other.marks.stopped && isSame(other.base!.local, local) && isSameFile(other.base!.local, local),
   );
   return source && { remote: source.base!.remote };
 }
@@ -236,9 +236,9 @@ function concurrentMove(source: Row, view: TreeView): Step | null {
   const ancestors = ancestorsOf(source.path, view);
   if ([source, ...ancestors].some(isUnsettled)) return rest('waiting');
   if ((source.local !== null && !isReplaced(source)) || ancestors.some(hidesDescendants)) return null;
-  const place = successorsOf(source, view).find(({ local }) => isSameFile(source.base!.local, local!));
-  if (!place || place.base || place.remote || isBelow(place.path, source.path)) return null;
-  return ancestorsOf(place.path, view).some(hidesDescendants)
+  const renamed = successorsOf(source, view).find(({ local }) => isSameFile(source.base!.local, local!));
+  if (!renamed || renamed.base || renamed.remote || isBelow(renamed.path, source.path)) return null;
+  return ancestorsOf(renamed.path, view).some(hidesDescendants)
     ? null
-    : { op: 'rebase', from: source.path, to: place.path };
+    : { op: 'rebase', from: source.path, to: renamed.path };
 }

@@ -147,7 +147,9 @@ function isFileNow({ now }: Difference): boolean {
 export function directoryMovesOf({ reverts }: RewindPlan): PlannedRevert[] {
   const differences = reverts.map(({ difference }) => difference);
   const emptied = new Map(
-    differences.flatMap((one) => (one.before === null && one.now!.kind === 'directory' ? [[one.now!.id, one]] : [])),
+    differences.flatMap((added) =>
+      added.before === null && added.now!.kind === 'directory' ? [[added.now!.id, added]] : [],
+    ),
   );
   const moves = differences.flatMap((difference) => {
     const { now, before } = difference;

@@ -39,7 +39,7 @@ export function isSelectedWhole(path: string, { only, skip }: Selection): boolea
 /** Returns the selection's own paths and their ancestors. Below any other path, all entries are selected or none is. */
 export function anchorPathsOf({ only, skip, pinned = [], awaited = [] }: StoredSelection): Set<string> {
   const paths = new Set<string>();
-  for (let path of [...only, ...skip, ...pinned, ...awaited.map((one) => one.path)])
+  for (let path of [...only, ...skip, ...pinned, ...awaited.map((file) => file.path)])
     for (; path !== ''; path = parentOf(path)) paths.add(path);
   return paths;
 }
@@ -111,7 +111,7 @@ function withoutEntriesAt(before: StoredSelection, path: string): StoredSelectio
   const pinned = outside(before.pinned);
   if (only.length === 0 && before.only.length > 0) only.push(NO_PATH);
   const freed = outside(before.freed);
-  const awaited = before.awaited?.filter((one) => isOutside(one.path)) ?? [];
+  const awaited = before.awaited?.filter((file) => isOutside(file.path)) ?? [];
   return {
     only,
     skip,

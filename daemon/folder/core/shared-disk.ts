@@ -34,7 +34,6 @@ export interface Tenant {
   requestPlan(): void;
 }
 
-/** Coordinates the store's folders on one disk, so that any group's old versions yield to current files. */
 export class SharedDisk {
   readonly #shares = new Map<Tenant, TenantReport>();
   #requests = new Map<Tenant, number>();
@@ -62,7 +61,9 @@ export class SharedDisk {
     this.#shares.set(tenant, share);
     if (share.spare.length > (had?.spare.length ?? 0)) this.#wakeLacking(tenant);
     if (this.#evicting.size > 0 || (share.neededBytes === 0 && !had?.neededBytes)) return;
-    const offers = this.#othersThan(tenant).flatMap(([other, { spare }]) => spare.map((one) => ({ ...one, other })));
+    const offers = this.#othersThan(tenant).flatMap(([other, { spare }]) =>
+      spare.map((version) => ({ ...version, other })),
+    );
     this.#requests = new Map();
     let left = share.neededBytes;
     for (const { other, bytes } of offers.sort((a, b) => a.retiredAtMs - b.retiredAtMs)) {

@@ -49,7 +49,6 @@ export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
 /** The pause before a round that finds out what has taken the root's place. */
 const ROOT_CHANGED_MS = 200;
 
-/** Syncs one folder. Other code only sends it commands or reads its `view`. */
 export class Engine {
   readonly view: FolderView;
   /** What the daemon's other folders may read of this one. */
@@ -237,6 +236,7 @@ export class Engine {
     const before = this.#workspace.settings;
     const { record } = settings;
     await this.#move.stop();
+
     try {
       await this.#tasks.change(async () => {
         const mustScan = !isNamed || this.#workspace.fullScan.isRunning;
@@ -244,17 +244,20 @@ export class Engine {
           await this.#loop.scanBeforeSelecting(record.selection);
         // A selection that the caller has left alone may have followed a move meanwhile.
         if (!isDeepStrictEqual(record.selection, before.record.selection)) this.#loop.select(record.selection);
+
         this.#loop.configure(settings);
         if (isNamed && record.movingFrom) await this.#move.markNewRoot();
         // The other directory may be an incomplete copy, whose missing files nobody deleted.
         if (record.path !== before.record.path || record.inode !== before.record.inode) this.#loop.unconfirmBases();
         if (record.inode !== before.record.inode) this.#workspace.confirmations.onCopied();
         if (isNamed) await this.#loop.accept();
+
         this.#keeper.configure();
         this.#importer.request();
       });
       if (!this.#isCloned) this.#workspace.failure = null;
     } catch (error) {
+      // The rollback has restored the database, but not the settings in memory.
       await this.#tasks.change(() => this.#loop.configure(before)).catch(() => {});
       this.#workspace.settings = before;
       this.#keeper.configure();
@@ -476,6 +479,7 @@ export class Engine {
       if (this.#move.hasFailed && epoch !== null) await this.#maintenance.reportFailure().catch(() => {});
       return this.#move.start();
     }
+
     if (epoch !== null && epoch !== workspace.db.progress.epoch) this.#deps.committer.isFeedCurrent = false;
     try {
       if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
@@ -483,6 +487,7 @@ export class Engine {
       // After a failure, another round reports the recovery to the trackers.
       if ((await this.#maintenance.round(epoch !== null)) || workspace.failure) this.wake();
       workspace.failure = null;
+
       this.#tasks.wakeAt(Math.min(this.#deps.scanner.nextDueMs, workspace.exclusions.gitignores.debounce.nextDueMs));
       this.#keeper.afterRound();
       this.onRound();

@@ -8,6 +8,8 @@ import { PENDING } from '../core/states.ts';
 import { decodeRow, keyOf, READ_COLUMNS, type StoredRow } from './database/row-codec.ts';
 import type { Workspace } from './workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'clock' | 'db' | 'signal' | 'trees'>;
+
 /** Rows that are read between two turns of the event loop. */
 const PAGE_ROWS = 10_000;
 const IS_PENDING = `state <> 'synced' AND state IN (${[...PENDING, 'held'].map((state) => `'${state}'`)})`;
@@ -17,13 +19,14 @@ const IS_PENDING = `state <> 'synced' AND state IN (${[...PENDING, 'held'].map((
  * @param which `unsynced`: only the rows whose local side may differ from the group's tree, but no ignored ones.
  */
 export async function findRows(
-  workspace: Workspace,
+  workspace: WorkspacePart,
   { scope, text }: EntryQuery,
   matches: (path: string) => boolean,
   which: 'all' | 'unsynced' | 'ignored',
 ): Promise<Row[]> {
   const { db, clock, trees } = workspace;
   if (scope === 'entry') return [trees.get(text)];
+
   const states: readonly (RowState | null)[] =
     which === 'all' ? [null] : which === 'ignored' ? [which] : [...PENDING, 'problem', 'lingering'];
   const where = [
@@ -32,20 +35,23 @@ export async function findRows(
       : `state = @state AND state <> 'synced' AND (base IS NOT NULL OR local IS NOT NULL)`,
     scope === 'directory' ? 'parent = @parent AND name > @name' : '(parent, name) > (@parent, @name)',
   ].join(' AND ');
+
   requireOpen(workspace);
   trees.expand(scope === 'directory' ? `${text}/` : '');
   const page = db.sql
     .prepare(`SELECT parent, name FROM entries WHERE ${where} ORDER BY parent, name LIMIT ${PAGE_ROWS}`)
     .raw();
-  const one = db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE parent = ? AND name = ?`).raw();
+  const selectRow = db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE parent = ? AND name = ?`).raw();
+
   const rows = new Map<string, Row>();
   for (const state of states) {
     for (let [parent, name] = [scope === 'directory' ? text : '', '']; ; ) {
+      // Rounds run during the pauses, and these statements do not see their buffered rows.
       trees.flush();
       const keys = page.all({ state, parent, name }) as [string, string][];
       for (const key of keys) {
         const path = key[0] === '' ? key[1] : `${key[0]}/${key[1]}`;
-        if (matches(path)) rows.set(path, decodeRow(one.get(keyOf(path)) as StoredRow));
+        if (matches(path)) rows.set(path, decodeRow(selectRow.get(keyOf(path)) as StoredRow));
       }
       if (keys.length < PAGE_ROWS) break;
       [parent, name] = keys.at(-1)!;
@@ -60,7 +66,7 @@ export async function findRows(
  * Returns the most urgent state of a directory's descendants; null if none has a problem, is a conflict copy or is
  * pending.
  */
-export function stateBelow({ trees, db }: Workspace, directory: string): 'problem' | 'conflict' | 'pending' | null {
+export function stateBelow({ trees, db }: WorkspacePart, directory: string): 'problem' | 'conflict' | 'pending' | null {
   // '0' follows '/'. Each test is two seeks in a partial index.
   const has = (condition: string): string =>
     `EXISTS (SELECT 1 FROM entries WHERE ${condition} AND parent = @directory) OR
@@ -72,7 +78,7 @@ export function stateBelow({ trees, db }: Workspace, directory: string): 'proble
 }
 
 /** Counts the files below a directory whose current version is on this disk. */
-export function filesBelow({ trees, db }: Workspace, directory: string): number {
+export function filesBelow({ trees, db }: WorkspacePart, directory: string): number {
   const count = (range: string): string =>
     `(SELECT count(*) FROM entries WHERE ${range} AND size IS NOT NULL AND local IS NOT NULL AND behind = 0)`;
   const query = `SELECT ${count('parent = @directory')} + ${count(`parent >= @directory || '/' AND parent < @directory || '0'`)}`;
@@ -81,6 +87,6 @@ export function filesBelow({ trees, db }: Workspace, directory: string): number 
   return db.sql.prepare(query).pluck().get({ directory }) as number;
 }
 
-function requireOpen({ signal }: Workspace): void {
+function requireOpen({ signal }: WorkspacePart): void {
   if (signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile', 'Try again.');
 }

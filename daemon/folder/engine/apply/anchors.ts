@@ -11,8 +11,10 @@ import { anchorPathsOf, type StoredSelection, withFreedFile, withoutDeleted } fr
 import { isStored } from '../database/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'db' | 'record' | 'trees'>;
+
 /** Ties the selection's paths to entry ids. Call it before the remote tree changes. Existing anchors are kept. */
-export function anchorSelection({ db, trees, record }: Workspace): void {
+export function anchorSelection({ db, trees, record }: WorkspacePart): void {
   db.progress.anchors ??= Object.fromEntries(
     [...anchorPathsOf(record.selection)].flatMap((path) => {
       const id = trees.get(path).remote?.id;
@@ -25,12 +27,12 @@ export function anchorSelection({ db, trees, record }: Workspace): void {
  * Anchors the freed files when the trackers were restored to an earlier state. A freed file stays freed at its path,
  * and at its path in the restored tree.
  */
-export function anchorOverRestore({ db: { progress }, trees, record }: Workspace): void {
+export function anchorOverRestore({ db: { progress }, trees, record }: WorkspacePart): void {
   const { freed = [], awaited = [] } = record.selection;
   const added = freed.flatMap((path) => {
     const { remote, local } = trees.get(path);
     const content = (remote ?? local)?.content;
-    return content && !awaited.some((one) => one.path === path) ? { path, content } : [];
+    return content && !awaited.some((file) => file.path === path) ? { path, content } : [];
   });
   if (added.length > 0) progress.selection = { ...record.selection, awaited: [...awaited, ...added] };
   progress.anchors = Object.fromEntries(
@@ -42,7 +44,7 @@ export function anchorOverRestore({ db: { progress }, trees, record }: Workspace
 }
 
 /** Updates the paths of the entries to which the selection is tied, as the change feed reports their moves. */
-export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?: DirectoryMove): void {
+export function moveAnchors({ db }: WorkspacePart, changes: readonly Change[], move?: DirectoryMove): void {
   for (const anchor of Object.values(db.progress.anchors ?? {}))
     if (move && isBelow(anchor.to, move.from)) anchor.to = move.to + anchor.to.slice(move.from.length);
   for (const { id, path } of changes) {
@@ -55,7 +57,7 @@ export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?
  * Rewrites the selection from the anchors, once the remote tree is complete again. A deleted entry anchors nothing: its
  * path stays in its directory, unless it was a freed file.
  */
-export function followAnchors({ db, trees, record }: Workspace): void {
+export function followAnchors({ db, trees, record }: WorkspacePart): void {
   const { anchors: all = {} } = db.progress;
   delete db.progress.anchors;
   const { anchors = [], restored = [] } = Object.groupBy(Object.entries(all), ([, { content }]) =>

@@ -47,7 +47,6 @@ const BRIEF_MS = 5_000;
 /** The batch of a commit that changes no entry and evicts nothing. */
 export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
 
-/** Sends a folder's commits. It stores each intent first, so that the outcome can be found after a crash. */
 export class Committer {
   /** False from the start of a commit until the feed has been read after it. */
   isFeedCurrent = false;

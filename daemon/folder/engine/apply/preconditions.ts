@@ -14,7 +14,6 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** In a larger directory, single names are probed first. A listing after each change would take quadratic time. */
 const LISTED_NAMES_MAX = 64;
 
-/** Checks, immediately before a step, that the disk is still as the reconciler saw it. */
 export class Preconditions {
   readonly #workspace: Workspace;
   /** Directories that were found unchanged since the engine last paused. */

@@ -46,7 +46,6 @@ interface Queued {
   readonly endsBundle?: boolean;
 }
 
-/** Batches the reconciler's outgoing steps into one commit, and records the outcome in the rows. */
 export class Publisher {
   readonly #workspace: Workspace;
   readonly #preconditions: Preconditions;

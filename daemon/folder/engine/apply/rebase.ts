@@ -97,7 +97,7 @@ function moveRow(trees: Trees, row: Row, from: string, to: string, keepsBase: bo
   const spelling = path === from ? undefined : marks.spelling;
   // A content or attributes that a crashed run has installed must not be mistaken for the user's at the new path.
   const isInstalled =
-    keepsBase && !isIdentical(local, base?.local ?? null) && marks.incoming?.some((one) => isSame(one, local));
+    keepsBase && !isIdentical(local, base?.local ?? null) && marks.incoming?.some((version) => isSame(version, local));
   const incoming = isInstalled ? marks.incoming : undefined;
   const arrived = { local, base, marks: { ...marks, spelling, incoming }, state: 'dirty' } as const;
   trees.move(path, { local: null, base: null, marks: {}, state: 'dirty' }, to + path.slice(from.length), arrived);

@@ -14,7 +14,6 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 const WRITE_BITS = 0o222;
 
-/** Makes files read-only while other members have them locked, and restores their write bits afterwards. */
 export class WriteProtection {
   readonly #workspace: Workspace;
   /**
@@ -41,6 +40,7 @@ export class WriteProtection {
     const { db, trees } = this.#workspace;
     const locked = this.#lockedPaths();
     for (const path of this.#handled.keys()) if (!locked.has(path)) this.#handled.delete(path);
+
     const known = db.progress.protected ?? [];
     const unscannedCount = known.some(({ path }) => path === null) ? this.#countUnscanned() : 0;
     // A missing file may have come out from under such a name.
@@ -48,6 +48,8 @@ export class WriteProtection {
     const files: ProtectedFile[] = [];
     for (const file of known) files.push(...(await this.#follow(file, locked, { isFullyScanned, maySearch })));
     this.#unscannedCount = files.some(({ path }) => path === null) ? this.#countUnscanned() : 0;
+
+    // The bits are recorded durably before they are cleared, so that a crash leaves no file read-only for good.
     const due = [...locked].filter((path) => {
       const { local, state } = trees.get(path);
       return state !== 'ignored' && local?.kind === 'file' && local.inode !== this.#handled.get(path);
@@ -60,6 +62,7 @@ export class WriteProtection {
     }
     db.progress.protected = files;
     if (due.length > 0) await this.#workspace.checkpoint();
+
     // A file that an editor has saved during the checkpoint is recorded first, in the next round.
     const isRecorded = (path: string): boolean =>
       files.every((file) => file.path !== path || file.inode === this.#stat(path)?.inode);
@@ -117,12 +120,15 @@ export class WriteProtection {
     const isGone = (): boolean =>
       isFullyScanned && !trees.has('unsettled') && !trees.has('dirty') && this.#countUnscanned() === 0;
     if (path === null) {
+      // The file has left the path at which it was protected, and has not been found since.
       const isOver = this.#restoreRenamed(file, maySearch) ?? (isGone() && (await this.#restoreIgnored(file)));
       return isOver ? [] : [file];
     }
+
     const { local, state } = trees.get(path);
     const isLocked = locked.has(path) && state !== 'ignored' && local?.kind !== 'ignored';
     if (isLocked && local?.kind === 'file' && local.inode === file.inode) return [file];
+
     const stat = this.#stat(path);
     if (stat === undefined) return [file];
     const moved = stat?.inode === file.inode || this.#restoreRenamed(file, true) ? [] : [{ ...file, path: null }];

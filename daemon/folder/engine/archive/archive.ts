@@ -30,7 +30,6 @@ const VERIFIED_AT_ONCE = 1_000;
 /** Returned files that are still polled, because events of a writer's old handle name the old place. */
 const POLLED_MAX = 100;
 
-/** Keeps the files that syncing replaces or removes, in `.mt-kept`, and verifies them there. */
 export class Archive {
   /** Paths in the folder to which archived files have returned. */
   readonly returned = new LRUCache<string, true>({ max: POLLED_MAX });
@@ -340,6 +339,8 @@ export class Archive {
         archived.delete(file);
         return true;
       }
+
+      // `local` stays null unless the bytes are still those of the version for which the file was archived.
       let local = file.local.kind === 'bundle' && this.#isUnchanged(file) ? file.local : null;
       local ??= confirmImported(this.#workspace, file.local, this.diskPathOf(file), stat);
       // A bundle's stamp also changes when the folder is copied, or its disk renumbers inodes. A recovered one has no
@@ -357,12 +358,14 @@ export class Archive {
           contents.put(found.hash, found.manifest);
         }
       }
+
       if (!local) this.#returnToFolder(file);
       else archived.setVerified(file, local);
       if (local && file.disposition === 'evicted') this.#onEvictedVerified(local.content);
       if (local && isRecovered(file)) this.recoveredCount++;
       return true;
     } catch (error) {
+      // This rethrows whatever is not an error of the disk.
       unreadableEntry(error);
       return false;
     }

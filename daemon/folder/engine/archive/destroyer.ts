@@ -9,12 +9,13 @@ import type { ArchivedFile } from '../database/archive-table.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 
-/** Deletes archived files if the retention rules allow it. */
+type WorkspacePart = Pick<Workspace, 'archived' | 'clock' | 'db' | 'disk' | 'inUse' | 'settings'>;
+
 export class Destroyer {
-  readonly #workspace: Workspace;
+  readonly #workspace: WorkspacePart;
   readonly #archive: Archive;
 
-  constructor(workspace: Workspace, archive: Archive) {
+  constructor(workspace: WorkspacePart, archive: Archive) {
     this.#workspace = workspace;
     this.#archive = archive;
   }

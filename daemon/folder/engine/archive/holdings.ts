@@ -18,7 +18,6 @@ export interface Holding {
   readonly local: Local;
 }
 
-/** Finds a content by its hash among a folder's files and in its archive. */
 export class Holdings {
   readonly #workspace: Workspace;
 
@@ -108,7 +107,7 @@ export class Holdings {
       return [];
     }
     return copies.map(
-      ({ hash, path }) => !evicting.has(hash) && this.#witnesses(hash, path).some((one) => this.#isSound(one)),
+      ({ hash, path }) => !evicting.has(hash) && this.#witnesses(hash, path).some((witness) => this.#isSound(witness)),
     );
   }
 

@@ -63,6 +63,7 @@ export class LinkCopier {
     if (hashes.length === 0 || workspace.failure || workspace.record.movingFrom || db.progress.generation === 0)
       return new Set();
     marker.require(db.progress.generation);
+
     const found: ArchivedFile[] = [];
     const staged: { diskPath: string; source: Holding }[] = [];
     for (const hash of hashes) {
@@ -74,6 +75,7 @@ export class LinkCopier {
       const diskPath = source && this.#fits(source.local) ? await this.#stage(source) : null;
       if (diskPath !== null) staged.push({ diskPath, source: source! });
     }
+
     // A torn file in the archive would return to the folder as a conflict copy.
     await disk.flush(
       staged.map(({ diskPath }) => diskPath),
@@ -82,6 +84,8 @@ export class LinkCopier {
     const made = staged.map(({ diskPath, source }) =>
       archive.adoptHashed(diskPath, source.path!, source.local.content),
     );
+
+    // A twin that was not made for a link is an ordinary version, which must not go when the link ends.
     const records = recordsOf(workspace);
     const copies = new Set([...records.all.values()].flat());
     const names = [...made, ...found.flatMap(({ name }) => (copies.has(name) ? name : []))];
@@ -143,17 +147,20 @@ export async function dropEndedLinkCopies({ workspace, holdings, destroyer }: Li
   const { trackers, trees, archived, inUse, clock } = workspace;
   const records = recordsOf(workspace);
   if (records.all.size === 0) return;
+
   workspace.disk.release();
   const alive = await trackers.listLinkIds();
   const needed = new Set([...records.all].flatMap(([id, names]) => (alive.has(id) ? names : [])));
   const ended = [...new Set([...records.all.values()].flat())].filter((name) => !needed.has(name));
   const isInFolder = ({ path, diskPath, local }: Holding): boolean =>
     path !== null && isIntact(trees.get(path)) && holdings.isUnchanged(diskPath, local);
+
   for (let start = 0; start < ended.length; start += BATCH_ITEMS_MAX) {
     const files = ended.slice(start, start + BATCH_ITEMS_MAX).flatMap((name) => archived.get(name) ?? []);
     const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
     // `pinned` leaves out a snapshot's current versions. Others may have freed such a one because this archive has it.
     const located = await workspace.ports.proof.locate(files.map(({ local }) => local.content));
+
     inUse.reset();
     for (const [index, file] of files.entries()) {
       // Another computer may rely on this copy for a path with the same content that this folder lacks.
@@ -165,6 +172,7 @@ export async function dropEndedLinkCopies({ workspace, holdings, destroyer }: Li
       if (clock.isSliceOver()) await workspace.pause();
     }
   }
+
   records.deleteIf((_names, id) => !alive.has(id));
 }
 

@@ -7,6 +7,8 @@ import { undoDaysOf } from '../../rules/settings.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 
+type WorkspacePart = Pick<Workspace, 'clock' | 'db' | 'settings'>;
+
 /** How long an eviction counts as a shortage of room. The warning then ends if room was added. */
 const SHORTAGE_MS = 7 * DAY_MS;
 
@@ -24,7 +26,7 @@ export interface UndoReach {
   readonly isShort: boolean;
 }
 
-export function undoReachOf({ db, clock, settings }: Workspace, { coverage }: Archive): UndoReach {
+export function undoReachOf({ db, clock, settings }: WorkspacePart, { coverage }: Archive): UndoReach {
   const { undoSinceMs = 0, archiveSinceMs = 0, undoCutAtMs = 0 } = db.progress;
   const { oldestAtMs, leftOutAtMs } = coverage;
   const nowMs = Math.ceil(clock.wallMs());
@@ -44,7 +46,7 @@ export function undoReachOf({ db, clock, settings }: Workspace, { coverage }: Ar
 }
 
 /** Counts the versions beyond the default period, if the folder has a longer one. */
-export function countLongTerm({ settings, clock }: Workspace, versions: readonly RetentionStatus[]): number {
+export function countLongTerm({ settings, clock }: WorkspacePart, versions: readonly RetentionStatus[]): number {
   const nowMs = clock.lowerBoundMs();
-  return undoDaysOf(settings) > UNDO_DAYS_MIN ? versions.filter((one) => isLongTerm(one, nowMs)).length : 0;
+  return undoDaysOf(settings) > UNDO_DAYS_MIN ? versions.filter((version) => isLongTerm(version, nowMs)).length : 0;
 }

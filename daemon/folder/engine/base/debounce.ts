@@ -62,7 +62,6 @@ export type DebounceState = 'quiet' | 'waiting' | 'restless' | 'written';
 
 type IsUnfinished = (isOverdue: boolean) => boolean;
 
-/** Tracks changed and missing paths until they have been quiet long enough to act on. */
 export class Debounce {
   readonly #clock: Clock;
   readonly #pending = new Map<string, Pending>();

@@ -8,7 +8,6 @@ import type { FolderDb } from '../database/folder-db.ts';
 import type { Trees } from '../database/trees.ts';
 import type { Sibling } from './sibling.ts';
 
-/** The subset of `Workspace` that its own components may use. */
 export interface FolderContext {
   readonly userId: string;
   readonly record: FolderRecord;

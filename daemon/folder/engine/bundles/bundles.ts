@@ -13,7 +13,6 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { extrasIn, extrasTest, membersOf } from './contents.ts';
 import { BundleCopies } from './copies.ts';
 
-/** Hashes the files inside bundles, so that each has a base when both sides change a bundle. */
 export class Bundles {
   readonly copies: BundleCopies;
   readonly #workspace: Workspace;
@@ -142,6 +141,7 @@ export class Bundles {
     const { disk, signal } = workspace;
     const members: BundleMember[] = [];
     const isExtra = extrasTest(workspace, root, bundle.content);
+
     const visit = async (directory: string): Promise<void> => {
       for (const name of disk.list(directory === '' ? root : join(root, directory))) {
         const inner = join(directory, name);
@@ -161,6 +161,7 @@ export class Bundles {
         if (workspace.clock.isSliceOver()) await workspace.pause();
       }
     };
+
     await workspace.pause();
     await visit('');
     return extrasIn(workspace, root, bundle) ? members : null;

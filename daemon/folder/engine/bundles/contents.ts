@@ -9,6 +9,8 @@ import type { BundleMember } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { bundleStamp, type StampOptions } from './stamp.ts';
 
+type WorkspacePart = Pick<Workspace, 'contents' | 'disk' | 'policy' | 'record' | 'rules'>;
+
 /** An ignored entry in a bundle's directory that the bundle does not have. */
 export interface BundleExtra {
   readonly diskPath: string;
@@ -16,7 +18,7 @@ export interface BundleExtra {
 }
 
 /** Returns a bundle's entries, parents first. A file's content is '' until the bundle has been hashed file by file. */
-export function membersOf({ contents }: Workspace, hash: string): BundleMember[] {
+export function membersOf({ contents }: WorkspacePart, hash: string): BundleMember[] {
   const members = contents.members(hash);
   const tree = members.length > 0 ? null : contents.get(hash)?.tree;
   if (!tree) return members;
@@ -30,7 +32,11 @@ export function membersOf({ contents }: Workspace, hash: string): BundleMember[]
 }
 
 /** Returns a predicate for extras below `root`. In the archive there are none. */
-export function extrasTest(workspace: Workspace, root: string, hash: string): NonNullable<StampOptions['isLeftOut']> {
+export function extrasTest(
+  workspace: WorkspacePart,
+  root: string,
+  hash: string,
+): NonNullable<StampOptions['isLeftOut']> {
   if (isBelow(root, PRIVATE_DIRECTORY)) return () => false;
   // A folder serves its files, and continues its move, before its first round has set the policy.
   const rules = workspace.policy ?? workspace.rules();
@@ -49,7 +55,7 @@ export function extrasTest(workspace: Workspace, root: string, hash: string): No
  * @throws NodeJS.ErrnoException
  */
 export function extrasIn(
-  workspace: Workspace,
+  workspace: WorkspacePart,
   root: string,
   bundle: Local,
   onDirectory?: StampOptions['onDirectory'],
@@ -67,7 +73,7 @@ export function extrasIn(
  * unpublished one with a purged file, so that only that file waits.
  */
 export function mustUnpack(
-  workspace: Workspace,
+  workspace: WorkspacePart,
   { path, base, remote, marks }: Row,
   extras: readonly BundleExtra[],
 ): boolean {

@@ -24,7 +24,6 @@ interface Job {
   outcome: HashedManifest | 'pending' | 'failed';
 }
 
-/** Recognises a bundle by rehashing its directory when its files' metadata has changed, as after `cp -a`. */
 export class BundleCopies {
   readonly #workspace: Workspace;
   /**
@@ -57,7 +56,7 @@ export class BundleCopies {
     const known = [base?.local, marks.staged, remote, ...(marks.incoming ?? [])];
     return this.recognise(
       diskPath,
-      known.flatMap((one) => (one?.kind === 'bundle' ? one : [])),
+      known.flatMap((entry) => (entry?.kind === 'bundle' ? entry : [])),
       onDone,
     );
   }
@@ -134,7 +133,7 @@ function storeIndex(
  * @returns null if the directory's names or sizes rule the bundle out.
  */
 function treeIndexOf(workspace: Workspace, root: string, { content, size }: Expected): Uint8Array | null {
-  const found = new Map(statsBelow(workspace, root, content).map((one) => [one.path.normalize(), one]));
+  const found = new Map(statsBelow(workspace, root, content).map((entry) => [entry.path.normalize(), entry]));
   if ([...found.values()].some(({ stat }) => stat.kind !== 'file' && stat.kind !== 'directory')) return null;
   // A disk may not keep the executable bits, so the bundle's own document is preferred.
   const known = workspace.contents.get(content)?.tree;

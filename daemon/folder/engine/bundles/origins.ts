@@ -11,8 +11,10 @@ import type { Row } from '../../core/entries.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'contents' | 'db' | 'trackers'>;
+
 /** Records a changed bundle as the origin of its files, which become entries of their own. */
-export function noteBundleOrigins({ contents }: Workspace, bundle: string): void {
+export function noteBundleOrigins({ contents }: WorkspacePart, bundle: string): void {
   // A bundle that is its own origin has been noted.
   if (contents.originOf(bundle) !== null) return;
   const files = contents.members(bundle).flatMap(([, kind, hash]) => (kind === 'file' ? hash : []));
@@ -23,7 +25,7 @@ export function noteBundleOrigins({ contents }: Workspace, bundle: string): void
  * Returns those of the contents that came from a purged bundle, and that the group does not know by themselves.
  * @throws MtError
  */
-export async function inPurgedBundles(workspace: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+export async function inPurgedBundles(workspace: WorkspacePart, hashes: readonly string[]): Promise<Set<string>> {
   const { contents, trackers } = workspace;
   const members = hashes.filter((hash) => contents.originOf(hash) !== null);
   if (members.length === 0) return new Set();
@@ -41,10 +43,15 @@ export async function inPurgedBundles(workspace: Workspace, hashes: readonly str
  * folder never had. The flag is stored by content, so it outlasts renames, rules and modes.
  * @throws MtError
  */
-export async function suspectOldMembers({ contents, db, trackers }: Workspace, rows: readonly Row[]): Promise<void> {
+export async function suspectOldMembers(
+  { contents, db, trackers }: WorkspacePart,
+  rows: readonly Row[],
+): Promise<void> {
   if (db.progress.purged === undefined) return;
   const files = rows.filter(({ base, local, marks }) => local?.kind === 'file' && !base && !marks.lost);
-  const asked = files.flatMap(({ path, local }) => pathsOf(path).map((one) => ({ path: one, hash: local!.content })));
+  const asked = files.flatMap(({ path, local }) =>
+    pathsOf(path).map((candidate) => ({ path: candidate, hash: local!.content })),
+  );
   const items = asked.map(({ path, hash }) => ({ path, hash: hashBytesOf(hash) }));
   const verdicts = items.length > 0 ? await trackers.checkPurged(items, true) : [];
   for (const [index, { hash }] of asked.entries()) if (verdicts[index]!.in_bundle) contents.suspect(hash);
@@ -56,21 +63,21 @@ export async function suspectOldMembers({ contents, db, trackers }: Workspace, r
  */
 function pathsOf(path: string): string[] {
   const original = path.replace(/[^/]+(?=\/)/g, (name) => conflictOriginalOf(name) ?? name);
-  return [...new Set([path, original])].filter((one) => pathProblem(one) === null);
+  return [...new Set([path, original])].filter((candidate) => pathProblem(candidate) === null);
 }
 
 /**
  * Returns those of the contents that `suspectOldMembers` has recorded, and that the group does not know.
  * @throws MtError
  */
-export function suspectedOf(workspace: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+export function suspectedOf(workspace: WorkspacePart, hashes: readonly string[]): Promise<Set<string>> {
   return unknownOf(
     workspace,
     hashes.filter((hash) => workspace.contents.isSuspected(hash)),
   );
 }
 
-async function unknownOf({ trackers }: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+async function unknownOf({ trackers }: WorkspacePart, hashes: readonly string[]): Promise<Set<string>> {
   if (hashes.length === 0) return new Set();
   const { retired_at, pinned } = await trackers.checkContents(hashes.map(hashBytesOf));
   return new Set(hashes.filter((_, index) => retired_at[index] === 0 && !pinned[index]));
@@ -80,7 +87,7 @@ async function unknownOf({ trackers }: Workspace, hashes: readonly string[]): Pr
  * Reports whether one of the bundle's files may have been purged, after another member unpacked the bundle.
  * @throws MtError
  */
-export async function hasPurgedMember({ contents, trackers }: Workspace, bundle: string): Promise<boolean> {
+export async function hasPurgedMember({ contents, trackers }: WorkspacePart, bundle: string): Promise<boolean> {
   const files = contents.members(bundle).filter(([, kind, , size]) => kind === 'file' && size > 0);
   const items = files.map(([, , hash]) => ({ path: null, hash: hashBytesOf(hash) }));
   return (await trackers.checkPurged(items, true)).some(({ purged }) => purged);
@@ -88,7 +95,7 @@ export async function hasPurgedMember({ contents, trackers }: Workspace, bundle:
 
 /** Returns those of the contents that came from a bundle in a snapshot. @throws MtError */
 export async function inPinnedBundles(
-  { contents, trackers }: Workspace,
+  { contents, trackers }: WorkspacePart,
   hashes: readonly string[],
 ): Promise<Set<string>> {
   const members = hashes.filter((hash) => contents.originOf(hash) !== null);

@@ -25,7 +25,6 @@ import { deleteOsMetadata } from '../scan/os-metadata.ts';
 const ROUND_MS_MAX = 1_000;
 const WRITE_BITS = 0o222;
 
-/** Applies the file manager's operations to a two-way folder's disk, between rounds of the engine. */
 export class Edits {
   readonly #deps: Deps;
   readonly #tasks: TaskQueue;
@@ -164,10 +163,14 @@ export class Edits {
           'Delete it in your file manager.',
         );
       }
+      // A file that is still being debounced or hashed has no known content under which to archive it.
       const unread = rows.find(({ local }) => local?.kind === 'unsettled' && local.inode !== '');
       if (unread) throw new StaleScan(unread.path);
+
       // The user means to delete a directory, and not to publish the files that stay when its .gitignore goes.
       if (deps.workspace.exclusions.gitignores.disownChangesBelow(path)) await deps.workspace.checkpoint();
+
+      // Children come first, so that a directory can be empty when its turn comes.
       for (const row of rows.reverse()) {
         const { local, remote, state } = row;
         const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
@@ -176,6 +179,7 @@ export class Edits {
         else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
         else if (hasContent(remote) && (!local || !policy.mayRemove(remote!))) outcome.others.push(row.path);
         else if (isSynced) discard(deps, row);
+
         if (!clock.isSliceOver()) continue;
         disk.release();
         await clock.pause();

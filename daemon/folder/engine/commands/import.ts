@@ -30,7 +30,6 @@ interface ImportDeps extends Deps {
   readonly shares: Shares;
 }
 
-/** Transfers single shares whose files are inside a folder to that folder, so that each file has one owner. */
 export class Importer {
   readonly #loop: Loop;
   #isDue = true;
@@ -105,6 +104,7 @@ function take({ workspace, scanner, rules, shares }: ImportDeps, single: Single)
   if (!isArchived && rules.ignoredBy(path, single.tree !== null) !== null) return 'left';
   // The registry reports the share again when the trackers have acknowledged it.
   if ('published' in single && !single.published) return 'left';
+
   const local = importedEntry(single);
   if (!isArchived && path !== pathOfFileName(single.fileName)) {
     // The file was shared under another name. The folder serves it under that one too, once it has published it.
@@ -113,10 +113,12 @@ function take({ workspace, scanner, rules, shares }: ImportDeps, single: Single)
     if (row.state === 'synced' && isSame(row.base?.local, local)) return 'taken';
     return !row.base || isSame(row.base.local, local) ? 'later' : 'left';
   }
+
   // The file may be an edit that the group never received, so it must not become a base.
   if (!isArchived && 'isUnanswered' in single && single.isUnanswered) return 'taken';
   const manifest = shares.contentOf(single);
   if (!manifest) return 'later';
+
   workspace.contents.put(local.content, manifest, single.tree);
   workspace.contents.claim(local.content);
   // Only an upload records the group that it was published for.

@@ -9,7 +9,6 @@ import { Relocation } from './relocate.ts';
 /** An attempt compares everything that was copied before, so attempts take at most this share of the time. */
 const RETRY_SHARE = 1 / 10;
 
-/** Runs a folder's move to another directory in the background, and retries it after a failure. */
 export class MoveRunner {
   readonly #loop: Loop;
   readonly #tasks: TaskQueue;
@@ -69,6 +68,7 @@ export class MoveRunner {
     const { signal } = this.#abort;
     const from = workspace.record.movingFrom!;
     const beganMs = this.#loop.workspace.clock.monotonicMs();
+
     this.#isRunning = true;
     try {
       const relocation = new Relocation(this.#loop, this.#tasks, ports, signal);
@@ -85,6 +85,7 @@ export class MoveRunner {
           Math.max(1_000, (this.#loop.workspace.clock.monotonicMs() - beganMs) / RETRY_SHARE);
       }
     }
+
     this.#isRunning = false;
     workspace.wake();
   }

@@ -75,6 +75,7 @@ export class Relocation {
         ),
       );
     }
+
     await this.#source.open();
     await this.#target.open();
     makeDirectoryOnce(this.#target, this.#workspace.stagingDirectory);
@@ -84,10 +85,13 @@ export class Relocation {
       // The new directory may have old copies of files that the group has removed.
       this.#workspace.db.progress.firstScan = 'new';
     });
+
     const archived = await this.#moveArchive();
     if (this.#from.isWhole) await this.#moveAll('');
     else await this.#moveSynced();
     await this.#moveUnlisted();
+
+    // The copies and their stamps are durable before their originals are deleted.
     await this.#mover.flush();
     await this.#tasks.change(() => this.#storeStamps(archived));
     await this.#mover.deleteCopied();
@@ -143,9 +147,11 @@ export class Relocation {
     for (const name of source.list(directory)) {
       const diskPath = join(directory, name);
       const stat = source.stat(diskPath);
+      // The new root may be inside the old one.
       if (!stat || diskPath === PRIVATE_DIRECTORY || joinPath(source.root, diskPath) === target.root) continue;
       const { path, base } = this.#workspace.trees.get(diskPath.normalize());
       const isBundle = base?.local.kind === 'bundle';
+
       if (await this.#mover.isInTheWay(diskPath)) {
         const isTaken = (other: string): boolean => Boolean(source.stat(other) ?? target.stat(other));
         const copy = conflictName(diskPath, this.#workspace.conflictAuthor(), isTaken);
@@ -153,6 +159,7 @@ export class Relocation {
         await this.#tasks.change(() => this.#keepPrivate(path, copy.normalize(), isDirectory));
         target.rename(diskPath, copy);
       }
+
       if (stat.kind === 'directory' && !isBundle) {
         this.#mover.makeDirectory(diskPath, stat);
         await this.#moveAll(diskPath);

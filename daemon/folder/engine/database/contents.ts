@@ -38,7 +38,6 @@ const SQL = {
        AND hash IN (SELECT value FROM json_each(?))`,
 };
 
-/** A folder's manifests by hash, and the gained or lost contents that it must still report to the trackers. */
 export class Contents {
   /** Hashes of unpublished files that have changed again. Their manifests can go unless something else uses them. */
   readonly abandoned = new Set<string>();

@@ -1,7 +1,6 @@
 // A small map from paths to JSON values. It is held in memory, and written through to the folder's open transaction.
 import type { FolderDb } from './folder-db.ts';
 
-/** A small in-memory map from paths to JSON values, written through to the folder's database. */
 export class PathRecords<T> {
   readonly #db: FolderDb;
   readonly kind: string;

@@ -13,7 +13,6 @@ const SQL = {
   isEmpty: 'SELECT NOT EXISTS (SELECT 1 FROM recent_additions)',
 };
 
-/** The files added within the mass-change guard's window. Each offsets one deletion of the same content. */
 export class RecentAdditions {
   readonly #db: FolderDb;
 

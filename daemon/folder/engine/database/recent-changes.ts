@@ -22,7 +22,6 @@ const SQL = {
   isEmpty: 'SELECT NOT EXISTS (SELECT 1 FROM recent_changes)',
 };
 
-/** The files that this computer has deleted or overwritten within the mass-change guard's window. */
 export class RecentChanges {
   readonly #db: FolderDb;
 

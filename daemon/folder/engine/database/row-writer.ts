@@ -26,7 +26,6 @@ const SQL = {
   delete: 'DELETE FROM entries WHERE parent = ? AND name = ?',
 };
 
-/** A write-back buffer for the table `entries`, which merges a row's changes into one statement. */
 export class RowWriter {
   readonly #db: FolderDb;
   readonly #changes = new Map<string, Change>();

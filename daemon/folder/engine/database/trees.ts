@@ -69,7 +69,6 @@ const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselecte
 
 type RowChange = Partial<Omit<Row, 'path'>>;
 
-/** A folder's base, local and remote trees in SQLite, as one row for each path. */
 export class Trees implements TreeView {
   /** A base has changed since the last checkpoint. */
   isBaseChanged = false;
@@ -360,6 +359,7 @@ export class Trees implements TreeView {
             [path, `${path}\u0001`],
             [`${path}/`, `${path}0`],
           ];
+
     for (const [from, to] of ranges) {
       for (let after = [from, '']; ; ) {
         const rows =

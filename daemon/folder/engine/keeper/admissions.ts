@@ -22,7 +22,6 @@ export interface AdmissionPorts {
   readonly lack: () => Quota['lack'];
 }
 
-/** The paths that a keeper's latest plan lets the reconciler fetch, and those that it must evict. */
 export class Admissions implements Quota {
   readonly #ports: AdmissionPorts;
   /** The hash of the admitted version, by path. */

@@ -25,9 +25,8 @@ interface Job {
   readonly abort: AbortController;
 }
 
-/** Downloads versions straight into a keeper's archive: retired ones, and those whose name is taken. */
 export class ArchiveFetcher {
-  readonly #workspace: Workspace;
+  readonly #workspace: Pick<Workspace, 'contents' | 'disk' | 'ports' | 'record' | 'signal' | 'stagingDirectory'>;
   readonly #archive: Archive;
   readonly #tasks: TaskQueue;
   readonly #onEnd: (item: InventoryItem, error: MtError | null) => void;
@@ -138,18 +137,21 @@ export class ArchiveFetcher {
       );
       return new Map();
     }
+
     const stage = (item: InventoryItem, bytes: Uint8Array, content: FetchedContent): void => {
       staged.set(item, { ...content, tree: null });
       disk.write(join(this.#directory, item.hash), bytes);
     };
     const empty = new Uint8Array();
     for (const item of items) if (item.sizeBytes === 0) stage(item, empty, { ...hashBytes(empty), attributes: null });
+
     const wanted = items.filter((item) => !staged.has(item));
     const onContent = (index: number, bytes: Uint8Array, content: FetchedContent): void =>
       stage(wanted[index]!, bytes, content);
     const request = { groupId, items: wanted.map(wantedOf), signal, onContent };
     const errors =
       wanted.length > 0 ? await this.#workspace.ports.transfers.fetchBatch(request) : new Map<number, MtError>();
+
     const paths = [...staged.keys()].map(({ hash }) => join(this.#directory, hash));
     await disk.flush(paths, []);
     return new Map([...errors].map(([index, error]) => [wanted[index]!, toMtError(error)]));

@@ -16,7 +16,7 @@ export interface InventoryItem extends Content {
 }
 
 export interface InventoryDeps {
-  readonly workspace: Workspace;
+  readonly workspace: Pick<Workspace, 'archived' | 'clock' | 'pause' | 'policy' | 'trees'>;
   /** Offline keepers still count for --copies. */
   readonly countsOffline: boolean;
   readonly isSelected: (path: string) => boolean;
@@ -57,7 +57,6 @@ export function oldestHeldAtMs(items: readonly InventoryItem[]): number | null {
   return held.reduce<number | null>((oldest, { retiredAtMs }) => Math.min(oldest ?? retiredAtMs!, retiredAtMs!), null);
 }
 
-/** Joins the trackers' list of versions with a folder's trees and archive, for the keeper's planner. */
 export async function buildInventory(listing: readonly ListedVersion[], deps: InventoryDeps): Promise<Inventory> {
   const { workspace } = deps;
   const unlisted = workspace.trees.count('deferred').missing;
@@ -66,21 +65,25 @@ export async function buildInventory(listing: readonly ListedVersion[], deps: In
   const seen = new Set<string>();
   const current = listing.filter(({ isCurrent }) => isCurrent);
   const retired = listing.filter(({ isCurrent }) => !isCurrent).sort((a, b) => b.retiredAtMs! - a.retiredAtMs!);
+
   for (const listed of [...current, ...retired]) {
     if (workspace.clock.isSliceOver()) await workspace.pause();
     const path = pathOfFileName(listed.fileName);
     const row = workspace.trees.get(path);
     if (listed.isCurrent && row.state === 'deferred' && row.remote?.content === listed.hash) inventory.unlisted--;
     if (listed.isCurrent && row.state === 'deferred' && listed.seeders > 0) inventory.sourced.add(path);
+
     if (!listed.isCurrent && seen.has(listed.hash)) continue;
     const isWanted = deps.isSelected(path) && workspace.policy.ignoredBy(path, listed.treeBytes > 0) === null;
     if (!isWanted && (listed.isCurrent || workspace.archived.withContent(listed.hash).length === 0)) continue;
     seen.add(listed.hash);
+
     const keepers = deps.countsOffline ? listed.keepers : listed.keepersOnline;
     const version = { ...listed, path, keepers };
     const item = listed.isCurrent ? currentItem(version, row, deps, inventory) : retiredItem(version, row, deps);
     if (item) inventory.items.push(item);
   }
+
   inventory.items.push(...leftoversOf(listing, inventory.items, deps));
   return inventory;
 }
@@ -94,10 +97,12 @@ function* leftoversOf(
   items: readonly InventoryItem[],
   deps: InventoryDeps,
 ): Generator<InventoryItem> {
+  // Current versions are sorted last, so they win among those with one hash.
   const known = new Map(
-    listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((one) => [one.hash, one]),
+    listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((listed) => [listed.hash, listed]),
   );
   const seen = new Set(items.flatMap(({ place, hash }) => (place === 'archive' ? hash : [])));
+
   for (const page of deps.workspace.archived.pages(1_000)) {
     for (const { path, local, disposition, archivedAtMs, isVerified } of page) {
       const hash = local.content;
@@ -105,6 +110,7 @@ function* leftoversOf(
       // Content that the group never received only expires.
       if (seen.has(hash) || !isVerified || (!listed && disposition === 'unreceived')) continue;
       seen.add(hash);
+
       const counts = { copies: 0, keepers: 0, keepersOnline: 0, seeders: 0, ...listed };
       const version = {
         fileName: fileNameOfPath(path),
@@ -126,11 +132,13 @@ function currentItem(version: Version, row: Row, deps: InventoryDeps, inventory:
   const { hash, path } = version;
   // The listing and the change feed are of different revisions. Another plan follows.
   if (row.remote?.content !== hash) return null;
+
   const isFetching = deps.isFetching('folder', path, hash);
   if (isBlocked(row)) {
     if (isFetching && row.problem!.retry === 'disk') inventory.reservedBytes += diskUsageOf(version);
     return archivedItem(version, deps);
   }
+
   const inFolder = (here: InventoryItem['here']): InventoryItem => ({ ...version, place: 'folder', here });
   if (isSame(row.local, row.remote) && isSame(row.local, row.base?.local)) {
     return inFolder(deps.isUsers(row) || deps.hasFailed(hash) ? 'pinned' : 'kept');
@@ -140,10 +148,13 @@ function currentItem(version: Version, row: Row, deps: InventoryDeps, inventory:
     if (!row.base) inventory.reservedBytes += diskUsageOf(version);
     return inFolder('pinned');
   }
+
   const isEdited = row.local !== null && !isSame(row.local, row.base?.local);
   // A local change that is about to be published needs no download.
   const isLocalChange = isSame(row.remote, row.base?.remote) && row.state !== 'deferred';
   if (isLocalChange && workspace.policy.mode === 'two-way') return inFolder('pinned');
+
+  // A copy on this computer is a source too, even if no other computer is online.
   const isLocal = workspace.trees.holding(hash).length + workspace.archived.withContent(hash).length > 0;
   const seeders = Math.max(version.seeders, Number(isLocal || deps.isHeldElsewhere(hash)));
   // A conflict is resolved only by a pull, so --copies does not apply to it.

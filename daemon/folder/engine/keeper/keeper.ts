@@ -288,12 +288,14 @@ export class Keeper {
     const staging = `${disk.root}/${workspace.stagingDirectory}`;
     const staged = readStaging(workspace);
     const inventory = await this.#buildInventory(listing, staged.resumable);
+
     const usage = usageOf(workspace);
     const usedBytes = usage.usedBytes + inventory.reservedBytes;
     const takenBytes = usedBytes + usage.releasedBytes + staged.bytes;
     const diskBytes = takenBytes + freeBytesOf(disk, this.#bytesWhenFull - takenBytes);
     const isFull = diskBytes <= Math.max(takenBytes, this.#bytesWhenFull);
     const roomBytes = Math.min(record.keep.roomBytes ?? diskBytes, diskBytes);
+
     const sharedDisk = workspace.signal.aborted ? undefined : this.#sharedDisk;
     const plan = planKeep({
       contents: inventory.items,
@@ -306,9 +308,11 @@ export class Keeper {
     this.#lacksRetired = sharedDisk !== undefined && plan.retiredSourceless > 0;
     this.#deps.archive.coverage = { oldestAtMs: oldestHeldAtMs(inventory.items), leftOutAtMs: plan.leftOutAtMs };
     if (plan.share) sharedDisk!.reportPlan(this.#tenant, plan.share);
+
     const evictedBytes = await this.#evictArchived(plan).finally(() => sharedDisk?.endPlan(this.#tenant));
     const cancelled = new Set(plan.cancel);
     const running = inventory.items.filter((item) => item.here === 'fetching' && !cancelled.has(item));
+    // The plan counts on all of its evictions. A download starts only in the space that is free by now.
     const freeBytes = roomBytes - usedBytes - usage.releasedBytes + evictedBytes;
     const started = admit(
       plan.fetch,
@@ -316,6 +320,7 @@ export class Keeper {
     );
     await this.#start([...running, ...started], inventory.items, plan, staging);
     this.#bytesWhenFull = isFull && plan.fetch.length + running.length > 0 ? diskBytes : 0;
+
     const isDiskFull = roomBytes !== record.keep.roomBytes;
     const sourceless = plan.sourceless + Math.max(0, inventory.unlisted);
     const isUnsourced = ({ path }: Row): boolean => !inventory.sourced.has(path) && workspace.policy.isSelected(path);
@@ -328,6 +333,7 @@ export class Keeper {
     // An eviction may be refused, and each retry would then report two states to the trackers.
     const short = plan.evict.length > 0 ? Math.max(plan.short, this.shortfall.short) : plan.short;
     this.shortfall = { short, isDiskFull, sourceless, losses };
+
     // A download that waits for a bundle to be unpacked is admitted by the plan that this change brings.
     return plan.evict.length + plan.cancel.length + usage.releasedBytes === 0;
   }
@@ -343,12 +349,13 @@ export class Keeper {
     for (const { path, local, problem } of workspace.trees.withProblem()) {
       if (local && this.#admissions.isEvicted(path)) this.#noteFailure(local.content, path, problem!.code, null);
     }
+
     this.#disk.untilMs = 0;
     const isUnlimited = !this.#isLimited();
-    const isOneOffline = record.keep.copies !== null && listing.some((one) => one.keepersOnline < one.keepers);
+    const isAnyOffline = record.keep.copies !== null && listing.some((listed) => listed.keepersOnline < listed.keepers);
     return buildInventory(listing, {
       workspace,
-      countsOffline: this.#schedule.countsOffline(isOneOffline),
+      countsOffline: this.#schedule.countsOffline(isAnyOffline),
       isSelected: (path) => workspace.policy.isSelected(path) || workspace.trees.get(path).marks.deselected === 'stays',
       isFetching: (place, path, hash) => {
         if (place === 'archive') return this.#archiveFetcher.has(hash);
@@ -405,6 +412,7 @@ export class Keeper {
       const isRetried = isBlocked(row) && row.problem!.retry === 'disk';
       if (isRetried) admitted.set(row.path, row.remote!.content);
     }
+
     const evicted = new Map<string, Eviction>();
     const planned = new Set(plan.fetch);
     for (const item of items) {
@@ -417,11 +425,13 @@ export class Keeper {
     }
     for (const { content, others } of plan.evict)
       if (content.place === 'folder') evicted.set(content.path, { hash: content.hash, others });
+
     for (const { path, place } of plan.cancel) {
       if (place !== 'folder' || isSame(trees.get(path).local, trees.get(path).remote)) continue;
       fetcher.drop(path);
       trees.setState(path, 'dirty');
     }
+
     this.#admissions.set(trees, admitted, evicted);
     if (this.#isLimited()) {
       const wanted = new Set([...admitted.values()].map((hash) => `${staging}/${hash}`));

@@ -6,7 +6,6 @@ const OFFLINE_MS = 60_000;
 /** Changes that arrive within this time share one plan. */
 const COALESCE_MS = 50;
 
-/** Decides when a keeper next plans its downloads and evictions, coalescing requests. */
 export class PlanScheduler {
   readonly #run: () => void;
   readonly #clock: Clock;

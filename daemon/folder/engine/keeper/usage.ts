@@ -6,6 +6,8 @@ import type { Local } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'archived' | 'contents' | 'disk' | 'stagingDirectory' | 'trees'>;
+
 /** Disk space left to other programs. */
 const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 
@@ -18,7 +20,7 @@ export interface Usage {
 }
 
 /** Sums the disk space of a keeper's synced and archived files. */
-export function usageOf({ trees, archived, contents }: Workspace): Usage {
+export function usageOf({ trees, archived, contents }: WorkspacePart): Usage {
   const cost = ({ kind, content, size }: Pick<Local, 'kind' | 'content' | 'size'>): number => {
     const manifest = kind === 'bundle' ? contents.get(content)?.manifest : null;
     return diskUsageOf({ sizeBytes: size, treeBytes: (manifest && decodeManifest(manifest).treeSize) ?? 0 });
@@ -48,7 +50,7 @@ export function deficitOf(disk: Disk): number {
 }
 
 /** Returns the disk space of the files in the staging area, and the hashes of the downloads that can resume. */
-export function readStaging({ disk, stagingDirectory }: Workspace): { bytes: number; resumable: Set<string> } {
+export function readStaging({ disk, stagingDirectory }: WorkspacePart): { bytes: number; resumable: Set<string> } {
   const files = disk.filesBelow(stagingDirectory);
   return {
     bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),

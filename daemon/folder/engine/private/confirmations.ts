@@ -37,7 +37,6 @@ import type { WaitingEntries } from './waiting-entries.ts';
 
 const CODE = 'NEEDS_ATTENTION';
 
-/** Tracks the entries that stay unpublished until the user runs `mt sync --confirm`. */
 export class Confirmations {
   readonly #workspace: FolderContext;
   readonly #exclusions: Exclusions;

@@ -84,8 +84,8 @@ export class Crossings {
       if (!rule || this.#adopted.all.has(identityKey(stat))) continue;
       const isDirectory = stat.kind === 'directory';
       if (!this.#mark(sibling, path, { rule, isDirectory })) continue;
-      for (const one of [stat, ...(isDirectory ? this.#privateFiles.statsBelow(path) : [])])
-        if (sibling.ruleOf(one)) this.#adopted.set(identityKey(one), true);
+      for (const entry of [stat, ...(isDirectory ? this.#privateFiles.statsBelow(path) : [])])
+        if (sibling.ruleOf(entry)) this.#adopted.set(identityKey(entry), true);
     }
   }
 
@@ -141,7 +141,8 @@ export class Crossings {
     const { siblings, clock } = this.#workspace;
     // The other folder's event may still be on its way while the departure is being debounced.
     const isQuiet = this.#departed.all.size > 0 && !this.#workspace.trees.has('unsettled');
-    if (isQuiet && !siblings.some((one) => one.isBehind(clock.monotonicMs()))) this.#departed.deleteIf(() => true);
+    if (isQuiet && !siblings.some((sibling) => sibling.isBehind(clock.monotonicMs())))
+      this.#departed.deleteIf(() => true);
     for (const [path, all] of Map.groupBy(this.#marked.all, ([, { path }]) => path)) {
       const keptCount = this.#privateFiles.table.at(path) ? DIRECTORIES_PER_PATH_MAX : 0;
       const newestFirst = all.sort(([, a], [, b]) => Number(b.birth) - Number(a.birth));

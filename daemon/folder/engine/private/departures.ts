@@ -22,7 +22,6 @@ interface Departure {
   readonly stopped?: string;
 }
 
-/** Remembers by inode the entries that have left their paths, so that their marks can follow a rename. */
 export class Departures {
   /** The departures, by inode. */
   readonly records: PathRecords<Departure>;

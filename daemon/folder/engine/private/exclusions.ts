@@ -17,7 +17,6 @@ import { GitignoreFiles } from './gitignore-files.ts';
 import { type CoverRevision, coverAt, liftedBy, negatedBy, originOf, reviseMark } from './mark.ts';
 import { PrivateFiles } from './private-files.ts';
 
-/** Decides what a folder ignores, from its rules, its .gitignore files and its private marks. */
 export class Exclusions {
   readonly gitignores: GitignoreFiles;
   readonly departures: Departures;
@@ -226,10 +225,10 @@ export class Exclusions {
     if (!this.usesGitignore && !(mayHaveFormer && this.privateFiles.lookBack.isActive)) return null;
     const { current, beforeAll } = this.gitignores;
     const paths = [path, ...this.privateFiles.lookBack.formerPaths(path).map(({ from }) => from)];
-    const earlier = paths.map((one) => this.#workspace.trees.get(one).marks.unapplied);
+    const earlier = paths.map((entryPath) => this.#workspace.trees.get(entryPath).marks.unapplied);
     for (const mark of earlier.slice(1)) if (typeof mark === 'object') return mark;
-    const flawed = paths.flatMap((one) =>
-      directoriesAbove(one).flatMap((directory, level) => {
+    const flawed = paths.flatMap((entryPath) =>
+      directoriesAbove(entryPath).flatMap((directory, level) => {
         const flaw = flawOf(current(directory)) ?? flawOf(beforeAll(directory));
         return flaw && path !== join(directory, GITIGNORE) ? { flaw: describeFlaw(directory, flaw), level } : [];
       }),
@@ -289,6 +288,8 @@ export class Exclusions {
     const { lookBack } = privateFiles;
     // An inactive folder does not scan ignored entries.
     if (!isActive) return;
+
+    // What the scan could not read has no marks yet, so it takes over the former rules before they are dropped.
     const changed = gitignores.changedByOthers();
     const roots = isFull && lookBack.formerRules.length > 0 ? [''] : changed;
     const moves = [...lookBack.moves.all];
@@ -297,16 +298,20 @@ export class Exclusions {
       ...moves.flatMap(([to]) => [trees.get(to), ...trees.unscannedBelow(to)]),
     ].filter(isUnread);
     for (const { path } of unread) privateFiles.onUnreadable(path);
+
     const finished = moves.filter(([to]) => trees.get(to).local?.kind !== 'unsettled');
     for (const [to] of finished) lookBack.moves.delete(to);
     for (const directory of changed) gitignores.dropFormer(directory);
     if (isFull)
       for (const part of [this.departures, gitignores, lookBack, privateFiles, this.crossings]) part.onFullScan();
     if (!this.usesGitignore) gitignores.clear();
+
+    // The look-back of an unfinished move still needs the .gitignore files at its old path.
     const isMoving = (path: string): boolean =>
       [...lookBack.moves.all.values()].flat().some(({ from }) => from === path || isBelow(path, from));
     for (const root of isFull ? [''] : finished.flatMap(([, some]) => some.map(({ from }) => from)))
       gitignores.prune(root, isMoving);
+
     if (roots.length > 0 || (this.#hasLookedBack && (finished.length > 0 || !lookBack.isActive)))
       trees.wake(['ignored']);
     this.#hasLookedBack &&= lookBack.isActive;

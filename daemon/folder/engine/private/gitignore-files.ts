@@ -30,7 +30,6 @@ const NO_FILE: GitignoreFile = { stat: null, patterns: [] };
 /** The stat of a file that may exist. No file has this stamp. */
 const UNKNOWN_STAT: Stat = { ...NO_LOCAL, kind: 'file', mtime: '0', ctime: '0', mode: 0, linkCount: 1 };
 
-/** The .gitignore files that a folder has read, with the former patterns of those that have just changed. */
 export class GitignoreFiles {
   readonly debounce: Debounce;
   /** The files, by directory. */
@@ -94,13 +93,17 @@ export class GitignoreFiles {
     const found = this.#read(path, known);
     const isChanged = found.patterns !== known.patterns;
     if (isChanged) {
+      // A series of changes is the user's only if each of them is.
       const isOwnChange = known.former?.isOwnChange !== false && this.#isOwnChange(path, known);
       this.#store(directory, { ...found, former: { patterns: (known.former ?? known).patterns, isOwnChange } });
     } else if (found !== known) this.#store(directory, found);
+
+    // Only the user's own change can lift a line, so no other is debounced.
     if (!this.records.all.get(directory)?.former?.isOwnChange) {
       this.debounce.forget(path);
       return isChanged;
     }
+
     // `program > .gitignore` empties the file long before it writes the new lines.
     const isUnfinished = (isOverdue: boolean): boolean => {
       const writer = this.#workspace.disk.hasWriter(this.#workspace.diskPath(path), true);
@@ -108,6 +111,7 @@ export class GitignoreFiles {
     };
     const quiet = found.stat ? this.debounce.changed(path, found.stat, isUnfinished) : this.debounce.missing(path);
     if (quiet !== 'quiet') return isChanged;
+
     if (this.#mayBeAccident(path)) {
       this.#disown(directory);
       return true;

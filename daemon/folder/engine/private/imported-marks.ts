@@ -36,7 +36,10 @@ export function importMarks(db: FolderDb, table: MarkTable): void {
     if (covers.length > 0) table.set(path, { covers, isDirectory }, directory ?? null);
     delete db.progress.rulesOfMarks;
   };
+
   for (const [path, { covers, isDirectory }] of take<PrivateMark>(INHERITED_MARK)) add(path, isDirectory, covers);
+
+  // Only earlier releases wrote the remaining kinds.
   for (const [path, reasons] of take<Retained | Retained[]>('retained'))
     for (const { rule, origin, isDirectory, cause } of [reasons].flat()) {
       const cover = transferCover(coverAt(origin, isDirectory, { source: SOURCES[cause], rule }), origin, path);

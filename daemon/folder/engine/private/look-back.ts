@@ -22,7 +22,6 @@ interface Move {
   readonly wasIgnored?: boolean;
 }
 
-/** Matches paths by their former names and former ignore rules, until a scan has marked them private. */
 export class LookBack {
   /** By destination, the renames below which a scan has not finished. */
   readonly moves: PathRecords<readonly Move[]>;
@@ -83,6 +82,8 @@ export class LookBack {
     if (!this.isActive) return [];
     const { current, beforeOthers, beforeAll, hasChanges } = this.#gitignores;
     const covers: Cover[] = [];
+
+    // What covered the entry at the paths from which it has moved.
     for (const { from, order, wasIgnored, root } of this.formerPaths(path, before)) {
       const isRoot = from === root;
       if (isRoot && wasIgnored) continue;
@@ -101,6 +102,8 @@ export class LookBack {
         for (const cover of found) covers.push(transferCover(cover, origin, path));
       }
     }
+
+    // The .gitignore lines that covered it at this path, before others changed them or the group's rules.
     for (const former of hasChanges ? [rules, ...this.formerRules] : this.formerRules)
       for (const match of former.matchesAt(path, isDirectory, beforeOthers))
         if (match.source === 'gitignore') covers.push(coverAt(path, isDirectory, match));
@@ -115,16 +118,20 @@ export class LookBack {
     const origins = chain(directory);
     const ofRules = origins.flatMap((origin) => coversInside(rules, origin));
     if (!countsGitignores) return ofRules;
+
     const { current, beforeOthers } = this.#gitignores;
     const levelsOf = (path: string): string[] => directoriesAbove(join(path, UNREAD));
     const linesOf = (path: string, lookup: GitignoreLookup, some: IgnoreRules): string[] => [
       ...(some.usesGitignore ? levelsOf(path).flatMap((level) => lookup(level) ?? []) : []),
       ...some.negationsOf('group').map((pattern) => `!${pattern}`),
     ];
+
     const present = new Set(linesOf(directory, current, rules));
     const ofLines = [directory, ...origins].flatMap((origin) => {
       const former = new Set(linesOf(origin, beforeOthers, this.formerRules[0] ?? rules));
       const mayBeOverridden = [...present].some((line) => line.startsWith('!') && !former.has(line));
+      // A line can stop matching through a new `!` line, through its removal, or because it names a path that has
+      // moved.
       const mayBeLost = (line: string): boolean =>
         mayBeOverridden || !present.has(line) || (origin !== directory && isPathRule(line));
       return levelsOf(origin).flatMap((level) =>

@@ -21,8 +21,8 @@ export interface DirectoryId {
   readonly birth: string;
 }
 
-/** The marks in one directory. */
-interface Place {
+/** The marks in one directory, under one of its two keys. The table calls that key `place`. */
+interface MarkedDirectory {
   /** The directory's path, or `/birth/inode`. */
   readonly key: string;
   /** Where the directory was last seen. */
@@ -39,12 +39,11 @@ interface Keys {
   readonly unknown: string;
 }
 
-/** Stores each private mark by path and by directory identity, so that it survives both copies and moves. */
 export class MarkTable {
   readonly #db: FolderDb;
-  readonly #places = new Map<string, Place>();
+  readonly #places = new Map<string, MarkedDirectory>();
   /** For each changed place, the index of its first mark that is not stored. */
-  readonly #unflushed = new Map<Place, number>();
+  readonly #unflushed = new Map<MarkedDirectory, number>();
   /** The mark that was set last. Neighbours mostly have equal marks, and then share one object. */
   #latest: PrivateMark | null = null;
   /** The keys of the directory that last got a mark. */
@@ -163,7 +162,7 @@ export class MarkTable {
     }
   }
 
-  #bring(place: Place, path: string): void {
+  #bring(place: MarkedDirectory, path: string): void {
     if (place.path !== path) this.#unflushed.set(place, 0);
     place.path = path;
     for (const [name, mark] of place.marks) {
@@ -173,7 +172,7 @@ export class MarkTable {
     }
   }
 
-  #placeOf(key: string, path: string): Place {
+  #placeOf(key: string, path: string): MarkedDirectory {
     return getOrInsert(this.#places, key, () => ({ key, path, marks: new Map() }));
   }
 

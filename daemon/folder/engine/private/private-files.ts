@@ -44,7 +44,6 @@ const ABSENCE_MS_MAX = 30 * DAY_MS;
 /** An entry that waits for confirmation, and where it was last seen. */
 type WaitingEntry = Pick<Stat, 'birth' | 'mtime'> & { readonly path: string };
 
-/** Marks ignored entries as private, and decides when those marks end. */
 export class PrivateFiles {
   readonly table: MarkTable;
   readonly lookBack: LookBack;

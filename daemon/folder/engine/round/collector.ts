@@ -29,15 +29,18 @@ export async function collectArchive(deps: Deps): Promise<void> {
   archive.growth = { foundCount: all.length, count: 0, bytes: 0, hasOdd: false };
   archive.longTermCount = countLongTerm(workspace, all);
   claimRecovered(deps, all);
+
   // Recovered files share one path, and are not versions of one file.
-  const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned && !isRecovered(one.file);
+  const isOptional = (candidate: Candidate): boolean =>
+    candidate.retiredAtMs !== null && !candidate.isPinned && !isRecovered(candidate.file);
   const kept = new Set<Candidate>();
   const thinned = new Set<Candidate>();
   for (const versions of Map.groupBy(all.filter(isOptional), ({ file }) => file.path).values()) {
     versions.sort((a, b) => b.untilMs - a.untilMs);
-    for (const one of versions.slice(0, quota ? record.keep.versions : 0)) kept.add(one);
-    for (const one of chooseThinned(versions, nowMs)) thinned.add(one);
+    for (const version of versions.slice(0, quota ? record.keep.versions : 0)) kept.add(version);
+    for (const version of chooseThinned(versions, nowMs)) thinned.add(version);
   }
+
   // A keeper's planner decides about the versions that the trackers know, and about its quota.
   const own = quota
     ? all.filter(
@@ -47,10 +50,15 @@ export async function collectArchive(deps: Deps): Promise<void> {
   const { lostInArchive } = workspace.db.progress;
   const judged = own
     .filter(({ file }) => !lostInArchive?.[file.local.content])
-    .map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
-  const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one, nowMs));
+    .map((candidate) => ({ ...candidate, isKeptVersion: kept.has(candidate), isThinned: thinned.has(candidate) }));
+
+  // The limit applies to what is left once the files with another reason are gone.
+  const staying = judged.filter((candidate) => !destroyer.wouldDestroy(candidate.file, candidate, nowMs));
   const over = new Set(quota ? [] : chooseOverLimit(deps, staying, nowMs));
-  await evictor.evict(judged.map((one) => ({ file: one.file, standing: { ...one, isOverLimit: over.has(one) } })));
+  await evictor.evict(
+    judged.map((candidate) => ({ file: candidate.file, standing: { ...candidate, isOverLimit: over.has(candidate) } })),
+  );
+
   const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));
   budget.onCollected(![...over].some(isBeingHashed));
 }
@@ -75,6 +83,7 @@ async function readCandidates({ workspace, archive }: Deps): Promise<Candidate[]
     // The files of a changed bundle may be all that is left of it.
     const unknown = files.flatMap(({ local }, index) => (answer.retired_at[index] === 0 ? local.content : []));
     const inSnapshot = await inPinnedBundles(workspace, unknown);
+
     archive.check(files);
     for (const [index, file] of files.entries()) {
       const { local, archivedAtMs: untilMs } = file;
@@ -106,22 +115,26 @@ async function withoutDuplicates(
   const left: Candidate[] = [];
   inUse.reset();
   for (const twins of Map.groupBy(all, ({ file }) => file.local.content).values()) {
+    // The file that stays must be known to have the content, and have no writer that could still change it.
     const isSafe = ({ file }: Candidate): boolean =>
       file.isVerified && inUse.handleOf(archive.diskPathOf(file)) !== 'write' && archive.check([file]);
     const first = twins.length > 1 ? twins.toSorted((a, b) => b.untilMs - a.untilMs).find(isSafe) : undefined;
     const gone = first
-      ? twins.filter((one) => one !== first && destroyer.destroy(one.file, { retiredAtMs: null, hasDuplicate: true }))
+      ? twins.filter(
+          (twin) => twin !== first && destroyer.destroy(twin.file, { retiredAtMs: null, hasDuplicate: true }),
+        )
       : [];
-    left.push(...twins.filter((one) => one !== first && !gone.includes(one)));
+    left.push(...twins.filter((twin) => twin !== first && !gone.includes(twin)));
     if (!first) continue;
+
     const merged = [first, ...gone].map(({ file }) => file);
-    const disposition = (['unreceived', 'retired', 'evicted'] as const).find((one) =>
-      merged.some((file) => file.disposition === one),
+    const disposition = (['unreceived', 'retired', 'evicted'] as const).find((strongest) =>
+      merged.some((file) => file.disposition === strongest),
     )!;
     const file = {
       ...first.file,
       disposition,
-      archivedAtMs: merged.reduce((latest, one) => Math.max(latest, one.archivedAtMs), 0),
+      archivedAtMs: merged.reduce((latest, twin) => Math.max(latest, twin.archivedAtMs), 0),
     };
     archived.put(file);
     left.push({ ...first, file, untilMs: file.archivedAtMs });
@@ -144,19 +157,22 @@ function chooseOverLimit<T extends Candidate>(
   const sum = (some: readonly T[]): number => some.reduce((total, { sizeBytes }) => total + sizeBytes, 0);
   const limitBytes =
     db.progress.archiveLimitBytes ?? (capacityBytes ?? Number.POSITIVE_INFINITY) * ARCHIVE_SHARE_DEFAULT;
-  const free = files.filter(({ isPinned }) => !isPinned);
-  const current = free.filter(({ retiredAtMs }) => retiredAtMs === null);
-  const earlier = free.filter(
+  const unpinned = files.filter(({ isPinned }) => !isPinned);
+  const current = unpinned.filter(({ retiredAtMs }) => retiredAtMs === null);
+  const earlier = unpinned.filter(
     ({ retiredAtMs, file }) => retiredAtMs !== null && !isUnreceived({ ...file, retiredAtMs }),
   );
+
+  // The disk's reserve counts allocated blocks, whereas the limit counts the files' sizes.
   const spareBytes = budget.measure();
   const onDisk = (some: readonly T[]): (T & { of: T })[] =>
-    some.map((one) => ({ ...one, sizeBytes: budget.allocated(one.sizeBytes), of: one }));
+    some.map((candidate) => ({ ...candidate, sizeBytes: budget.allocated(candidate.sizeBytes), of: candidate }));
   const currentBytes = sum(onDisk(current));
   const stored = onDisk(earlier);
   const wantedBytes = budget.wantedBytes(spareBytes + currentBytes + sum(stored));
   // Uploads that use the server's reserved space are no reason to delete a version.
   const lackingBytes = (wantedBytes > 0 ? wantedBytes : -serverBytes) - spareBytes;
+
   const excessBytes = sum(files) - limitBytes;
   if (excessBytes <= 0 && lackingBytes <= 0) return [];
   return [

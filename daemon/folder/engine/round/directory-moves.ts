@@ -15,6 +15,8 @@ import { WAITING } from '../../core/states.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Guard } from './guard.ts';
 
+type WorkspacePart = Pick<Workspace, 'clock' | 'fullScan' | 'isActive' | 'policy' | 'trees'>;
+
 /** The operations of the current round that `DirectoryMoves` uses. */
 export interface Stepper {
   /** Reconciles a dirty row, and applies its steps or queues them for the next commit. */
@@ -27,16 +29,15 @@ export interface Stepper {
 /** `queued`: for the next commit, or for the next round. `later`: it may still turn out to be a move. */
 type Outcome = 'moved' | 'queued' | 'later' | 'none';
 
-/** Applies moves of whole directories before any other step, so that no directory ends up as two. */
 export class DirectoryMoves {
-  readonly #workspace: Workspace;
+  readonly #workspace: WorkspacePart;
   readonly #guard: Guard;
   /** The trees' `changeCount` after the last run. A refused move is not sent again until that has risen. */
   #ranAt = -1;
   /** The arrivals that are left from a search that queued a move of the user's, the next one last. */
   #untried: string[] = [];
 
-  constructor(workspace: Workspace, guard: Guard) {
+  constructor(workspace: WorkspacePart, guard: Guard) {
     this.#workspace = workspace;
     this.#guard = guard;
   }

@@ -29,7 +29,6 @@ import { RecentChanges } from '../database/recent-changes.ts';
 import { UnscannableEntries } from '../scan/strays.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Stops publishing when too many changes delete or overwrite files, until the user confirms or undoes them. */
 export class Guard {
   readonly #workspace: Workspace;
   readonly #recent: RecentChanges;
@@ -170,8 +169,8 @@ export class Guard {
     const { trees } = this.#workspace;
     await this.#forEach(trees.changedHere(), (row) => {
       // The edit of a renamed file is published under its new name.
-      for (const one of row.base && !row.local ? [row, ...successorsOf(row, trees)] : [row])
-        trees.update(one.path, { marks: { ...one.marks, confirmed: confirmationOf(one) } });
+      for (const changed of row.base && !row.local ? [row, ...successorsOf(row, trees)] : [row])
+        trees.update(changed.path, { marks: { ...changed.marks, confirmed: confirmationOf(changed) } });
     });
     this.#recent.clear();
     this.#release();
@@ -233,6 +232,8 @@ export class Guard {
     const weight = this.#weight;
     const candidates = trees.changedHereCount();
     if (candidates === 0) return 'publish';
+
+    // An upper bound comes first: most changes are too few, even if each deletes or overwrites a file.
     const recent = this.#recent.totals();
     const countMax = candidates + recent.files;
     if (countMax * weight < GUARD_FILES_MIN) return 'publish';
@@ -241,6 +242,7 @@ export class Guard {
     if (!isMassChange(countMax * weight, files)) return 'publish';
     // The rest of the scan may show that missing files were renamed.
     if (this.#workspace.fullScan.isRunning) return 'wait';
+
     const strays = new UnscannableEntries(this.#workspace);
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     const offset = await this.#readOffsets();
@@ -250,6 +252,7 @@ export class Guard {
         !row.local && strays.has(row.base!.local) ? null : classifyForGuard(row, trees, policy, this.#isPublished);
       if (kind === 'pending' && !row.local) kind = offset(row);
       if (kind) tally[kind] += weight;
+      // A file that changes again within the window counts once.
       if (kind && this.#recent.has(row.path)) tally.published -= weight;
     });
     return guardVerdictOf(tally);

@@ -6,18 +6,20 @@ import { isErrno } from '../../../base/system/disk-error.ts';
 import { isSame } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'disk' | 'diskPath' | 'trees'>;
+
 /**
  * Marks the rows whose entry a crashed run may have removed. Call it at a restart, before any row is woken. A
  * checkpoint precedes each batch, so only the next batch's rows can be affected.
  */
-export function markInterrupted(workspace: Workspace): void {
+export function markInterrupted(workspace: WorkspacePart): void {
   const { trees } = workspace;
   for (const { path, base, local, marks } of trees.inState('removing', BATCH_ITEMS_MAX, 'DESC'))
     if (local && isSame(local, base?.local) && mayBeMissing(workspace, path))
       trees.update(path, { marks: { ...marks, interrupted: true } });
 }
 
-function mayBeMissing(workspace: Workspace, path: string): boolean {
+function mayBeMissing(workspace: WorkspacePart, path: string): boolean {
   try {
     return workspace.disk.stat(workspace.diskPath(path)) === null;
   } catch (error) {

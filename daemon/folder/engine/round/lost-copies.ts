@@ -7,11 +7,13 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import { hasContent, isSame, type Marks, type Row } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'db' | 'record' | 'trees'>;
+
 /**
  * Marks the local copies of a version that the trackers declared lost without knowing of these copies. The file may
  * have been edited or moved since.
  */
-export function markLostCopies(workspace: Workspace, change: Change): void {
+export function markLostCopies(workspace: WorkspacePart, change: Change): void {
   const { trees, db } = workspace;
   for (const row of change.lost ? trees.withBaseId(change.id) : []) {
     const { path, base, local, marks } = row;
@@ -27,7 +29,7 @@ export function markLostCopies(workspace: Workspace, change: Change): void {
  * Returns the `lost` mark for a row's base. A keeper's outdated copy counts too: the trackers may have lost what they
  * knew of it, and it would then look like an edit.
  */
-export function lostMarkOf({ trees, record: { mode } }: Workspace, { path, base, marks }: Row): Marks['lost'] {
+export function lostMarkOf({ trees, record: { mode } }: WorkspacePart, { path, base, marks }: Row): Marks['lost'] {
   if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
   const { kind, content, publisher, fallbackTo } = base.remote;
   const began = fallbackTo ?? base.remote.began;

@@ -42,7 +42,6 @@ const GROWTH = { shareOfFiles: 1 / 200, shareOfLimit: 1 / 100, bytes: 64 * 2 ** 
 
 type RetryKind = keyof typeof RETRY_MS;
 
-/** Schedules a folder's periodic work: retries, safety scans, and checking and collecting the archive. */
 export class Maintenance {
   readonly #loop: Loop;
   readonly #workspace: Workspace;

@@ -7,7 +7,6 @@ import type { Clock } from '../../ports/clock.ts';
 const STREAM_REVISIONS = 6;
 const PERIOD_MS = 500;
 
-/** Coalesces the trackers' notifications of new revisions while they arrive faster than they are applied. */
 export class NotificationPacer {
   readonly #clock: Clock;
   readonly #deliver: (revision: number) => void;

@@ -45,8 +45,10 @@ async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promis
     files.filter((file) => file.local.kind === 'bundle' && !purged.includes(file)),
   );
   purged.push(...partly.keys());
+
   inUse.reset();
   for (const file of purged) {
+    // An unverified file may have an edit that nobody has purged.
     const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(deps, file, partly.get(file) ?? []);
     if (isReady) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
     workspace.relyOn(archive.diskPathOf(file));
@@ -54,6 +56,7 @@ async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promis
     await workspace.pause();
     inUse.reset();
   }
+
   return purged.filter(({ name }) => archived.get(name) !== undefined);
 }
 

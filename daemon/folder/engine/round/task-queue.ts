@@ -5,7 +5,6 @@ import type { Timer } from '../../ports/clock.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Loop } from './loop.ts';
 
-/** Runs a folder's rounds and commands one at a time. */
 export class TaskQueue {
   readonly #loop: Loop;
   readonly #round: () => Promise<void>;

@@ -8,18 +8,19 @@ import { hashBytes, withManifestHash } from '../../../storage/disk/hash-bytes.ts
 import { hasStamp, type Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'contents' | 'disk' | 'signal' | 'wake'>;
+
 interface Job {
   readonly stat: Stat;
   readonly abort: AbortController;
   outcome: { manifest: Uint8Array } | { error: unknown } | null;
 }
 
-/** Hashes a folder's files: small ones synchronously, and large ones in the background. */
 export class Hasher {
-  readonly #workspace: Workspace;
+  readonly #workspace: WorkspacePart;
   readonly #jobs = new Map<string, Job>();
 
-  constructor(workspace: Workspace) {
+  constructor(workspace: WorkspacePart) {
     this.#workspace = workspace;
   }
 

@@ -7,7 +7,7 @@ import type { Disk, Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Deletes a directory's OS metadata, unless it has any other entry and so stays. */
-export function deleteOsMetadata(workspace: Workspace, directory: string): void {
+export function deleteOsMetadata(workspace: Pick<Workspace, 'disk' | 'diskPath' | 'trees'>, directory: string): void {
   const { disk, trees } = workspace;
   const rows = trees.children(directory).filter(isOsMetadata);
   if (rows.length === 0) return;

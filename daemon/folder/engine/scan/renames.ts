@@ -6,11 +6,13 @@ import { isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { isSelectedWhole } from '../../core/selection.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'db' | 'disk' | 'diskPath' | 'record' | 'trees'>;
+
 /**
  * Returns the row that a directory has just left for this one, if the scanner would give the unchanged entries below it
  * no marks.
  */
-export function formerRowOf(workspace: Workspace, row: Row, found: Local): Row | undefined {
+export function formerRowOf(workspace: WorkspacePart, row: Row, found: Local): Row | undefined {
   const { trees, db, record } = workspace;
   if (row.base || row.remote || row.local || db.progress.firstScan) return undefined;
   const source = trees.withInode(found.inode).find((other) => hasLeft(workspace, other, found));
@@ -18,7 +20,7 @@ export function formerRowOf(workspace: Workspace, row: Row, found: Local): Row |
   return trees.hasBelow(row.path) ? undefined : source;
 }
 
-function hasLeft(workspace: Workspace, { path, base, local }: Row, found: Local): boolean {
+function hasLeft(workspace: WorkspacePart, { path, base, local }: Row, found: Local): boolean {
   if (base?.local.kind !== 'directory' || !local || !isSameFile(base.local, found)) return false;
   try {
     return workspace.disk.stat(workspace.diskPath(path)) === null;

@@ -45,7 +45,6 @@ const CHANGES_PER_CHECKPOINT = 20_000;
 /** A step of a full scan ends with the directory that reaches this many entries: about 0.1 s on a local disk. */
 const STEP_ENTRIES = 2_000;
 
-/** Updates a folder's local tree from the disk, and marks the changed rows dirty. */
 export class Scanner {
   readonly debounce: Debounce;
   readonly bursts = new EventCoalescer();

@@ -8,9 +8,10 @@ import { type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Detects entries renamed to places that cannot be scanned, so that they are not published as deletions. */
+type WorkspacePart = Pick<Workspace, 'disk' | 'diskPath' | 'trees'>;
+
 export class UnscannableEntries {
-  readonly #workspace: Workspace;
+  readonly #workspace: WorkspacePart;
   /** The stats of those entries, by inode and, where inodes may change, by birth time. Read when it is first needed. */
   #stats: Map<string, Stat[]> | null = null;
   /**
@@ -19,7 +20,7 @@ export class UnscannableEntries {
    */
   #hasMoved = false;
 
-  constructor(workspace: Workspace) {
+  constructor(workspace: WorkspacePart) {
     this.#workspace = workspace;
   }
 

@@ -17,7 +17,7 @@ const RSYNC_NAME = /^\..+\.(?![a-z]{6})[A-Za-z0-9]{6}$/s;
  * @throws NodeJS.ErrnoException
  */
 export function isUnfinished(
-  workspace: Workspace,
+  workspace: Pick<Workspace, 'disk' | 'inUse' | 'record'>,
   row: Row,
   diskPath: string,
   { size }: Stat,

@@ -13,13 +13,15 @@ import type { Sibling } from '../base/sibling.ts';
 import { identityKey } from '../private/identity.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'clock' | 'exclusions' | 'groupId' | 'pause' | 'siblings' | 'trees'>;
+
 type Verdict =
   | { readonly outcome: 'publish' }
   /** `pending`: that group's folder is still scanning or publishing. */
   | { readonly outcome: 'pending' | 'refused'; readonly groupId: string };
 
 export class OutgoingMoves {
-  readonly #workspace: Workspace;
+  readonly #workspace: WorkspacePart;
   /** The deletions that are held back, by path. Each start reviews them again. */
   readonly #held = new Map<string, Verdict>();
   /** The groups that those wait for. */
@@ -29,7 +31,7 @@ export class OutgoingMoves {
   readonly #unscanned = new Map<string, ReadonlySet<string>>();
   #searchedForMs = 0;
 
-  constructor(workspace: Workspace) {
+  constructor(workspace: WorkspacePart) {
     this.#workspace = workspace;
   }
 
@@ -72,6 +74,7 @@ export class OutgoingMoves {
     const { trees, siblings } = this.#workspace;
     const { movedTo, isMoveConfirmed } = row.marks;
     if (isMoveConfirmed || (siblings.length === 0 && !movedTo) || isRenamed(row, trees)) return { outcome: 'publish' };
+
     const ancestors = ancestorsOf(row.path, trees);
     const levels = [row, ...ancestors].flatMap(({ base }) => base?.local ?? []);
     const departed = ancestors.flatMap(({ base, local }) => (base && !local ? base.local : []));
@@ -79,6 +82,7 @@ export class OutgoingMoves {
       const { groupId } = sibling;
       const reception = movedTo || sibling.hasUnpublished ? sibling.receptionOf(row.base!.local) : null;
       if (reception === 'published') return { outcome: 'publish' };
+      // A deletion that was refused once stays refused until the entry is published, or the user decides.
       if (reception) return { outcome: movedTo ? 'refused' : reception, groupId };
       if (levels.some((entry) => sibling.excludes(entry))) return { outcome: 'refused', groupId };
       // A save that replaced the file has given it another inode, so only its directory shows where it went.
@@ -87,8 +91,10 @@ export class OutgoingMoves {
         if (outcome && outcome !== 'published') return { outcome, groupId };
       }
     }
+
     // Removing the entry from the other folder is no confirmation.
     if (movedTo) return { outcome: 'refused', groupId: movedTo };
+    // No folder knows the entry, but one with a scan ahead may still find it.
     const behind = siblings.find((sibling) => this.#isBehind(sibling));
     return behind
       ? { outcome: 'pending', groupId: behind.groupId }

@@ -39,7 +39,9 @@ export class SiblingView implements Sibling {
 
   get hasUnpublished(): boolean {
     const { trees, record } = this.#workspace;
-    return record.mode === 'receive' || [...PENDING, 'problem' as const, 'held' as const].some((one) => trees.has(one));
+    return (
+      record.mode === 'receive' || [...PENDING, 'problem' as const, 'held' as const].some((state) => trees.has(state))
+    );
   }
 
   get undoneMoves(): ReadonlyMap<string, number> {

@@ -9,7 +9,10 @@ import type { Workspace } from '../workspace/workspace.ts';
 const DISK_CALLS_MAX = 2_000;
 
 /** Returns the identity keys of the entries below these directories. It searches breadth-first, up to a limit. */
-export function identitiesBelow(workspace: Workspace, directories: readonly string[]): Set<string> {
+export function identitiesBelow(
+  workspace: Pick<Workspace, 'disk' | 'diskPath' | 'settings'>,
+  directories: readonly string[],
+): Set<string> {
   const { disk, settings } = workspace;
   const keys = new Set<string>();
   const queue = directories.slice(0, DISK_CALLS_MAX).map((path) => workspace.diskPath(path));

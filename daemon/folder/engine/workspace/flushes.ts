@@ -7,7 +7,6 @@ import { isPlain } from '../database/split-moves.ts';
 
 type Written = Pick<Local, 'inode' | 'size' | 'mtime'>;
 
-/** Tracks the files and directories to fsync before the next checkpoint, and those whose fsync has failed. */
 export class Flushes {
   readonly #workspace: FolderContext;
   readonly #archiveDirectory: string;

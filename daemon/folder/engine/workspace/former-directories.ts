@@ -9,6 +9,8 @@ import type { PublishStep } from '../../core/steps.ts';
 import type { Trees } from '../database/trees.ts';
 import type { Workspace } from './workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'isActive' | 'policy' | 'trees'>;
+
 /** Reports whether the disk still has a directory that the group has replaced by another one. */
 function isSucceeded({ base, local, remote, marks }: Row): boolean {
   if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
@@ -31,7 +33,7 @@ function isInPlaceOfOther(trees: Trees, { base, local, remote }: Row): boolean {
  * Reports whether the local directory is marked, or needs the mark once the group's directory at its path becomes its
  * base.
  */
-export function isFormerDirectory({ trees }: Workspace, row: Row): boolean {
+export function isFormerDirectory({ trees }: WorkspacePart, row: Row): boolean {
   const isMarked = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
   return isMarked || isSucceeded(row) || isInPlaceOfOther(trees, row);
 }
@@ -46,7 +48,7 @@ export function markOfFormer(trees: Trees, row: Row): readonly number[] {
 }
 
 /** Sets `wasIn` on a directory that the group has replaced, to keep its files out of the new one's links. */
-export function markAsFormer({ trees }: Workspace, path: string): void {
+export function markAsFormer({ trees }: WorkspacePart, path: string): void {
   const row = trees.get(path);
   trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row) } });
 }
@@ -55,7 +57,7 @@ export function markAsFormer({ trees }: Workspace, path: string): void {
  * Passes a directory's `wasIn` mark to its unpublished entries. Call it when a scan has read a directory's entries, and
  * before it reads the subdirectories.
  */
-export function passMarkDown({ trees, policy, isActive }: Workspace, path: string): void {
+export function passMarkDown({ trees, policy, isActive }: WorkspacePart, path: string): void {
   const row = trees.get(path);
   const { wasIn } = row.marks;
   // An inactive folder and an ignored directory have rows only for some entries.
@@ -93,7 +95,7 @@ export function markOfMoved(trees: Trees, { base, local, remote }: Row, found: L
 /**
  * Passes an entry's `wasIn` mark to its ignored ancestor, if it has one. Call it before the row loses its local entry.
  */
-export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: { wasIn } }: Row): void {
+export function keepMarkIfIgnored({ trees, policy }: WorkspacePart, { path, marks: { wasIn } }: Row): void {
   const ignored = wasIn && ancestorsOf(path, trees).find((above) => policy.ignoredBy(above.path, true) !== null);
   if (ignored?.local && !ignored.marks.wasIn) trees.update(ignored.path, { marks: { ...ignored.marks, wasIn } });
 }
@@ -102,7 +104,7 @@ export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: {
  * Returns the directories that an entry would enter, although it was changed or lost in others. Their links must not
  * show it.
  */
-export function otherDirectoriesAbove({ trees }: Workspace, row: Row, { op }: PublishStep): number[] {
+export function otherDirectoriesAbove({ trees }: WorkspacePart, row: Row, { op }: PublishStep): number[] {
   if (op === 'remove' || op === 'touch') return [];
   const all = ancestorsOf(row.path, trees);
   const ancestors = all.filter((above) => above.remote?.id);

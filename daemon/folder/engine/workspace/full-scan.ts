@@ -7,7 +7,6 @@ import { parentOf } from '../../../../codec/group-path.ts';
 /** A scan that had to begin again more often than this runs to its end in one step, so that it does end. */
 const RESTARTS_MAX = 3;
 
-/** The in-memory progress of a scan of the whole folder, which may take many rounds. */
 export class FullScan {
   /** True from `begin` until `end`, even if every directory has been read. */
   isRunning = false;

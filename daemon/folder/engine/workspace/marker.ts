@@ -8,7 +8,6 @@ import { markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 /** The generation's width is fixed, so that one sector write replaces the whole content. */
 const DIGITS = 16;
 
-/** A folder's identity file. It holds a generation, and so exposes an unmounted disk or a restored backup. */
 export class Marker {
   readonly #disk: Disk;
   readonly #directories: readonly string[];

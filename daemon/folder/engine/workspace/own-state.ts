@@ -3,7 +3,6 @@ import type { FolderState } from '../../../../codec/tracker/tree-rpc.ts';
 import { PENDING } from '../../core/states.ts';
 import type { Workspace } from './workspace.ts';
 
-/** Computes a folder's overall state, both for its status and for its report to the trackers. */
 export function ownStateOf(workspace: Workspace): FolderState {
   const { trees, db, record, failure, quota, purgeBacklog, exclusions, fullScan } = workspace;
   if (failure) return failure.code === 'PATH_NOT_FOUND' ? 'missing' : 'attention';

@@ -2,7 +2,6 @@
 // any, so a restart checks all files.
 import type { FolderDb } from '../database/folder-db.ts';
 
-/** Tracks the archived files that a purge in the group may still require this folder to delete. */
 export class PurgeBacklog {
   /** The paths of purged files that could not be deleted, by their names in the archive. */
   readonly stuck = new Map<string, string>();

@@ -9,7 +9,7 @@ import type { Workspace } from './workspace.ts';
 const INCOMING_MAX = 4;
 
 /** Stores the group's entry for a path in its row, and queues the row for reconciling if that is a change. */
-export function setRemote({ trees }: Workspace, path: string, remote: Remote | null): void {
+export function setRemote({ trees }: Pick<Workspace, 'trees'>, path: string, remote: Remote | null): void {
   const row = trees.get(path);
   if (isIdentical(row.remote, remote)) return;
   const incoming =

@@ -13,11 +13,13 @@ import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Workspace } from './workspace.ts';
 
+type WorkspacePart = Pick<Workspace, 'archiveDirectory' | 'db' | 'disk' | 'hasMarker' | 'trees'>;
+
 /**
  * Records the group's entries that this row shows as replaced on the disk. Call it before the row's local entry becomes
  * its base.
  */
-export function noteIfReplaced(workspace: Workspace, row: Row): void {
+export function noteIfReplaced(workspace: WorkspacePart, row: Row): void {
   if (row.remote?.id && isReplaced(workspace, row)) note(workspace, row.remote.id);
   for (const { remote } of overwrittenBy(workspace, row)) note(workspace, remote!.id);
 }
@@ -25,7 +27,7 @@ export function noteIfReplaced(workspace: Workspace, row: Row): void {
 /**
  * Returns the rows whose names the base's entry has taken while another one took its own. Only this base shows that.
  */
-function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
+function overwrittenBy({ db, trees }: WorkspacePart, row: Row): Row[] {
   const { path, base, local } = row;
   if (!base || !local || base.local.inode === local.inode || db.progress.staleIdentities) return [];
   if (base.local.kind === 'link' || (base.local.kind === 'file' && isTemporaryName(leafName(path)))) return [];
@@ -40,7 +42,7 @@ function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
  * Records the replacements of the row's entry and its ancestors. Call it when a step for this row is queued for a
  * commit.
  */
-export function noteReplacedAbove(workspace: Workspace, row: Row, step: PublishStep): void {
+export function noteReplacedAbove(workspace: WorkspacePart, row: Row, step: PublishStep): void {
   for (const level of [...ancestorsOf(row.path, workspace.trees), row]) noteIfReplaced(workspace, level);
   // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would
   // follow it.
@@ -53,7 +55,7 @@ export function noteReplacedAbove(workspace: Workspace, row: Row, step: PublishS
  * stay.
  */
 export async function reportingReplaced(
-  workspace: Workspace,
+  workspace: WorkspacePart,
   ids: readonly number[],
   send: () => Promise<CommitResult>,
 ): Promise<CommitResult> {
@@ -68,7 +70,7 @@ export async function reportingReplaced(
   return result;
 }
 
-function note({ db }: Workspace, id: number): void {
+function note({ db }: WorkspacePart, id: number): void {
   db.progress.replaced ??= [];
   if (!db.progress.replaced.includes(id)) db.progress.replaced.push(id);
 }
@@ -78,7 +80,7 @@ function note({ db }: Workspace, id: number): void {
  * directories have other identities than at the last one, the folder was copied or its disk renumbers inodes. Until the
  * bases have the new identities, a changed one then means nothing.
  */
-export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Workspace): void {
+export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: WorkspacePart): void {
   const stats = (hasMarker ? ['', PRIVATE_DIRECTORY, archiveDirectory] : ['']).map((path) => disk.stat(path));
   const now = { inodes: stats.map((stat) => stat?.inode).join(), births: stats.map((stat) => stat?.birth).join() };
   const { inodes, births } = db.progress.diskIdentity ?? now;
@@ -93,7 +95,7 @@ export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Wor
  * move would not find the directory again. A bundle's base gets it too: a limit may delay its unpacking until another
  * inode counts as a replacement again.
  */
-export function renumberedBase(workspace: Workspace, row: Row): Row['base'] {
+export function renumberedBase(workspace: WorkspacePart, row: Row): Row['base'] {
   const { base, local, remote } = row;
   if (!workspace.db.progress.staleIdentities || !base || local?.kind !== 'directory') return base;
   if (base.local.kind === 'bundle' && remote?.kind === 'bundle' && !isReplaced(workspace, row))
@@ -109,7 +111,7 @@ export function hasBirths(disk: Disk): boolean {
   return root !== null && root.birth !== root.ctime;
 }
 
-function isReplaced(workspace: Workspace, row: Row): boolean {
+function isReplaced(workspace: WorkspacePart, row: Row): boolean {
   const { local, base } = row;
   const before = base?.local;
   const { staleIdentities } = workspace.db.progress;
@@ -139,7 +141,7 @@ function birthOf({ kind, ctime, birth }: Local): string {
 }
 
 /** Returns the rows at which the row's local entry was another entry of the group. */
-function formerRows({ trees }: Workspace, { path, local, remote }: Row): Row[] {
+function formerRows({ trees }: WorkspacePart, { path, local, remote }: Row): Row[] {
   const wasIt = ({ base }: Row): boolean =>
     base !== null && base.remote.id !== remote!.id && isSameFile(base.local, local!);
   return trees.withInode(local!.inode).filter((other) => other.path !== path && wasIt(other));

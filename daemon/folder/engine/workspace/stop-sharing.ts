@@ -5,7 +5,7 @@ import { hasContent, stopStamp } from '../../core/entries.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Marks a folder's file as withdrawn by `mt stop_share`. */
-export function stopSharing({ db, trees, contents }: Workspace, path: string): void {
+export function stopSharing({ db, trees, contents }: Pick<Workspace, 'contents' | 'db' | 'trees'>, path: string): void {
   const { intent } = db.progress;
   if (intent?.effects.some((effect) => effect.path === path))
     db.progress.intent = { ...intent, stopped: [...(intent.stopped ?? []), path] };

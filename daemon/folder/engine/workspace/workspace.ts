@@ -26,7 +26,6 @@ import { InUse } from './in-use.ts';
 import { Marker } from './marker.ts';
 import { PurgeBacklog } from './purge-backlog.ts';
 
-/** The state that all components of one folder's engine share: its tables, disk, clock and policy. */
 export class Workspace {
   readonly ports: EnginePorts;
   readonly groupId: string;
@@ -87,12 +86,14 @@ export class Workspace {
     this.trackers = ports.trackers;
     this.signal = lifecycle.signal;
     this.wake = lifecycle.wake;
+
     this.contents = new Contents(this.db);
     this.trees = new Trees(this.db, this.contents, (err) =>
       ports.log.error({ err, group: groupId }, 'folder sync has a bug'),
     );
     this.archived = new ArchiveTable(this.db, this.contents);
     this.purgeBacklog = new PurgeBacklog(this.db);
+
     this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
     this.flushes = new Flushes(this, this.archiveDirectory);
