@@ -4,7 +4,8 @@
 
 import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
-import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
+import { fileNameOfPath } from '../group-path.ts';
+import { countSchema, fileNameSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { isArchivedSchema } from '../tracker/archiving-api.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
@@ -91,6 +92,9 @@ export type ShareRow = v.InferOutput<typeof shareRowSchema>;
 /** The complete copies on other daemons, the group's online keepers, and how many of those have the file. */
 const copiesSchema = v.strictObject({ copies: countSchema, keepers: countSchema, kept: countSchema });
 export type ShareCopyCounts = v.InferOutput<typeof copiesSchema>;
+
+/** Names a file in a public method. It also takes a path with slashes, so that a row of `changes` can be passed on. */
+const publicFileFields = { ...groupFields, file_name: v.pipe(v.string(), v.transform(fileNameOfPath), fileNameSchema) };
 
 /** The RPC methods that a daemon serves to local clients over its control socket. */
 export const controlApi = {
@@ -204,6 +208,7 @@ export const controlApi = {
   ),
 
   ...methodsOf(userCommands, timeoutField),
+  remove_file: change(publicFileFields),
 
   /** Lists groups, the user's own first. `part` filters by a substring of the name. */
   list_groups: read(
@@ -333,7 +338,7 @@ export const controlApi = {
   download_file: {
     ...change(
       {
-        ...fileFields,
+        ...publicFileFields,
         /** A directory (the file keeps its name) or a file path. */
         destination: pathSchema,
         force: v.optional(v.boolean(), false),
@@ -378,11 +383,11 @@ export const controlApi = {
   ),
   pause_download: change(fileFields),
   resume_download: change(fileFields),
-  cancel_download: change(fileFields),
+  cancel_download: change(publicFileFields),
   /** Sets and returns the rate limits. null leaves a limit unchanged. */
   limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
   ...proxyApi,
-  stop_share: change(fileFields),
+  stop_share: change(publicFileFields),
   /**
    * Lists shares. `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of
    * folders.

@@ -1,6 +1,6 @@
 // What other people's programs use, against real daemons: `mini-torrent/client`, the Python client and `mt changes`.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -73,7 +73,7 @@ test('a refused parameter is called missing, unknown or malformed, and its value
   const refusals = [
     ['stop_share', LAB, 'file_name is missing'],
     ['changes', { ...LAB, cursor: 'x' }, 'cursor is unknown'],
-    ['stop_share', { ...LAB, file_name: 'a/b' }, 'file_name is malformed: it should be a file name'],
+    ['stop_share', { ...LAB, file_name: 'a/\0' }, 'file_name is malformed: it should be a file name'],
     ['upload_file', { ...LAB, path: 'a' }, 'path is malformed: it should be an absolute path'],
     ['login', { user_id: 'bob', password: 123456 }, 'password is malformed: it should be string'],
     ['login', { user_id: 'bob', password: '' }, 'password is malformed: it should be of length >=1'],
@@ -134,6 +134,24 @@ test('a folder and a snapshot need only their required parameters', async () => 
     update: true,
   });
   assert.equal([copy.read('data/a.txt'), copy.read('b.txt')], ['a', 'a']);
+});
+
+test('the methods that name a file take the path of a row of changes', async () => {
+  await world.group('paths', ann, bob);
+  const folder = await new Folder(ann, 'paths').sync();
+  folder.write({ 'data/a.txt': 'a' });
+  await folder.ok('wait');
+  await ann.ok('allow_edits', 'paths', 'everyone');
+  const { changes } = await bob.ok<Changes>('changes', 'paths');
+  const file = { group_id: 'paths', file_name: changes.find(({ kind }) => kind === 'file')!.path };
+  assert.is(file.file_name, 'data/a.txt');
+
+  await client.call('download_file', { ...file, destination: bob.dir });
+  assert.is(readFileSync(bob.path('a.txt'), 'utf8'), 'a');
+  await client.call('stop_share', file);
+  await failsWith('NO_SUCH_DOWNLOAD', client.call('cancel_download', { ...file, file_name: 'data/b.txt' }));
+  await client.call('remove_file', file);
+  assert.equal(await client.call('list_files', { group_id: 'paths' }), { files: [] });
 });
 
 test('mt changes refuses a bad cursor, a stranger and an older daemon', async () => {
