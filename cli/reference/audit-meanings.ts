@@ -112,7 +112,7 @@ export const AUDIT_DETAILS: Readonly<Record<string, readonly [type: string, mean
   restored_to: ['number', "The backup's last change, in Unix ms"],
   resumed: ['`true`', 'The link had been suspended'],
   role: ['string', 'The role that is given, such as `reader`'],
-  snapshot: ['string', 'The snapshot from which it was downloaded'],
+  snapshot: ['string or null', 'The snapshot from which it was downloaded; null outside your own groups'],
   snapshots: ['`true`', "The password also reads the group's snapshots"],
   store: ['`true`', "The member is the server's store"],
   stored: ['string', 'As in `mt store`'],

@@ -28,7 +28,7 @@ const listedRow = {
   /** The number of daemons with a complete copy, online or not. */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
-  /** The publisher of version 1; null if the trackers are too old to report it. */
+  /** The file's present publisher; null if the trackers are too old to report it. */
   publisher: v.optional(v.nullable(idSchema)),
   /** When the version was published, in Unix ms; null as above. */
   changed_at: v.optional(v.nullable(countSchema)),

@@ -40,7 +40,7 @@ export const listedFile = {
    */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
-  /** The publisher of version 1. */
+  /** The file's present publisher. */
   publisher: v.optional(idSchema),
   /** When the version was published. */
   changed_at: v.optional(countSchema),
