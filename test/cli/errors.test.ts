@@ -57,7 +57,7 @@ async function errorOf(words: string[], socket: string, env: NodeJS.ProcessEnv =
   return { ...error, exit: human.exit, stderr: human.stderr };
 }
 
-test('a working directory that was deleted: a sentence, not a stack', async () => {
+test('in a deleted working directory, mt exits with 6 and a message instead of a stack trace', async () => {
   await withServer({ whoami: () => ({ user_id: 'ann' }) }, async ({ socketPath }) => {
     const run = async (line: string) => {
       const child = spawn('sh', ['-c', line, process.execPath, MT], { env: { ...process.env, MT_SOCKET: socketPath } });
@@ -142,7 +142,7 @@ test('words that people try lead to the command', async () => {
   }
 });
 
-test('a path and a group that are typed the wrong way round get the line as it was meant', async () => {
+test('with the path and the group swapped, the error suggests the corrected command', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'mt-order-'));
   writeFileSync(join(cwd, 'my notes'), '');
   for (const command of ['upload_file', 'watch']) {
@@ -153,7 +153,7 @@ test('a path and a group that are typed the wrong way round get the line as it w
   rmSync(cwd, { recursive: true });
 });
 
-test('a mistyped group, file or user gets the line as it was meant', async () => {
+test('with a mistyped group or file, the error suggests the corrected command', async () => {
   const files = [{ file_name: 'Holiday photos.zip', size: 1, sha1: SHA1, piece_count: 1, seeders: 1 }];
   const groups = [{ group_id: 'laboratory', owner: 'ann', members: 1, standing: 'owner' as const }];
   await withServer(
@@ -209,7 +209,7 @@ test('bad names and sizes are refused before the daemon is asked', async () => {
   });
 });
 
-test('a path that names no file of the group can be the name of none', async () => {
+test('an unknown name with a slash is INVALID_NAME, and one without is NO_SUCH_FILE', async () => {
   const list_seeders = refuses('NO_SUCH_FILE', 'The group has no such file');
   const file = { size: 1, sha1: '', piece_count: 1, seeders: 1 };
   const list_files = () => ({ files: [{ ...file, file_name: 'notes∕plan.txt' }] });
@@ -228,7 +228,7 @@ test('a name in another normal form is sent as NFC', async () => {
   });
 });
 
-test('no daemon: the socket and how to start one', async () => {
+test('without a daemon, the error names the socket and suggests mt daemon start', async () => {
   const error = await errorOf(['list_groups'], nowhere);
   assert.equal([error.code, error.exit], ['DAEMON_UNREACHABLE', 3]);
   assert.match(error.message, nowhere);
@@ -305,7 +305,7 @@ test('a silent daemon: a read times out, a change has an unknown outcome', async
   });
 });
 
-test('a daemon that goes away midway', async () => {
+test('if the daemon disconnects, a read is DAEMON_UNREACHABLE and a change is OUTCOME_UNKNOWN', async () => {
   const handlers = { list_groups: hangs, history: hangs, list_versions: hangs, create_group: hangs };
   await withServer(handlers, async (server) => {
     const running = [['list_groups'], ['history', 'lab'], ['list_versions', 'lab', 'f'], ['create_group', 'lab']].map(
@@ -318,7 +318,7 @@ test('a daemon that goes away midway', async () => {
   });
 });
 
-test('something else listens on the socket', async () => {
+test("another program on the daemon's socket is reported as DAEMON_VERSION", async () => {
   const path = join(folder, 'other.sock');
   const other = createServer((socket) => socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request\r\n\r\n'));
   await new Promise<void>((resolve) => other.listen(path, resolve));
@@ -343,7 +343,7 @@ test('another version of the daemon: status says so, the rest works', async () =
   );
 });
 
-test('what peers named cannot write on the terminal', async () => {
+test('escape sequences and bidi overrides in an answer never reach the terminal', async () => {
   await withServer(
     {
       create_group: refuses('FORBIDDEN', 'evil \x1b]0;title\x07 name \u202egpj.exe'),
@@ -389,7 +389,7 @@ test('a closed pipe does not stop the changes that follow, nor hide their failur
   });
 });
 
-test('Ctrl-C: 130; a download goes on and says so', async () => {
+test('Ctrl-C exits with 130, and says that a download continues in the background', async () => {
   await withServer({ list_groups: hangs, download_file: hangs }, async (server) => {
     const plain = new RunningMt(['list_groups'], { socket: server.socketPath });
     const download = new RunningMt(['download_file', 'lab', 'a b', '.'], { socket: server.socketPath });

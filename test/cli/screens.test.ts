@@ -113,7 +113,7 @@ for (const columns of SIZES) {
 
   testOrSkip(
     test,
-    `what moves fits ${columns} columns, with name, per cent, time left and reason`,
+    `progress output fits ${columns} columns, with name, per cent, time left and reason`,
     whyNoTerminal,
     async () => {
       for (const words of [
@@ -158,7 +158,7 @@ test('text is measured in columns and cut between letters', () => {
   assert.equal(wrap(`see ${'/a'.repeat(10)} now`, 12), ['see', '/a/a/a…a/a/a', 'now']);
 });
 
-test('plain text is measured without a look at each letter: a listing may have 100,000 rows', () => {
+test('the width of Latin text is measured correctly without the slow Intl.Segmenter', () => {
   const all = Array.from({ length: 0x250 }, (_, code) => String.fromCharCode(code));
   for (const letter of [...all, '…'])
     assert.is(widthOf(`a${letter}`), stringWidth(`a${letter}`), JSON.stringify(letter));

@@ -46,7 +46,7 @@ test.before.each(async () => {
 });
 test.after.each(() => server.stop());
 
-test('a bar with per cent, rate, time left, peers, and the reason of a stall', async () => {
+test('the progress bar shows per cent, bytes, peers, and the reason for a stall', async () => {
   const running = new RunningMt(WORDS, { socket: server.socketPath, terminal: true });
   await running.shows('no seeder online');
   finish();
@@ -68,7 +68,7 @@ test('Ctrl-C on a terminal: the cursor comes back and the download goes on', asy
   assert.ok(stdout.lastIndexOf('\x1b[?25h') > stdout.lastIndexOf('\x1b[?25l'));
 });
 
-test('SIGTERM, and a terminal that goes away: the cursor comes back, and the exit tells', async () => {
+test('SIGTERM and SIGHUP restore the cursor, and exit with 143 and 129', async () => {
   for (const [words, signal, exit] of [
     [WORDS, 'SIGTERM', 143],
     [['show_downloads', '--watch'], 'SIGTERM', 143],

@@ -134,7 +134,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'a peer killed midway goes on where it was, without being told',
+  'a peer that is killed during a download resumes it by itself, without losing progress',
   reason,
   inWorld(async () => {
     const peer = world.peers[2]!;

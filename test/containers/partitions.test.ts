@@ -110,7 +110,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'nobody hears the leader, which hears everyone',
+  'commands succeed while the leader can receive from its followers, but not send to them',
   reason,
   underLoad(async (load) => {
     const { leader, others } = await roles();
@@ -121,7 +121,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'the leader hears nobody, and everyone hears it',
+  'commands succeed while the leader can send to its followers, but not receive from them',
   reason,
   underLoad(async (load) => {
     const { leader, others } = await roles();
@@ -132,7 +132,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'the leader and one follower do not see each other, the third sees both',
+  'commands succeed while the leader is partitioned from one follower',
   reason,
   underLoad(async (load) => {
     const { leader, others } = await roles();
@@ -143,7 +143,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'each peer sees another tracker only',
+  'commands succeed while each peer reaches only one tracker, each a different one',
   reason,
   underLoad(async (load) => {
     for (const [i, peer] of world.peers.entries()) {

@@ -18,7 +18,7 @@ const ANN = '192.0.2.77';
 const reason = await whyNoContainers();
 const test = suite('containers: readme');
 
-testOrSkip(test, 'three machines, word by word', reason, async () => {
+testOrSkip(test, "the manual's commands for three machines work as written", reason, async () => {
   const blocks = shellBlocks('docs/operate/trackers.md', '## Three machines');
   assert.is(blocks.length, 6, 'pack, install, key, copy, trackers, a user');
   const [pack, install, key, copy, trackers, user] = blocks as [

@@ -18,7 +18,7 @@ const reason = await whyNoContainers();
 const test = suite('containers: upgrade');
 
 for (const format of globSync('data-format-*', { cwd: FIXTURES }).sort()) {
-  testOrSkip(test, `${format} in its volume`, reason, async () => {
+  testOrSkip(test, `the image serves and updates a volume of ${format}`, reason, async () => {
     const name = `mt-upgrade-${randomBytes(4).toString('hex')}`;
     const peer = `${name}-peer`;
     docker('volume', 'create', ...LABEL, name);

@@ -14,7 +14,7 @@ test('a figure fails only if it is over its target and over twice that of the re
   assert.ok(isRegression(latency(50, 900), latency(50, 300)));
 });
 
-test('one disturbed round does not decide', () => {
+test('the median of the rounds ignores one outlier', () => {
   assert.equal(medianOf([latency(90), latency(2_000), latency(110)]), latency(110));
 });
 

@@ -598,7 +598,7 @@ test('every command that asks the daemon has a case here', () => {
   );
 });
 
-test('upload_file --copies says how many have it, in both forms, and nothing of it when too few do', async () => {
+test('upload_file --copies reports the number of copies as text and JSON, and refuses 0', async () => {
   const words = ['upload_file', 'a b.txt', 'lab', '--copies', '3'];
   const options = { socket: server.socketPath, cwd: '/tmp' };
   assert.match((await mt(words, options)).stdout, /^Shared .*\n3 others have it now/);
@@ -631,7 +631,7 @@ test('mt status', async () => {
   assert.equal(JSON.parse(stdout), { ...status, folders: [] });
 });
 
-test('the status names files that exist on this computer only, a few of many', async () => {
+test('mt status names up to five files that exist only on this computer, and counts the rest', async () => {
   const named = ['a', 'b', 'c', 'd', 'e', 'f'].map((file_name) => ({ group_id: 'lab', file_name }));
   const statusWith = async (only_here: number, names: number) => {
     const answer = { ...status, only_here, only_here_files: named.slice(0, names) };
@@ -684,7 +684,7 @@ test('a listing longer than any pipe holds arrives whole', async () => {
   }
 });
 
-test('a newer daemon says more than this mt knows: what is known of it is shown, and a strange kind is named', async () => {
+test("a newer daemon's unknown fields are left out of a listing, and an unknown kind is shown by name", async () => {
   const row = { ...files[0]!, kind: 'archive', colour: 'red' };
   const newer = await ControlServer.start(
     { list_files: () => ({ files: [row, ...files], sorted_by: 'age' }) },

@@ -168,7 +168,7 @@ test('a file name may be a long or hidden path', async () => {
   assert.equal(requests, [['remove_file', { ...lab, file_name: path.replaceAll('/', '∕') }]]);
 });
 
-test('the list has the two-way folders, and status has all', async () => {
+test('mt sync lists only two-way folders, and mt status lists all folders', async () => {
   const { mode: _, ...row } = troubled;
   assert.equal(JSON.parse((await run(['sync', '--json'])).stdout), { synced: [row] });
   assert.equal(JSON.parse((await run(['sync', 'lab', '--json'])).stdout), {

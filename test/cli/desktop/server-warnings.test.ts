@@ -24,16 +24,32 @@ function announcedAt(warningsAt: (minute: number) => Warnings): number[] {
 
 const CASES: [name: string, warningsAt: (minute: number) => Warnings, expected: number[]][] = [
   ['a warning comes at once, and then daily', () => [warning('OFFSITE'), warning('OFFSITE')], [0, DAY, 2 * DAY]],
-  ['so does one of a later release', () => [warning('NEWER')], [0, DAY, 2 * DAY]],
+  [
+    "a warning with a later release's unknown code is announced at once, and then daily",
+    () => [warning('NEWER')],
+    [0, DAY, 2 * DAY],
+  ],
   ['advice about a policy comes once', () => [warning('PASSWORD_ONLY')], [0]],
-  ['one that returns is new', (at) => (at === 0 || at === 9 ? [warning('OFFSITE')] : []), [0, 9]],
+  [
+    'a warning that ends and returns is announced again',
+    (at) => (at === 0 || at === 9 ? [warning('OFFSITE')] : []),
+    [0, 9],
+  ],
   ['a restart is not announced', (at) => (at % 2 ? [warning('NOT_RUNNING')] : []), []],
-  ['files on their way take an hour', (at) => (at < 99 ? [{ ...warning('NOT_STORED'), is_passing: true }] : []), [60]],
-  ['unknown health repeats no advice', (at) => [warning(at === 5 ? 'HEALTH_UNKNOWN' : 'PASSWORD_ONLY')], [0]],
+  [
+    'a warning about files that are still being stored is announced only after an hour',
+    (at) => (at < 99 ? [{ ...warning('NOT_STORED'), is_passing: true }] : []),
+    [60],
+  ],
+  [
+    "advice is not announced again after the server's health was briefly unknown",
+    (at) => [warning(at === 5 ? 'HEALTH_UNKNOWN' : 'PASSWORD_ONLY')],
+    [0],
+  ],
 ];
 for (const [name, warningsAt, expected] of CASES) test(name, () => assert.equal(announcedAt(warningsAt), expected));
 
-test("the icon shows a warning, but no advice, and this computer's standstill comes first", () => {
+test("the icon shows a server's warning but not its advice, and a stopped daemon takes precedence", () => {
   const serverTitles = announcedTitlesOf(
     announceWarnings([], [warning('OPEN_REGISTRATION'), warning('OFFSITE')], 0).known,
   );

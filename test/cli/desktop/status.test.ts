@@ -61,21 +61,21 @@ function announcedIn(phases: readonly Phase[]): number[] {
 const STORIES: readonly (readonly [name: string, phases: readonly Phase[], announced: readonly number[]])[] = [
   ['a stop is announced after a minute, then daily', [['not_running', 2 * DAY]], [60, DAY + 60]],
   ['restarts within a minute are not announced', [['not_running', 60], [good, 10], ['not_running', 60]], []],
-  ['a hung daemon is one standstill, whatever the error', [['no_answer', 30], ['not_running', 100]], [60]],
+  ["a daemon that hangs and then stops is announced once", [['no_answer', 30], ['not_running', 100]], [60]],
   ['a second stop is announced too', [['logged_out', 70], [good, 30], ['logged_out', 70]], [60, 160]],
-  ['a long sync is no standstill', [[busy, DAY + HOUR]], []],
+  ["a sync that lasts over a day without a problem is not announced", [[busy, DAY + HOUR]], []],
   ['files that nobody sends are announced after a day', [[[folder('syncing', troubled('offline'))], DAY + HOUR]], [DAY]],
   ['two offline folders share a notification', [[[folder('offline'), folder('offline', club)], DAY + HOUR]], [DAY]],
   ['one stuck folder does not hide the next', [[stuck, 100], [[folder('attention'), folder('attention', club)], 100]], [60, 160]],
-  ['edits beside a stuck file repeat nothing', [[stuck, 100], [busy, 20], [stuck, 100]], [60]],
-  ['a restart of the daemon repeats nothing', [[stuck, 100], ['not_running', 20], [stuck, 100]], [60]],
+  ["a stuck folder is not announced again after it syncs other edits", [[stuck, 100], [busy, 20], [stuck, 100]], [60]],
+  ["a stuck folder is not announced again after a restart of the daemon", [[stuck, 100], ['not_running', 20], [stuck, 100]], [60]],
   ['a trouble that returns is announced again', [[stuck, 90], [good, 10], [stuck, 100]], [60, 160]],
   ['a growing hold is announced at once, then daily', [[held(100), 50], [held(200), DAY]], [0, DAY]],
-  ['a pause counts across a shutdown', [[paused, HOUR], ['shut down', 22 * HOUR], [paused, 2 * HOUR]], [DAY]],
-  ['a laptop that wakes up may reconnect first', [[offline, 20], ['asleep', 2 * DAY], [offline, 50], [good, 50]], []],
+  ["a pause is announced after a day, including the time that the computer was off", [[paused, HOUR], ['shut down', 22 * HOUR], [paused, 2 * HOUR]], [DAY]],
+  ["a laptop that reconnects within a minute of waking is not announced as offline", [[offline, 20], ['asleep', 2 * DAY], [offline, 50], [good, 50]], []],
   ['a notification that nobody saw is repeated', [[stuck, 200], ['back after', 150], [stuck, 100]], [60, 200]],
-  ['one that the user saw is not', [[stuck, 200], ['back after', 100], [stuck, 100]], [60]],
-  ['nor is one whose cause has ended', [[stuck, 200], [good, 10], ['back after', 200], [good, 100]], [60]],
+  ["a notification from before the user went away is not repeated", [[stuck, 200], ['back after', 100], [stuck, 100]], [60]],
+  ["an unseen notification is not repeated once its cause has ended", [[stuck, 200], [good, 10], ['back after', 200], [good, 100]], [60]],
   ['a Mac that may not use the local network says so after a minute', [[[folder('offline', { troubles: [{ file: null, ...withCause('', 'local_network') }] })], 100]], [60]],
   ['a clock that is set back delays nothing for long', [[stuck, 10], ['asleep', -DAY], [stuck, 100]], [70 - DAY]],
 ];
@@ -126,7 +126,7 @@ test('neither an ended group nor a lesser problem hides a full disk', () => {
   assert.is(summarize([folder('up_to_date'), ended]).text, 'club: The group was deleted');
 });
 
-test('an old answer is never shown as up to date, and an old warning stays', () => {
+test('with a stale status, the icon never shows "up to date", but keeps a warning', () => {
   assert.equal(
     [good, stuck].map((seen) => iconViewOf(seen, { isStale: true }).shape),
     ['arrows', 'warning'],

@@ -107,7 +107,7 @@ async function problems(): Promise<{ exit: number | null; bad: Finding[] }> {
   return { exit, bad: checks.filter(({ ok }) => !ok) };
 }
 
-test('all is well', async () => {
+test('on a healthy computer, every check is good and the exit code is 0', async () => {
   const { exit, stdout, stderr } = await mt(['doctor'], { socket: server.socketPath });
   assert.equal([exit, stderr], [0, '']);
   assert.is(stdout.split('\n').filter((line) => line.startsWith('good ')).length, 14, stdout);
@@ -118,7 +118,7 @@ test('all is well', async () => {
   assert.match(stdout, /\n\nEverything works\.\n$/);
 });
 
-test('what is broken has its advice and its exit number; a warning ends with 0', async () => {
+test('each fault is found by its own check; a failure sets the exit code, and a warning exits with 0', async () => {
   const cases: [string, number, typeof ailment][] = [
     ['version', 0, { status: { version: '9.9.9' } }],
     ['folder', 9, { folder: { status: 'attention', troubles: [{ file: 'a', message: 'It is not yours' }] } }],
@@ -150,7 +150,7 @@ test('what is broken has its advice and its exit number; a warning ends with 0',
   }
 });
 
-test('whose clock is wrong', async () => {
+test('a clock finding says whose clock is wrong', async () => {
   const cases: [number[], RegExp][] = [
     [[100_000, 100_050, 99_950], /this computer's clock is 1 min 40 s slow/],
     [[-100_000, -100_050], /this computer's clock is 1 min 40 s fast/],
@@ -163,12 +163,12 @@ test('whose clock is wrong', async () => {
   }
 });
 
-test('what no tracker could check is no ailment', async () => {
+test('a check that no tracker could run is not reported as a problem', async () => {
   ailment = { outside: { verdict: 'not_tried', why: 'the tracker is busy' } };
   assert.equal(await problems(), { exit: 0, bad: [] });
 });
 
-test('the doctor sends nobody to itself', async () => {
+test('a tracker error that suggests mt doctor gets other advice within mt doctor', async () => {
   const error = {
     code: 'TRACKER_UNREACHABLE',
     message: 'none answers',
@@ -180,7 +180,7 @@ test('the doctor sends nobody to itself', async () => {
   assert.match(found!.advice!, /^Ask the person who runs the trackers/);
 });
 
-test('offline: that comes first', async () => {
+test('without a network, the first finding says that the computer is offline', async () => {
   if (netnsRefusal() !== null) return;
   ailment = { tracker: { connected: false } };
   const offline = spawn('unshare', ['--net', process.execPath, MT, 'doctor', '--socket', server.socketPath]);
@@ -189,7 +189,7 @@ test('offline: that comes first', async () => {
   assert.is((await ended)[0], 7);
 });
 
-test('a key or a socket that others can open', async () => {
+test('a key or a socket that other users can open is reported', async () => {
   chmodSync(join(server.folder, 'identity.pem'), 0o644);
   assert.equal(
     (await problems()).bad.map(({ check, code }) => [check, code]),
@@ -202,14 +202,14 @@ test('a key or a socket that others can open', async () => {
   );
 });
 
-test('a port that nobody answers', async () => {
+test('a peer port that refuses connections is reported, with exit code 9', async () => {
   await new Promise<void>((resolve) => peerPort.close(() => resolve()));
   const { exit, bad } = await problems();
   assert.equal([bad[0]!.check, exit], ['peer port', 9]);
   assert.match(bad[0]!.detail, `${port} does not answer from this computer (ECONNREFUSED)`);
 });
 
-test('a check that the daemon refuses is a finding; no daemon is the only one', async () => {
+test('a daemon that fails a check exits with 1, and a daemon that is not running with 3', async () => {
   const other = await ControlServer.start({ status: refuses('INTERNAL', 'broken') });
   try {
     const { exit, stdout } = await mt(['doctor'], { socket: other.socketPath });

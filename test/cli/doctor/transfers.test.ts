@@ -29,7 +29,7 @@ test('an online holder that cannot be reached is a failure, with a command for t
   assert.match(await findings({ relays: 1 }), /^broken: .*nor a relay has worked/);
 });
 
-test('a holder that has gone offline is none, and neither is a file with that sentence as its name', async () => {
+test('an offline holder is no finding, and neither is a file whose name looks like that error', async () => {
   assert.is(await findings({ relays: 0 }, UNREACHED, []), '');
   assert.is(await findings({ relays: 0 }, new NoSeeders(unreachableHoldersReason(['ann']).message).reason), '');
 });

@@ -43,7 +43,7 @@ test('an action still accepts what a release accepted and ignored', async () => 
   assert.is((await run('server --no-at-login mark')).stderr.split('\n')[0], 'The server has no backup directory.');
 });
 
-test('a line that fits no action says what would', async () => {
+test('a missing or wrong action, flag or argument exits with 2 and a suggestion', async () => {
   for (const [line, message, suggestion] of [
     ['server', 'server needs an action', /^Choose one of: start, status, /],
     ['second_factor of', 'second_factor has no action "of"', /^Did you mean: mt second_factor off$/],

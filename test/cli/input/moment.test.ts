@@ -30,12 +30,12 @@ const READ = {
   ],
 };
 for (const [meant, forms] of Object.entries(READ)) {
-  test(forms.join(' | '), () => {
+  test(`${forms.join(' | ')} is parsed as ${meant}`, () => {
     for (const form of forms) assert.is(parseTime(form, NOW), at(meant), form);
   });
 }
 
-test('what is unclear is refused with its cause', () => {
+test('an unclear time is refused with the reason', () => {
   for (const [cause, forms] of [
     [/ambiguous/, ['1M', '3/4', '03.04.2026', '3-4-26']],
     [/future/, ['4pm', '2026-03-02']],
@@ -45,7 +45,7 @@ test('what is unclear is refused with its cause', () => {
   }
 });
 
-test('anything else is no time, so it may be a snapshot', () => {
+test('text in no known time format parses as null, so that it can name a snapshot', () => {
   for (const form of ['', '2', '1h30', '2 months', 'last week', 'monday', '1,500s', 'submitted', 'h']) {
     assert.is(parseTime(form, NOW), null, form);
   }

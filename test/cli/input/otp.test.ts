@@ -6,7 +6,7 @@ import { safety } from '../../harness/safety.ts';
 
 const test = suite('--otp');
 
-test('a code that the shell has split is one word again, and a name behind a whole code stays', () => {
+test('a code that the shell split into words is rejoined, without the argument that follows it', () => {
   const cases: [line: string, words: string[]][] = [
     ['ann --otp 123 456', ['ann', '--otp', '123 456']],
     ['--otp=123 456 ann', ['--otp=123 456', 'ann']],

@@ -25,7 +25,7 @@ test.before.each(() => {
 });
 test.after(() => server.stop());
 
-testOrSkip(test, 'one given as an argument is overwritten in the process title', onlyOnLinux('/proc'), async () => {
+testOrSkip(test, 'a password argument is removed from the process title', onlyOnLinux('/proc'), async () => {
   const running = new RunningMt(['login', 'slow', SECRET], { socket: server.socketPath });
   await until('the call arrived', () => server.calls.length === 1);
   const title = readFileSync(`/proc/${running.child.pid}/cmdline`, 'utf8');
@@ -55,7 +55,7 @@ test('--password-stdin drops the line end and blank lines after it, and no more'
   }
 });
 
-test('none, empty or too long', async () => {
+test('a missing, empty or overlong password exits with 2 before the daemon is called', async () => {
   const cases: [string[], string, string, number][] = [
     [['login', 'alice'], '', 'USAGE', 2],
     [['create_user', 'alice', '--no-input'], '', 'USAGE', 2],
@@ -74,7 +74,7 @@ test('none, empty or too long', async () => {
   assert.is(server.calls.length, 0);
 });
 
-testOrSkip(test, 'asked at a terminal: nothing is echoed', whyNoTerminal, async () => {
+testOrSkip(test, 'a password prompt does not echo', whyNoTerminal, async () => {
   const running = new RunningMt(['login', 'alice'], { socket: server.socketPath, terminal: true });
   await running.shows('Password of alice: ');
   running.type(`${SECRET}\r`);
@@ -95,7 +95,7 @@ async function typeAtPrompts(words: string[], lines: string[], socket = server.s
   return running.done;
 }
 
-testOrSkip(test, 'a new one is asked twice, and again if the two differ', whyNoTerminal, async () => {
+testOrSkip(test, 'a new password is asked twice, and again if the two differ', whyNoTerminal, async () => {
   const lines = [SECRET, 'another', '', SECRET, SECRET];
   const { exit, stdout } = await typeAtPrompts(['create_user', 'bob'], lines);
   safety.equal([exit, server.calls.map(({ params }) => params.password)], [0, [SECRET]]);
@@ -103,7 +103,7 @@ testOrSkip(test, 'a new one is asked twice, and again if the two differ', whyNoT
   assert.not.match(stdout, 'horse');
 });
 
-testOrSkip(test, 'a wrong one is asked three times in all', whyNoTerminal, async () => {
+testOrSkip(test, 'a login prompt allows three attempts', whyNoTerminal, async () => {
   const refuse = refuses('BAD_CREDENTIALS');
   const strict = await ControlServer.start({ login: ({ password }) => (password === SECRET ? {} : refuse()) });
   try {
@@ -138,7 +138,7 @@ testOrSkip(test, 'without a daemon nobody is asked for a password', whyNoTermina
   }
 });
 
-testOrSkip(test, 'Ctrl-C at the question', whyNoTerminal, async () => {
+testOrSkip(test, 'Ctrl-C at a password prompt exits with 130, and sends nothing', whyNoTerminal, async () => {
   const running = new RunningMt(['login', 'alice'], { socket: server.socketPath, terminal: true });
   await running.shows('Password of alice: ');
   running.type('abc\x03');

@@ -29,7 +29,7 @@ test('a newer release of the same major version fails the check, and a lagging t
   );
 });
 
-test('the packages receive content without a copy', () => {
+test('SHARED_ONREAD_NODE_MAX equals the Node version that the packages pin', () => {
   assert.is(SHARED_ONREAD_NODE_MAX, pinned, 'raise SHARED_ONREAD_NODE_MAX, and run the demo');
 });
 

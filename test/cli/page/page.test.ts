@@ -82,7 +82,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'an error is told in the dialog where it belongs, and the focus goes back',
+  'an error is shown in its dialog, and closing the dialog restores the focus',
   reason,
   inLab([], { create_group: refuses('GROUP_EXISTS', 'There is a group of this name') }, async ({ tab }) => {
     await tab.getByRole('button', { name: 'New group' }).click();
@@ -122,7 +122,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'coming back to the tab while an answer is on its way begins no second round of questions',
+  'returning to the tab during a request starts no second polling loop',
   reason,
   inLab([], {}, async ({ tab, asked }) => {
     await tab.evaluate(`for (let i = 0; i < 20; i++) document.dispatchEvent(new Event('visibilitychange'))`);
@@ -301,7 +301,7 @@ testOrSkip(
 let answerSlow = () => {};
 testOrSkip(
   test,
-  'a second click is none; no sentence names a command; what newer trackers tell of is shown all the same',
+  'a double click sends one request, messages name no command, and unknown event types are shown',
   reason,
   inLab(
     [file('film.mp4')],
@@ -333,41 +333,36 @@ testOrSkip(
   ),
 );
 
-testOrSkip(
-  test,
-  'a name that cannot be one is told as it is typed, and a space behind it does not count',
-  reason,
-  () => {
-    const handlers: Partial<Handlers<ControlApi>> = {
-      ...annsDaemon([]),
-      status: () => ({ ...STATUS, user_id: null }),
-      create_user: () => ({}),
-      login: () => ({}),
+testOrSkip(test, 'the form refuses an invalid user name, and trims a trailing space', reason, () => {
+  const handlers: Partial<Handlers<ControlApi>> = {
+    ...annsDaemon([]),
+    status: () => ({ ...STATUS, user_id: null }),
+    create_user: () => ({}),
+    login: () => ({}),
+  };
+  return withPage({ handlers }, async ({ page, control }) => {
+    const tab = await browser.newPage();
+    await tab.goto(page.url);
+    await tab.getByRole('button', { name: 'Create an account' }).click();
+    await tab.getByLabel('Password').fill('a password');
+    const create = async (name: string) => {
+      await tab.getByLabel('Name').fill(name);
+      await tab.getByRole('button', { name: 'Create account' }).click();
     };
-    return withPage({ handlers }, async ({ page, control }) => {
-      const tab = await browser.newPage();
-      await tab.goto(page.url);
-      await tab.getByRole('button', { name: 'Create an account' }).click();
-      await tab.getByLabel('Password').fill('a password');
-      const create = async (name: string) => {
-        await tab.getByLabel('Name').fill(name);
-        await tab.getByRole('button', { name: 'Create account' }).click();
-      };
-      await create('Ann Miller');
-      assert.is(await tab.locator('input:invalid').count(), 1);
-      await create('ann ');
-      await until('she is in', () => control.calls.some(({ method }) => method === 'login'));
-      const made = control.calls.filter(({ method }) => method === 'create_user');
-      assert.equal(
-        made.map(({ params }) => params.user_id),
-        ['ann'],
-      );
-      await tab.close();
-    });
-  },
-);
+    await create('Ann Miller');
+    assert.is(await tab.locator('input:invalid').count(), 1);
+    await create('ann ');
+    await until('she is in', () => control.calls.some(({ method }) => method === 'login'));
+    const made = control.calls.filter(({ method }) => method === 'create_user');
+    assert.equal(
+      made.map(({ params }) => params.user_id),
+      ['ann'],
+    );
+    await tab.close();
+  });
+});
 
-testOrSkip(test, 'a code that is over leads to the login', reason, () => {
+testOrSkip(test, 'an expired or used-up invitation leads to the login', reason, () => {
   const handlers: Partial<Handlers<ControlApi>> = {
     ...annsDaemon([]),
     status: () => ({ ...STATUS, user_id: null }),
@@ -387,7 +382,7 @@ testOrSkip(test, 'a code that is over leads to the login', reason, () => {
 
 testOrSkip(
   test,
-  'no name turns the direction of writing, and the daemon is asked for the real one',
+  'a bidi override in a name is replaced on the page, but kept in requests to the daemon',
   reason,
   inLab(
     [file('photo\u202egpj.exe')],
@@ -504,7 +499,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'an operator archives a group that the server lacks only after being told so',
+  'an operator must confirm again to archive a group whose files the server lacks',
   reason,
   inLab(
     [],
@@ -624,7 +619,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'an operator is told of a missing copy, and is offered no app that would not count',
+  'an operator sees that there is no off-site copy, and is offered no app that would not count for the role',
   reason,
   inLab(
     [],

@@ -17,7 +17,7 @@ const event = (more: Partial<AuditEvent>): AuditEvent => ({
   ...more,
 });
 
-test('a name stays text in its own cell', () => {
+test('CSV export quotes commas, quotes and line breaks, and escapes a formula', () => {
   const line = auditCsvLines([event({ address: '=1+1', detail: { path: 'a,"b\n' } })]);
   assert.is(
     line,

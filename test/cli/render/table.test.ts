@@ -13,7 +13,7 @@ test.after(() => {
   Object.assign(process.stdout, { isTTY, columns });
 });
 
-test('letters of two columns, cut in their middle, move nothing', () => {
+test('columns stay aligned when text with double-width characters is truncated', () => {
   for (const length of [20, 39, 40, 41, 60]) {
     const rows = [
       ['日本語'.repeat(length), '1 MB'],

@@ -40,7 +40,7 @@ test('sizes count in powers of two', () => {
 
 const sizeOf = (text: string) => parseSize('--up', text);
 
-test('sizes as typed', () => {
+test('typed sizes are parsed with their units, and malformed ones are refused', () => {
   const typed = ['0', '100', '64K', '20M', '20m', '1.5G', '2T', '64KB', '64KiB', '20M/s', '20 MB/s'].map(sizeOf);
   const K = 1024;
   assert.equal(typed, [
@@ -75,7 +75,7 @@ test('what is shown as a size reads back within its rounding', () => {
   );
 });
 
-test('durations', () => {
+test('durations are shown in at most two units, and the time left is unknown at a rate of 0', () => {
   assert.equal([0, 999, 59_400, 60_000, 185_000, 7_800_000, 273_600_000].map(formatDuration), [
     '0 s',
     '1 s',
@@ -89,11 +89,11 @@ test('durations', () => {
   assert.is(timeLeftMs(50, 100, 25), 2000);
 });
 
-test('100 % only when all of it is there', () => {
+test('progress is rounded down, so that only a complete transfer shows 100 %', () => {
   assert.equal([percentOf(999, 1000), percentOf(1000, 1000), percentOf(0, 0), percentOf(0, 5)], [99, 100, 100, 0]);
 });
 
-test('a download is named in full, and without tricks', () => {
+test("a download's line has the whole file name, with bidi overrides replaced", () => {
   const file_name = `${'long'.repeat(50)}\u202egpj.exe`;
   const row = { group_id: 'lab', file_name, state: 'complete', bytes_done: 1, size: 1, rate: 0, peers: 0 } as const;
   const line = downloadLine({ ...row, destination: '/tmp/x', reason: null, reason_code: null });
@@ -109,7 +109,7 @@ test('--timeout takes seconds', () => {
     );
 });
 
-test('the nearest word, or none', () => {
+test('didYouMean suggests the closest command, or nothing if none is close', () => {
   const commands = ['list_files', 'list_groups', 'login', 'logout', 'limits'];
   assert.is(didYouMean('list_flies', commands), 'list_files');
   assert.is(didYouMean('LIST-GROUPS', commands), 'list_groups');

@@ -81,7 +81,7 @@ test('damaged off-site settings are not taken for "off", and stay as they are', 
   safety.is(readFileSync(pathOf('offsite'), 'utf8'), text);
 });
 
-test('no cluster is founded while the wish for --registration cannot be read', async () => {
+test('mt server start founds no cluster while the saved --registration setting is damaged', async () => {
   process.env.XDG_STATE_HOME = join(root, 'new');
   mkdirSync(serverDir(), { recursive: true, mode: 0o700 });
   writeFileSync(pathOf('registration-due'), '{"registration":"invi');

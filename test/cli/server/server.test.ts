@@ -22,7 +22,7 @@ const test = suite('cli/server');
 const NOW_MS = Date.UTC(2027, 0, 20);
 const daily = (daysAgo: number, id = 'own') => backupName(id, 'daily', NOW_MS - daysAgo * DAY_MS);
 
-test('typed options override stored ones, and an option takes its dependents along', () => {
+test('typed options override stored ones, and unsetting an option unsets those that depend on it', () => {
   const stored = { domain: 'a.test', 'agree-tos': true, email: 'a@a.test', backup: '/b' } as const;
   assert.equal(mergeOptions(stored, { backup: '/c' }, []), { ...stored, backup: '/c' });
   assert.equal(mergeOptions(stored, {}, ['--domain']), { backup: '/b' });
@@ -37,7 +37,7 @@ test('options are stored in one form, or refused by name', () => {
     assert.throws(() => typedOptions({ 'tracker-listen': text }), /--tracker-listen takes/);
 });
 
-test("a backup displaces only its own server's oldest of its kind, and what is unfinished", () => {
+test('a new backup prunes only unfinished backups and the oldest of the same server and kind', () => {
   const change = (daysAgo: number) => backupName('own', 'change', NOW_MS - daysAgo * DAY_MS);
   const days = [0, 1, 2, 3, 4, 5, 6, 7];
   const unfinished = `${daily(3)}.unfinished`;
@@ -51,7 +51,7 @@ test('a backup that is unfinished, of another server or dated in the future does
   assert.is(lastDailyAt(names, 'own', NOW_MS), NOW_MS - 2 * DAY_MS);
 });
 
-test('the newest backup of each server is finished, and of either kind', () => {
+test("newestBackups returns each server's latest finished backup, whatever its kind", () => {
   const change = backupName('own', 'change', NOW_MS - DAY_MS / 2);
   const names = [daily(3), daily(1), change, `${daily(0)}.unfinished`, daily(9, 'other'), 'notes.txt'];
   assert.equal(newestBackups(names), [change, daily(9, 'other')]);

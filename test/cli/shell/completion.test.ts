@@ -57,7 +57,7 @@ async function offers(complete: () => Promise<string | string[]>, expected: stri
   await until(`${expected} is offered`, async () => String(await complete()) === expected);
 }
 
-testOrSkip(test, 'bash', missing('bash'), async () => {
+testOrSkip(test, 'bash completes commands, flags, actions, groups and files', missing('bash'), async () => {
   const complete = async (...words: string[]) => {
     const script = `. "$0"; COMP_WORDS=(mt "$@"); COMP_CWORD=$#; _mt; printf '%s|' "\${COMPREPLY[@]}"`;
     return text(spawn('bash', ['-c', script, join(folder, 'mt.bash'), ...words], { env }).stdout);
@@ -74,19 +74,24 @@ testOrSkip(test, 'bash', missing('bash'), async () => {
   await offers(() => complete('list_seeders', 'laboratory', '--', '-'), '-draft|');
 });
 
-testOrSkip(test, 'bash at a terminal', missing('bash') ?? missing('script'), async () => {
-  const cases = {
-    'my\\ n': 'my\\ notes\\ \\$1.txt',
-    '"my n': '"my notes \\$1.txt"',
-    "'it": "'it'\\''s'",
-    'x:y': 'x:y\\=z',
-  };
-  for (const [typed, completed] of Object.entries(cases)) {
-    await completes('bash --rcfile .bashrc', `mt get laboratory ${typed}`, `mt get laboratory ${completed} `);
-  }
-});
+testOrSkip(
+  test,
+  'bash at a terminal quotes the names that it completes',
+  missing('bash') ?? missing('script'),
+  async () => {
+    const cases = {
+      'my\\ n': 'my\\ notes\\ \\$1.txt',
+      '"my n': '"my notes \\$1.txt"',
+      "'it": "'it'\\''s'",
+      'x:y': 'x:y\\=z',
+    };
+    for (const [typed, completed] of Object.entries(cases)) {
+      await completes('bash --rcfile .bashrc', `mt get laboratory ${typed}`, `mt get laboratory ${completed} `);
+    }
+  },
+);
 
-testOrSkip(test, 'fish', missing('fish'), async () => {
+testOrSkip(test, 'fish completes commands, flags, groups, files and local paths', missing('fish'), async () => {
   const complete = async (line: string) => {
     const child = spawn('fish', ['--no-config', '-c', 'source mt.fish; complete -C $argv[1]', line], {
       env,
@@ -140,14 +145,19 @@ async function completes(shell: string, typed: string, completed: string): Promi
   }
 }
 
-testOrSkip(test, 'zsh', missing('zsh') ?? missing('script'), async () => {
-  await completes('zsh', 'mt list_gr', 'mt list_groups ');
-  await completes('zsh', 'mt limits --do', 'mt limits --down');
-  await completes('zsh', 'mt daemon stop --a', 'mt daemon stop --at-login');
-  await completes('zsh', 'mt list_files lab', 'mt list_files laboratory');
-  await completes('zsh', 'mt list_seeders laboratory a', 'mt list_seeders laboratory a\\ b');
-  await completes('zsh', 'mt get laboratory my\\ n', 'mt get laboratory my\\ notes\\ \\$1.txt');
-  await completes('zsh', 'mt upload_file docs/re', 'mt upload_file docs/report.pdf');
-});
+testOrSkip(
+  test,
+  'zsh completes commands, flags, groups, files and local paths',
+  missing('zsh') ?? missing('script'),
+  async () => {
+    await completes('zsh', 'mt list_gr', 'mt list_groups ');
+    await completes('zsh', 'mt limits --do', 'mt limits --down');
+    await completes('zsh', 'mt daemon stop --a', 'mt daemon stop --at-login');
+    await completes('zsh', 'mt list_files lab', 'mt list_files laboratory');
+    await completes('zsh', 'mt list_seeders laboratory a', 'mt list_seeders laboratory a\\ b');
+    await completes('zsh', 'mt get laboratory my\\ n', 'mt get laboratory my\\ notes\\ \\$1.txt');
+    await completes('zsh', 'mt upload_file docs/re', 'mt upload_file docs/report.pdf');
+  },
+);
 
 test.run();

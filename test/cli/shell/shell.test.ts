@@ -45,7 +45,7 @@ test.after(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-test('words as in a POSIX shell', () => {
+test('a line is split into words with the quotes, escapes and ~ of a POSIX shell', () => {
   assert.equal(splitWords(`list_files  lab\t`), ['list_files', 'lab']);
   assert.equal(splitWords(`a 'b c' "d \\" e" f\\ g ''`), ['a', 'b c', 'd " e', 'f g', '']);
   assert.equal(splitWords(`x'y'"z"`), ['xyz']);
@@ -54,7 +54,7 @@ test('words as in a POSIX shell', () => {
   assert.throws(() => splitWords(`a 'b`), isMtError);
 });
 
-test('a trailing q goes, unless it is an argument', async () => {
+test("a trailing q is dropped, unless it is a required argument or a flag's value", async () => {
   assert.equal(await withoutTrailingQ(['list_groups', 'q']), ['list_groups']);
   assert.equal(await withoutTrailingQ(['create_group', 'q']), ['create_group', 'q']);
   assert.equal(await withoutTrailingQ(['create_group', 'lab', 'q']), ['create_group', 'lab']);
@@ -62,7 +62,7 @@ test('a trailing q goes, unless it is an argument', async () => {
   assert.equal(await withoutTrailingQ(['limits', '--up', 'q']), ['limits', '--up', 'q']);
 });
 
-test('the classic forms', async () => {
+test('command lines in the classic syntax are translated to the current one', async () => {
   const cases = {
     'download_file lab a.txt q': 'download_file lab a.txt',
     'download_file lab q': 'download_file lab q',
@@ -79,7 +79,7 @@ test('the classic forms', async () => {
   assert.equal(await fromClassicForm(['get', 'lab', 'a', 'q'], true), ['get', 'lab', 'a', 'q']);
 });
 
-test('on Windows it reads back what suggestions say', () => {
+test('names that a suggestion quotes for Windows are parsed back unchanged', () => {
   const names = ['D:\\a b', "it's $x", '$x & "y" `z', '’$x’', '“a” | b'];
   assert.equal(splitLine(names.map((name) => shellWord(name, 'windows')).join(' '), null).words, names);
 });
@@ -115,7 +115,7 @@ test('Tab completes commands, groups, users and files', async () => {
   assert.equal(await complete(`upload_file ${home}/so`), [[`'${home}/some file' `], `${home}/so`]);
 });
 
-test('lines from a pipe: one after the other, the last one decides', async () => {
+test('piped lines run in order, and the last command sets the exit code', async () => {
   const input = 'whoami q\n\nnonsense\n"open\nwhoami --json\nquit\nwhoami\n';
   const { exit, stdout, stderr } = await mt(['shell'], { socket: server.socketPath, input });
   assert.is(stdout, 'alice\n{"user_id":"alice"}\n');
@@ -135,7 +135,7 @@ test("a command has the shell's flags, unless its own line says something else",
   );
 });
 
-test('mt before a command is taken, so a suggestion can be pasted', async () => {
+test('a leading "mt" is accepted, so that a suggestion can be pasted', async () => {
   const { stdout, stderr } = await mt(['shell'], { socket: server.socketPath, input: 'mt whoami\nlogni\n' });
   assert.is(stdout, 'alice\n');
   assert.match(stderr, 'Did you mean: mt login\n');
@@ -143,7 +143,7 @@ test('mt before a command is taken, so a suggestion can be pasted', async () => 
 
 testOrSkip(
   test,
-  'at a terminal: prompt, completion, hidden password, history, Ctrl-C, quit',
+  'at a terminal, the shell completes, survives Ctrl-C, and keeps passwords out of its history',
   whyNoTerminal,
   async () => {
     const env = { XDG_STATE_HOME: home };
@@ -191,7 +191,7 @@ testOrSkip(
   },
 );
 
-testOrSkip(test, 'the end of input leaves', whyNoTerminal, async () => {
+testOrSkip(test, 'Ctrl-D ends the shell with exit code 0', whyNoTerminal, async () => {
   const running = new RunningMt(['shell', '--quiet'], { socket: server.socketPath, terminal: true });
   await running.shows('mt> ');
   running.type('\x04');

@@ -18,7 +18,7 @@ const CROWD = 40;
 
 testOrSkip(
   test,
-  'it has the downloads of every entrance, and a later backup confirms its export',
+  'the audit trail records downloads by every access method, and a later backup verifies its export',
   whyNo('oathtool'),
   inWorld(async (world) => {
     await world.startTrackers();

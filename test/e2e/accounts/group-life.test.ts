@@ -35,7 +35,7 @@ async function anotherLab(world: World, { alice, eve }: Record<'alice' | 'eve', 
 }
 
 test(
-  'a watched directory and a keeper do not go on for another group of the same name',
+  "a watch and a keeper do not resume for a new group that reuses their group's name",
   inLab(['alice', 'bob'], async ({ alice, bob }, world) => {
     const { eve } = await world.people('eve');
     mkdirSync(bob.path('out'));

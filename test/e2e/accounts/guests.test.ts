@@ -234,7 +234,7 @@ runSideBySide('guests', [
     },
   },
   {
-    name: 'a guest syncs a project, is marked, cannot be left alone, and is told when the access ends',
+    name: 'a guest syncs, is listed as a guest, cannot become the last member, and sees when access ends',
     async run(scene) {
       const { world, ann, bob, group } = scene;
       const [anns] = await scene.pair({ 'plan.txt': 'plan', 'old.txt': 'old' });

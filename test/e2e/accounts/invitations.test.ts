@@ -71,7 +71,7 @@ const usesLeft = async (owner: Daemon, id: string) =>
   )?.uses_left ?? 0;
 
 test(
-  'from nothing to a member with one line, and from then on without a word',
+  'mt join makes a new computer a member, can be repeated, and its login survives a restart',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice } = await world.people('alice');
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  'whatever ran on a computer before, a code brings its user in, or the answer says what does',
+  'mt join works on a computer with earlier cluster state, or suggests a command that does',
   inWorld(async (world) => {
     const club = new World({ trackerCount: 1 });
     const used = new Computer(world, 'used').ranTracker();
@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  'an invitation for two brings in two, though the leader dies; other codes bring in nobody',
+  'a two-use invitation admits two across a failover; forged, expired and revoked codes admit nobody',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob } = await world.people('alice', 'bob');
@@ -200,7 +200,7 @@ test(
 );
 
 test(
-  'operators: by invitation only, a new password, and an end to all that a user has',
+  'an operator can require invitations, reset a password, and remove a user and a group',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob } = await world.people('alice', 'bob');

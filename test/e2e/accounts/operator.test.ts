@@ -28,7 +28,7 @@ async function untilLoggedOut(daemon: Daemon): Promise<void> {
 
 testOrSkip(
   test,
-  'a new hire, a suspension during a failover, a theft, two resets and a leaver',
+  'mt operator handles a new hire, a suspension during a failover, a theft, two resets and a leaver',
   whyNo('oathtool', 'script'),
   inWorld(async (world) => {
     await world.startTrackers();

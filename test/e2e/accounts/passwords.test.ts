@@ -93,7 +93,7 @@ testOrSkip(
   },
 );
 
-testOrSkip(test, 'a drawn password is replaced at the next login at a prompt', whyNoTerminal, async () => {
+testOrSkip(test, 'a generated password is replaced at the next login at a prompt', whyNoTerminal, async () => {
   await ann.ok('invite');
   const reset = JSON.parse(await operate('users', 'reset_password', 'annabelle', '--tracker-info', world.trackerInfo));
   assert.is(reset.ended_invitations, 1);

@@ -332,7 +332,7 @@ run('ten parallel guesses from invented addresses block the right code, until th
   assert.match(tenth.message, 'are blocked');
 });
 
-run('release 0.6.0 is told what to do, and logs in with a login code', async () => {
+run('a daemon or gateway of 0.6.0 is refused with only a password, and logs in with a login code', async () => {
   await createUser('fay');
   await turnOn('fay');
   const code = await loginCode();

@@ -238,7 +238,7 @@ async function becomeOperator(daniela: Tab, world: World): Promise<void> {
 
 testOrSkip(
   test,
-  'an app, a server that requires one, and drawn passwords',
+  'users log in on the pages with an authenticator app, where one is required, and with a generated password',
   findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('oathtool'),
   withComputers(async (add, world) => {
     await world.startTrackers();

@@ -53,7 +53,7 @@ function computerIn(world: World, session: NodeJS.ProcessEnv) {
 
 testOrSkip(
   test,
-  'each standstill changes the icon and is announced once, and the menu opens, pauses and quits',
+  'each stall changes the icon and is announced once, and the menu opens, pauses and quits',
   desktopRefusal(),
   inWorld(async (world) => {
     await world.startTrackers();

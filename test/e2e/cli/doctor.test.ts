@@ -19,7 +19,7 @@ async function examine(daemon: Daemon): Promise<Record<string, Finding>> {
 }
 
 test(
-  'all is well; and each way in which others cannot reach a daemon is told apart',
+  'mt doctor passes a healthy daemon, and distinguishes the reasons why one is unreachable',
   inWorld(async (world) => {
     await world.startTrackers();
     const { ann } = await world.people('ann');
@@ -53,7 +53,7 @@ test(
 );
 
 test(
-  'a tracker dials for the session that asks only, and seldom',
+  'dial_back needs a valid session, and is rate-limited',
   inWorld(async (world) => {
     await world.startTracker(1);
     const { ann } = await world.people('ann');
@@ -79,7 +79,7 @@ test(
   }, 1),
 );
 
-test('what answers with something else than TLS, or not at all, and a name that nobody has', async () => {
+test('a dial-back distinguishes another program, an unreachable address and one that it must not try', async () => {
   const server = createServer((socket) =>
     socket
       .on('error', () => {})

@@ -143,7 +143,7 @@ row(
 );
 
 row(
-  '4 to 6 and 10: credentials, rights, things that do not exist, things that exist already',
+  'exit codes 4, 5, 6 and 10 report bad credentials, missing rights, missing things and duplicates',
   inWorld(async (world) => {
     await world.startTracker(1);
     const fresh = await world.daemon('fresh').start();

@@ -18,7 +18,7 @@ const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : 
 
 testOrSkip(
   test,
-  'from the menu entry to a synced folder, a team group and notifications',
+  'a first run leads from the menu entry to a synced folder, a team group and notifications',
   reason,
   inWorld(
     async (world) => {

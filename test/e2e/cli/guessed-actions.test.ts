@@ -124,7 +124,7 @@ test(
 
 testOrSkip(
   test,
-  'the word keeps its released meaning after a yes, and in a script with a warning',
+  'an argument that looks like an action is used as a name after a yes, or in a script with a warning',
   whyNoTerminal,
   inWorld(async (world) => {
     await world.startTrackers();

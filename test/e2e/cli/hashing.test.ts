@@ -21,40 +21,45 @@ async function hashingOf(daemon: Daemon): Promise<string> {
   return checks.find(({ check }) => check === 'hashing')!.detail;
 }
 
-testOrSkip(test, 'all exchange files, and a purge ends the saved SHA-1 states', WITHOUT_MULTI_BUFFER, async () => {
-  const world = new World({ trackerCount: 1 });
-  try {
-    await world.startTrackers();
-    const { ann, bob } = await world.people('ann', 'bob');
-    const old = await (await startFrom(world, unpackRelease('0.7.0', world.dir), world.daemon('old'))).enter();
-    world.env.MT_NO_MULTI_BUFFER = '1';
-    const plain = await (await world.daemon('plain').start()).enter();
-    await world.group('lab', ann, bob, old, plain);
-    assert.match(await hashingOf(ann), /^multi-buffer/);
-    assert.match(await hashingOf(plain), 'MT_NO_MULTI_BUFFER is set');
+testOrSkip(
+  test,
+  'daemons exchange files whatever their hashing, and a purge deletes saved SHA-1 states',
+  WITHOUT_MULTI_BUFFER,
+  async () => {
+    const world = new World({ trackerCount: 1 });
+    try {
+      await world.startTrackers();
+      const { ann, bob } = await world.people('ann', 'bob');
+      const old = await (await startFrom(world, unpackRelease('0.7.0', world.dir), world.daemon('old'))).enter();
+      world.env.MT_NO_MULTI_BUFFER = '1';
+      const plain = await (await world.daemon('plain').start()).enter();
+      await world.group('lab', ann, bob, old, plain);
+      assert.match(await hashingOf(ann), /^multi-buffer/);
+      assert.match(await hashingOf(plain), 'MT_NO_MULTI_BUFFER is set');
 
-    const send = async (name: string, publisher: Daemon, receivers: readonly Daemon[]): Promise<void> => {
-      const { path, sha1 } = publisher.file(name, MULTI_BUFFER_FILE_SIZE_MIN + 1);
-      await publisher.ok('upload_file', path, 'lab');
-      for (const receiver of receivers) {
-        await receiver.ok('download_file', 'lab', name, receiver.dir);
-        safety.is(sha1Of(receiver.path(name)), sha1);
-      }
-    };
-    await send('secret', ann, [bob, old, plain]);
-    await send('released', old, [bob]);
-    mkdirSync(ann.path('watched'));
-    ann.file('watched/stays', MULTI_BUFFER_FILE_SIZE_MIN);
-    await ann.ok('watch', ann.path('watched'), 'lab');
-    await ann.ok('wait', 'lab');
-    await until('the states are saved', () => stateCountOf(ann) === 2 && stateCountOf(bob) === 1);
+      const send = async (name: string, publisher: Daemon, receivers: readonly Daemon[]): Promise<void> => {
+        const { path, sha1 } = publisher.file(name, MULTI_BUFFER_FILE_SIZE_MIN + 1);
+        await publisher.ok('upload_file', path, 'lab');
+        for (const receiver of receivers) {
+          await receiver.ok('download_file', 'lab', name, receiver.dir);
+          safety.is(sha1Of(receiver.path(name)), sha1);
+        }
+      };
+      await send('secret', ann, [bob, old, plain]);
+      await send('released', old, [bob]);
+      mkdirSync(ann.path('watched'));
+      ann.file('watched/stays', MULTI_BUFFER_FILE_SIZE_MIN);
+      await ann.ok('watch', ann.path('watched'), 'lab');
+      await ann.ok('wait', 'lab');
+      await until('the states are saved', () => stateCountOf(ann) === 2 && stateCountOf(bob) === 1);
 
-    await ann.ok('remove_file', 'lab', 'secret');
-    await ann.ok('purge', 'lab', 'secret', '--yes');
-    await until('only the purged states are gone', () => stateCountOf(ann) === 1 && stateCountOf(bob) === 0);
-  } finally {
-    await world.close();
-  }
-});
+      await ann.ok('remove_file', 'lab', 'secret');
+      await ann.ok('purge', 'lab', 'secret', '--yes');
+      await until('only the purged states are gone', () => stateCountOf(ann) === 1 && stateCountOf(bob) === 0);
+    } finally {
+      await world.close();
+    }
+  },
+);
 
 test.run();

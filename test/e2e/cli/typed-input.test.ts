@@ -27,7 +27,7 @@ async function succeeds(running: Promise<MtResult>): Promise<MtResult> {
 }
 
 test(
-  'files from PowerShell, ~ and units in the daemons, their subcommands and mt',
+  'the daemons and mt accept files saved by PowerShell, paths with ~, and sizes with units',
   inWorld(async (world) => {
     const home = world.env.HOME!;
     const { host, port } = world.trackerAddress(1);
@@ -60,7 +60,7 @@ test(
 );
 
 test(
-  'passwords in any encoding, and invitations in a mail',
+  'a password is read in any encoding, and an invitation code is found in a pasted mail',
   inLab(['ann'], async ({ ann }, world) => {
     const bob = await world.daemon('bob').start();
     const { code } = await ann.ok<{ code: string }>('invite', 'lab');
@@ -110,7 +110,7 @@ test(
 );
 
 test(
-  'classic lines from a saved file, and suggestions that can be run',
+  'mt shell runs classic command lines from a saved file, and the commands that mt suggests',
   inLab(['ann', 'bob'], async ({ ann, bob }, world) => {
     const { sha1 } = ann.file('a.txt', 5);
     await succeeds(piped(world, ann, ['shell'], ENCODINGS['UTF-8 with BOM']('upload_file lab a.txt 5 q\r\n')));

@@ -63,7 +63,7 @@ const NOTES = {
 };
 
 atPage(
-  'browse, search, edit, restore from Trash, select, ignore, go offline',
+  'the page browses, searches, edits, restores from Trash, selects, ignores, and shows being offline',
   NOTES,
   async ({ page, a, b, tracker }) => {
     const names = () => page.locator('.row .by-name :is(a, button)').allInnerTexts();
@@ -151,37 +151,41 @@ atPage(
   },
 );
 
-atPage('free up space, keep on this computer, sizes and copies, the gateway', NOTES, async ({ page, a, b, world }) => {
-  await row(page, 'docs').getByText('3 B').waitFor();
-  await row(page, 'docs')
-    .getByText(/cop(y|ies)/)
-    .waitFor({ state: 'detached' });
-  await b.ok('free', 'docs/old');
-  await page.getByText('1 file (1 B) has only one copy: on this computer').waitFor();
-  await row(page, 'docs').getByText('1 copy').waitFor();
-  for (const name of ['docs', 'n2.txt']) await page.getByLabel(`Select ${name}`).check();
-  await inspectWidths(page, 'copies');
-  await click(page, 'Free up space');
-  await page.getByRole('dialog').getByText('docs/old/a.txt: It stays on this computer until another one').waitFor();
-  safety.equal(a.content(), { 'docs/old/a.txt': 'a', 'n10.txt': 'ten' });
-  await inspectWidths(page, 'kept');
-  await click(page, 'OK');
-  await row(page, 'n2.txt').getByText('Only in the group').waitFor();
-  await click(page, 'n2.txt');
-  await click(page, 'Details');
-  await page.getByText('This file is not on this computer').waitFor();
-  await inspectWidths(page, 'keep');
-  await click(page, 'Keep on this computer');
-  await a.untilHas('n2.txt', 'second');
+atPage(
+  "the page frees and pins files, and shows sizes, copies and the gateway's address",
+  NOTES,
+  async ({ page, a, b, world }) => {
+    await row(page, 'docs').getByText('3 B').waitFor();
+    await row(page, 'docs')
+      .getByText(/cop(y|ies)/)
+      .waitFor({ state: 'detached' });
+    await b.ok('free', 'docs/old');
+    await page.getByText('1 file (1 B) has only one copy: on this computer').waitFor();
+    await row(page, 'docs').getByText('1 copy').waitFor();
+    for (const name of ['docs', 'n2.txt']) await page.getByLabel(`Select ${name}`).check();
+    await inspectWidths(page, 'copies');
+    await click(page, 'Free up space');
+    await page.getByRole('dialog').getByText('docs/old/a.txt: It stays on this computer until another one').waitFor();
+    safety.equal(a.content(), { 'docs/old/a.txt': 'a', 'n10.txt': 'ten' });
+    await inspectWidths(page, 'kept');
+    await click(page, 'OK');
+    await row(page, 'n2.txt').getByText('Only in the group').waitFor();
+    await click(page, 'n2.txt');
+    await click(page, 'Details');
+    await page.getByText('This file is not on this computer').waitFor();
+    await inspectWidths(page, 'keep');
+    await click(page, 'Keep on this computer');
+    await a.untilHas('n2.txt', 'second');
 
-  const url = 'https://files.department-of-marine-biology.example.org';
-  const words = ['limits', '--gateway-url', url, '--tracker-info', world.trackerInfo];
-  assert.is((await world.spawn('mt-trackerd limits', world.bins.trackerd, words).exit()).code, 0);
-  await page.goto(new URL('/#/', page.url()).href);
-  await follow(page, 'This computer');
-  assert.is(await page.getByRole('link', { name: url }).getAttribute('href'), url);
-  await inspectWidths(page, 'gateway');
-});
+    const url = 'https://files.department-of-marine-biology.example.org';
+    const words = ['limits', '--gateway-url', url, '--tracker-info', world.trackerInfo];
+    assert.is((await world.spawn('mt-trackerd limits', world.bins.trackerd, words).exit()).code, 0);
+    await page.goto(new URL('/#/', page.url()).href);
+    await follow(page, 'This computer');
+    assert.is(await page.getByRole('link', { name: url }).getAttribute('href'), url);
+    await inspectWidths(page, 'gateway');
+  },
+);
 
 atPage('the warning about a single copy ends when the file arrives', {}, async ({ page, b }) => {
   await click(page, 'Pause');
@@ -199,7 +203,7 @@ atPage('the warning about a single copy ends when the file arrives', {}, async (
 const MANY = Object.fromEntries(Array.from({ length: 120 }, (_, index) => [`data/${index}.txt`, `${index}`]));
 
 atPage(
-  'resolve conflicts and answer the guard',
+  'the page resolves conflicts, and undoes a mass deletion that the guard holds',
   { ...MANY, 'a.txt': '', 'b.txt': '', 'c.txt': '' },
   async ({ page, a, b }) => {
     const all = (text: string) => ({ 'a.txt': text, 'b.txt': text, 'c.txt': text });
@@ -241,30 +245,34 @@ atPage(
   },
 );
 
-atPage('locks and roles', { 'a.txt': 'a', 'b.txt': 'b' }, async ({ page, b }) => {
-  await b.ok('lock', 'b.txt');
-  await row(page, 'b.txt').getByText('Locked by bob').waitFor();
-  await click(page, 'a.txt');
-  await click(page, 'Lock');
-  await row(page, 'a.txt').getByText('Locked by you').waitFor();
-  await b.member.fails('LOCKED', 'lock', 'lab', 'a.txt');
-  await page.keyboard.press('Escape');
-  await inspectWidths(page, 'locks');
-  await follow(page, 'People');
-  await click(page, 'Manage bob');
-  const changeRole = async (role: string, button: string) => {
-    await page.getByRole('combobox', { name: 'Role' }).selectOption(role);
-    await inspectWidths(page, 'role');
-    await click(page, button);
-    await page.getByRole('row', { name: `bob ${role} online` }).waitFor();
-  };
-  for (const role of ['reader', 'admin']) {
-    await changeRole(role, 'Change role');
+atPage(
+  "the page shows and takes locks, and changes a member's role",
+  { 'a.txt': 'a', 'b.txt': 'b' },
+  async ({ page, b }) => {
+    await b.ok('lock', 'b.txt');
+    await row(page, 'b.txt').getByText('Locked by bob').waitFor();
+    await click(page, 'a.txt');
+    await click(page, 'Lock');
+    await row(page, 'a.txt').getByText('Locked by you').waitFor();
+    await b.member.fails('LOCKED', 'lock', 'lab', 'a.txt');
+    await page.keyboard.press('Escape');
+    await inspectWidths(page, 'locks');
+    await follow(page, 'People');
     await click(page, 'Manage bob');
-  }
-  await changeRole('owner', 'Make bob the owner');
-  await inspectWidths(page, 'people');
-});
+    const changeRole = async (role: string, button: string) => {
+      await page.getByRole('combobox', { name: 'Role' }).selectOption(role);
+      await inspectWidths(page, 'role');
+      await click(page, button);
+      await page.getByRole('row', { name: `bob ${role} online` }).waitFor();
+    };
+    for (const role of ['reader', 'admin']) {
+      await changeRole(role, 'Change role');
+      await click(page, 'Manage bob');
+    }
+    await changeRole('owner', 'Make bob the owner');
+    await inspectWidths(page, 'people');
+  },
+);
 
 atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({ page, a, b }) => {
   b.write({ 'a.txt': 'two' });

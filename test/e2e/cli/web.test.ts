@@ -82,7 +82,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'on a phone: an account, a daemon that died is started again, a code, no key, and nothing cut off',
+  'on a phone, the page creates an account, restarts a dead daemon, joins by code, and requires its key',
   reason,
   inLab(['ann'], async ({ ann }, world) => {
     const dora = await world.daemon('dora').start();

@@ -86,7 +86,7 @@ function offLoopback(body: (world: World) => Promise<void>): () => Promise<void>
 
 testOrSkip(
   test,
-  'off loopback: no key, no start; init makes it; daemons pin it, or refuse, or are told to trust; another key is refused loudly',
+  'off loopback, trackers need a key from init, daemons need a pin or --trust-first-use, and a changed key is refused',
   netnsRefusal(),
   offLoopback(async (world) => {
     const keyless = await refused(world, BINS.trackerd, [world.trackerInfo, '1']);

@@ -106,14 +106,19 @@ clusterTest(test, 'most trackers restart on full disks', { count: 3, skip: whyNo
   return onSmallDisk(first.dataDir, () => onSmallDisk(second.dataDir, body));
 });
 
-clusterTest(test, 'a quota is a full disk', { count: 1, skip: whyNoTampering }, async (cluster) => {
-  const ann = await withAnn(cluster);
-  const { process } = cluster.tracker(1);
-  const end = await tamper(process!.pid!, 'pwrite64:error=EDQUOT');
-  const client = await onlyReads(cluster, ann, ['g']);
-  await end();
-  await writes(client, 'after');
-  assert.is(process!.exitCode, null);
-});
+clusterTest(
+  test,
+  'a tracker over its disk quota serves reads, and writes again afterwards',
+  { count: 1, skip: whyNoTampering },
+  async (cluster) => {
+    const ann = await withAnn(cluster);
+    const { process } = cluster.tracker(1);
+    const end = await tamper(process!.pid!, 'pwrite64:error=EDQUOT');
+    const client = await onlyReads(cluster, ann, ['g']);
+    await end();
+    await writes(client, 'after');
+    assert.is(process!.exitCode, null);
+  },
+);
 
 test.run();

@@ -128,7 +128,7 @@ test(
 );
 
 test(
-  'a tracker that comes back alone does not know who is logged in, and says nothing about it',
+  'a tracker that restarts without a quorum does not log a daemon out',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice } = await world.people('alice');

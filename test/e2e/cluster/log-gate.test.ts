@@ -79,45 +79,50 @@ async function prepare(cluster: TestCluster, ann: TestClient, group_id: string):
   };
 }
 
-clusterTest(test, "requests from every method's schema", { count: 1 }, async (cluster) => {
-  const ann = await withAnn(cluster);
-  const tracker = cluster.tracker(1);
-  const limits = ['limits', '--groups-per-user', '9999', '--gateway-url', 'https://a.example'];
-  await succeeds(cluster, ...limits, '--tracker-info', cluster.infoFile);
-  await (await cluster.client(1)).signUp('bob');
-  // Streams have no answer, and `dial_back` would dial the generated address. None of them writes to the log.
-  const methods = Object.entries(trackerApi).filter(([name]) => !/^watch_|^dial_back$/.test(name));
-  const outcomes = new Map<string, number>();
-  for (const [at, [method, { params }]] of methods.entries()) {
-    if ((await codeOf(ann.read('list_groups', {}))) === 'NOT_LOGGED_IN') await ann.login('ann-lee');
-    const likely = await prepare(cluster, ann, `g${at}`);
-    const isSlow = Object.keys(params.entries).some((name) => name.includes('password'));
-    const requests = fromSchema(params, CANDIDATES, (field) => likely[field]);
-    const numRuns = isSlow ? REQUESTS_PER_SLOW_METHOD : REQUESTS_PER_METHOD;
-    for (const [i, sample] of fc.sample(requests, { numRuns, seed: SEED }).entries()) {
-      const request = { ...(sample as { request?: object; new_password?: string }) };
-      // One in eight keeps its generated sequence, under a client that the tracker does not know.
-      if (request.request && i % 8 !== 7) request.request = ann.nextRequest();
-      if (request.new_password) request.new_password = 'secret';
-      const outcome = await ann.call(method as never, request as never).then(
-        () => 'OK',
-        (error: unknown) => (isMtError(error) ? error.code : `${error}`),
-      );
-      const isDeclared = /^[A-Z_]+$/.test(outcome) && !['INTERNAL', 'CLOSED', 'TIMEOUT'].includes(outcome);
-      assert.ok(isDeclared, `${method} ${JSON.stringify(request)}: ${outcome}\n${tracker.stderr}`);
-      outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
+clusterTest(
+  test,
+  "requests generated from every method's schema leave the tracker running and its log valid",
+  { count: 1 },
+  async (cluster) => {
+    const ann = await withAnn(cluster);
+    const tracker = cluster.tracker(1);
+    const limits = ['limits', '--groups-per-user', '9999', '--gateway-url', 'https://a.example'];
+    await succeeds(cluster, ...limits, '--tracker-info', cluster.infoFile);
+    await (await cluster.client(1)).signUp('bob');
+    // Streams have no answer, and `dial_back` would dial the generated address. None of them writes to the log.
+    const methods = Object.entries(trackerApi).filter(([name]) => !/^watch_|^dial_back$/.test(name));
+    const outcomes = new Map<string, number>();
+    for (const [at, [method, { params }]] of methods.entries()) {
+      if ((await codeOf(ann.read('list_groups', {}))) === 'NOT_LOGGED_IN') await ann.login('ann-lee');
+      const likely = await prepare(cluster, ann, `g${at}`);
+      const isSlow = Object.keys(params.entries).some((name) => name.includes('password'));
+      const requests = fromSchema(params, CANDIDATES, (field) => likely[field]);
+      const numRuns = isSlow ? REQUESTS_PER_SLOW_METHOD : REQUESTS_PER_METHOD;
+      for (const [i, sample] of fc.sample(requests, { numRuns, seed: SEED }).entries()) {
+        const request = { ...(sample as { request?: object; new_password?: string }) };
+        // One in eight keeps its generated sequence, under a client that the tracker does not know.
+        if (request.request && i % 8 !== 7) request.request = ann.nextRequest();
+        if (request.new_password) request.new_password = 'secret';
+        const outcome = await ann.call(method as never, request as never).then(
+          () => 'OK',
+          (error: unknown) => (isMtError(error) ? error.code : `${error}`),
+        );
+        const isDeclared = /^[A-Z_]+$/.test(outcome) && !['INTERNAL', 'CLOSED', 'TIMEOUT'].includes(outcome);
+        assert.ok(isDeclared, `${method} ${JSON.stringify(request)}: ${outcome}\n${tracker.stderr}`);
+        outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
+      }
     }
-  }
-  assert.ok(outcomes.get('OK')! > methods.length && outcomes.has('PROTOCOL'), JSON.stringify([...outcomes]));
-  assert.not.match(tracker.stderr, /"level":"?(50|60|error|fatal)/);
-  await tracker.kill('SIGTERM');
-  await succeeds(cluster, 'verify', '--data-dir', tracker.dataDir);
-  const archive = openArchive(tracker.dataDir);
-  for (const { kind, data } of archive.log.rows(1, Number.MAX_SAFE_INTEGER)) {
-    if (KIND_NAME[kind] === 'command') checkForLog(data);
-  }
-  archive.close();
-});
+    assert.ok(outcomes.get('OK')! > methods.length && outcomes.has('PROTOCOL'), JSON.stringify([...outcomes]));
+    assert.not.match(tracker.stderr, /"level":"?(50|60|error|fatal)/);
+    await tracker.kill('SIGTERM');
+    await succeeds(cluster, 'verify', '--data-dir', tracker.dataDir);
+    const archive = openArchive(tracker.dataDir);
+    for (const { kind, data } of archive.log.rows(1, Number.MAX_SAFE_INTEGER)) {
+      if (KIND_NAME[kind] === 'command') checkForLog(data);
+    }
+    archive.close();
+  },
+);
 
 clusterTest(test, 'a cluster that one request has ended under 0.4.0 starts again', { count: 3 }, async (cluster) => {
   const programs = [unpackRelease('0.4.0', cluster.dir).trackerd, cluster.tracker(1).program];

@@ -78,7 +78,7 @@ async function groupsOf(daemon: Daemon): Promise<string[]> {
 }
 
 test(
-  'nothing is lost, numbers are not used again, and a daemon finds a cluster whose trackers are all other ones',
+  'replacing every tracker under load loses and repeats no command, and a daemon finds the new ones',
   inWorld(async (world) => {
     await world.startTrackers();
     await world.allowManyGroups();

@@ -10,7 +10,7 @@ import { inWorld } from '../../harness/world.ts';
 const test = suite('no quorum');
 
 test(
-  'what no tracker has taken is NO_QUORUM, also while others wait for their answers, and never happens later',
+  'concurrent commands without a leader fail with NO_QUORUM, and are never applied later',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice } = await world.people('alice');

@@ -14,7 +14,7 @@ import { inWorld } from '../../harness/world.ts';
 const test = suite('own cluster');
 
 test(
-  'one command makes it; restarted, it is the same',
+  'mt-trackerd without a tracker file founds a cluster, which keeps its key and data across a restart',
   inWorld(async (world) => {
     const address = world.trackerAddress(1);
     const home = world.env.HOME!;

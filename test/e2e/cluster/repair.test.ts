@@ -25,57 +25,63 @@ const test = suite('repairs');
 const stop = (trackers: readonly TestTracker[]) => Promise.all(trackers.map((one) => one.kill('SIGTERM')));
 const helloOf = (client: TestClient) => client.rpc.ready;
 
-clusterTest(test, 'three damaged states, three damaged logs, then one tracker alone', { count: 3 }, async (cluster) => {
-  const ann = await withAnn(cluster);
-  const { trackers } = cluster;
-  const [first] = trackers as [TestTracker];
-  const identities = () => Promise.all(trackers.map(({ number }) => again(cluster, number, ann).then(helloOf)));
-  const before = await identities();
+clusterTest(
+  test,
+  'trackers recover from three damaged states, from three damaged logs, and as a single survivor',
+  { count: 3 },
+  async (cluster) => {
+    const ann = await withAnn(cluster);
+    const { trackers } = cluster;
+    const [first] = trackers as [TestTracker];
+    const identities = () => Promise.all(trackers.map(({ number }) => again(cluster, number, ann).then(helloOf)));
+    const before = await identities();
 
-  await stop(trackers);
-  for (const one of trackers) flipInState(one, 'ann-lee');
-  const report = await succeeds(cluster, 'verify', '--data-dir', first.dataDir);
-  assert.match(report, /the log is whole, but the state file is not/);
-  for (const { number } of trackers) cluster.spawn(number);
-  safety.equal(await identities(), before, 'the same members of the same cluster');
-  for (const one of trackers) safety.equal(setAsideBy(one), [STATE_FILE]);
+    await stop(trackers);
+    for (const one of trackers) flipInState(one, 'ann-lee');
+    const report = await succeeds(cluster, 'verify', '--data-dir', first.dataDir);
+    assert.match(report, /the log is whole, but the state file is not/);
+    for (const { number } of trackers) cluster.spawn(number);
+    safety.equal(await identities(), before, 'the same members of the same cluster');
+    for (const one of trackers) safety.equal(setAsideBy(one), [STATE_FILE]);
 
-  await stop(trackers);
-  for (const one of trackers) inLog(one, 'UPDATE entries SET term = term + 1 WHERE log_index = 3');
-  for (const { number } of trackers) cluster.spawn(number);
-  for (const one of trackers) await says(one, /damaged log.*waits for tracker \d.* or tracker \d.*mt trackerd recover/);
-  safety.is(await codeOf((await cluster.client(1)).register()), 'NO_QUORUM');
-  await stop(trackers);
-  for (const one of trackers) {
-    safety.equal(setAsideBy(one), [STATE_FILE], 'nobody could refill it, so its log stays');
-    inLog(one, 'UPDATE entries SET term = term - 1 WHERE log_index = 3');
-    cluster.spawn(one.number);
-  }
-  safety.equal(await identities(), before);
+    await stop(trackers);
+    for (const one of trackers) inLog(one, 'UPDATE entries SET term = term + 1 WHERE log_index = 3');
+    for (const { number } of trackers) cluster.spawn(number);
+    for (const one of trackers)
+      await says(one, /damaged log.*waits for tracker \d.* or tracker \d.*mt trackerd recover/);
+    safety.is(await codeOf((await cluster.client(1)).register()), 'NO_QUORUM');
+    await stop(trackers);
+    for (const one of trackers) {
+      safety.equal(setAsideBy(one), [STATE_FILE], 'nobody could refill it, so its log stays');
+      inLog(one, 'UPDATE entries SET term = term - 1 WHERE log_index = 3');
+      cluster.spawn(one.number);
+    }
+    safety.equal(await identities(), before);
 
-  for (const number of ['3', '2'])
-    await succeeds(cluster, 'members', 'remove', number, '--tracker-info', cluster.infoFile);
-  await stop(trackers);
-  flipInState(first, 'ann-lee');
-  cluster.spawn(1);
-  safety.equal(await groupsOf(await again(cluster, 1, ann)), ['g']);
+    for (const number of ['3', '2'])
+      await succeeds(cluster, 'members', 'remove', number, '--tracker-info', cluster.infoFile);
+    await stop(trackers);
+    flipInState(first, 'ann-lee');
+    cluster.spawn(1);
+    safety.equal(await groupsOf(await again(cluster, 1, ann)), ['g']);
 
-  // Its log says that it is alone, although its file names three.
-  await stop([first]);
-  inLog(first, 'UPDATE entries SET term = term + 1 WHERE log_index = 3');
-  safety.is(await cluster.spawn(1).exit, 8);
-  assert.match(first.stderr, 'no other tracker has a copy');
-  inLog(first, 'UPDATE entries SET term = term - 1 WHERE log_index = 3');
+    // Its log says that it is alone, although its file names three.
+    await stop([first]);
+    inLog(first, 'UPDATE entries SET term = term + 1 WHERE log_index = 3');
+    safety.is(await cluster.spawn(1).exit, 8);
+    assert.match(first.stderr, 'no other tracker has a copy');
+    inLog(first, 'UPDATE entries SET term = term - 1 WHERE log_index = 3');
 
-  flipInState(first, 'ann-lee');
-  await succeeds(cluster, 'recover', cluster.infoFile, '1', '--data-dir', first.dataDir, '--yes');
-  cluster.spawn(1);
-  safety.equal(await groupsOf(await again(cluster, 1, ann)), ['g']);
-});
+    flipInState(first, 'ann-lee');
+    await succeeds(cluster, 'recover', cluster.infoFile, '1', '--data-dir', first.dataDir, '--yes');
+    cluster.spawn(1);
+    safety.equal(await groupsOf(await again(cluster, 1, ann)), ['g']);
+  },
+);
 
 clusterTest(
   test,
-  'a stale WAL beside the state, and a log that is older or has vanished',
+  'a tracker detects a stale WAL, and refuses to start with an outdated or missing log',
   { count: 1 },
   async (cluster) => {
     const ann = await withAnn(cluster);
@@ -125,30 +131,35 @@ function plantBug({ dir }: TestCluster, tracker: TestTracker): void {
   tracker.wrapper = ['env', `NODE_OPTIONS=--require=${join(dir, 'bug.cjs')}`];
 }
 
-clusterTest(test, 'a bug in apply that another tracker does not have', { count: 3 }, async (cluster) => {
-  const third = cluster.tracker(3);
-  plantBug(cluster, third);
-  const ann = await withAnn(cluster);
-  await ann.command('create_group', { group_id: 'poison' });
-  await says(third, NAMED);
-  await says(third, /the state was copied from tracker/);
-  safety.equal(await groupsOf(await again(cluster, 3, ann)), ['g', 'poison']);
+clusterTest(
+  test,
+  'a tracker that cannot apply an entry copies the state from one that can',
+  { count: 3 },
+  async (cluster) => {
+    const third = cluster.tracker(3);
+    plantBug(cluster, third);
+    const ann = await withAnn(cluster);
+    await ann.command('create_group', { group_id: 'poison' });
+    await says(third, NAMED);
+    await says(third, /the state was copied from tracker/);
+    safety.equal(await groupsOf(await again(cluster, 3, ann)), ['g', 'poison']);
 
-  // An operator may also cut a log that was applied and backed up beyond the entry.
-  const backup = join(cluster.dir, 'backup');
-  await stop(cluster.trackers);
-  await succeeds(cluster, 'backup', backup, '--data-dir', third.dataDir);
-  const before = NAMED.exec(third.stderr)![1]!;
-  const { dataDir } = cluster.tracker(2);
-  rmSync(dataDir, { recursive: true });
-  await succeeds(cluster, 'restore', backup, cluster.infoFile, '2', '--data-dir', dataDir);
-  await succeeds(cluster, 'recover', cluster.infoFile, '2', '--data-dir', dataDir, '--before', before, '--yes');
-  cluster.spawn(2);
-  safety.equal(await groupsOf(await again(cluster, 2, ann)), ['g']);
-  await succeeds(cluster, 'verify', '--data-dir', dataDir);
-});
+    // An operator may also cut a log that was applied and backed up beyond the entry.
+    const backup = join(cluster.dir, 'backup');
+    await stop(cluster.trackers);
+    await succeeds(cluster, 'backup', backup, '--data-dir', third.dataDir);
+    const before = NAMED.exec(third.stderr)![1]!;
+    const { dataDir } = cluster.tracker(2);
+    rmSync(dataDir, { recursive: true });
+    await succeeds(cluster, 'restore', backup, cluster.infoFile, '2', '--data-dir', dataDir);
+    await succeeds(cluster, 'recover', cluster.infoFile, '2', '--data-dir', dataDir, '--before', before, '--yes');
+    cluster.spawn(2);
+    safety.equal(await groupsOf(await again(cluster, 2, ann)), ['g']);
+    await succeeds(cluster, 'verify', '--data-dir', dataDir);
+  },
+);
 
-clusterTest(test, 'a bug in apply that nobody gets past: recover --before', { count: 1 }, async (cluster) => {
+clusterTest(test, 'recover --before drops an entry that no tracker can apply', { count: 1 }, async (cluster) => {
   const tracker = cluster.tracker(1);
   plantBug(cluster, tracker);
   const ann = await withAnn(cluster);

@@ -41,7 +41,7 @@ async function slowLink(from: number, to: number, onBytes: (count: number) => vo
   return server.unref();
 }
 
-clusterTest(test, 'it needs one checkpoint, and its log then repairs its state', { count: 3 }, async (cluster) => {
+clusterTest(test, 'it catches up from one checkpoint, and its log repairs its state', { count: 3 }, async (cluster) => {
   await cluster.start();
   const limits = ['limits', '--metadata-per-user', '1G', '--tracker-info', cluster.infoFile];
   await succeeds(cluster, ...limits);

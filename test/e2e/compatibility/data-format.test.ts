@@ -13,7 +13,7 @@ import { type Daemon, World } from '../../harness/world.ts';
 const formats = globSync('data-format-*', { cwd: join(PROJECT, 'test', 'fixtures') }).sort();
 const test = suite('data format');
 
-test('those that hold something of their own are among them', () => {
+test('the fixtures cover data formats 1 and 3', () => {
   safety.equal(formats, ['data-format-1', 'data-format-3']);
 });
 

@@ -9,7 +9,7 @@ import { onLoopback, withComputers } from '../../harness/server.ts';
 const test = suite('locks between releases');
 
 test(
-  'neither release starts beside the other',
+  "a running server of 0.6.0 locks out this version's programs, and the reverse",
   withComputers(async (add, world) => {
     const server = add('server');
     const { host, options } = onLoopback(server, world);

@@ -41,7 +41,7 @@ async function syncFiles(from: Folder, to: Folder): Promise<void> {
 }
 
 test(
-  'single files with every release, and folders with all but 0.1.0',
+  'a daemon exchanges single files with every release, and syncs folders with all but 0.1.0',
   inWorld(async (world) => {
     await world.startTrackers();
     const { ann } = await world.people('ann');

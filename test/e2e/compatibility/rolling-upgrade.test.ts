@@ -130,7 +130,7 @@ async function expectWhole(world: World, member: Daemon, made: readonly string[]
 }
 
 test(
-  'from release 0.1.0, under load',
+  'a rolling upgrade from release 0.1.0 under load loses nothing',
   inWorld(async (world) => {
     const old = await startRelease(world, '0.1.0');
     const { ann, bob } = await world.people('ann', 'bob');
@@ -179,7 +179,7 @@ test(
 );
 
 test(
-  `from release ${LAST_RELEASE}, under load and while folders of both releases sync`,
+  `a rolling upgrade from ${LAST_RELEASE} loses nothing under load, while folders of both releases sync`,
   inWorld(async (world) => {
     const old = await startRelease(world, LAST_RELEASE);
     world.bins = BINS;

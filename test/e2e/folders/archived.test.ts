@@ -22,7 +22,7 @@ const press = (page: Page, name: string) => page.getByRole('button', { name, exa
 
 runSideBySide('archived groups', [
   {
-    name: 'it is read-only, arrives nowhere, is announced once, can be freed, and its edits wait after reopening',
+    name: 'an archived group is read-only, announced once, not auto-synced, and freeable; edits wait after reopening',
     async run(scene) {
       const [ann, bob] = await scene.pair(FILES);
       const refusal = await ann.member.fails('NEEDS_ATTENTION', 'archive_group', scene.group);

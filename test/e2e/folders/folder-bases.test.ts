@@ -87,7 +87,7 @@ runSideBySide('folder bases', [
     },
   },
   {
-    name: 'the others see a pause, and do not stop waiting for it',
+    name: 'other members see that a folder is paused, and mt wait --everyone keeps waiting for it',
     async run(scene) {
       const [a, b] = await scene.pair({ plan: 'one' });
       await b.ok('sync', '--pause');

@@ -97,7 +97,7 @@ runSideBySide('folder departures', [
     },
   },
   {
-    name: 'unkeep, unsync and leave_group name it too',
+    name: 'unkeep, unsync and leave_group name a last copy that would be lost',
     async run(scene) {
       const [, b] = await withFreedFile(scene);
       assert.equal((await b.ok('unkeep')).only_copies, onlyCopy(b, 'hers'));

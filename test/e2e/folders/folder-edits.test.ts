@@ -135,7 +135,7 @@ runSideBySide('folder edits', [
     },
   },
   {
-    name: 'swapped names, a chain of renames, and a directory moved into its namesake',
+    name: 'swapped names, chained renames and a move of d to d/d all reach the other member',
     async run(scene) {
       const [a, b] = await scene.pair({ x: 'X', y: 'Y', 'log.1': 'one', log: 'zero', 'd/f': 'F' });
       for (const [from, to] of [

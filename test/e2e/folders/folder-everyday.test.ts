@@ -69,7 +69,7 @@ runSideBySide('everyday events', [
     },
   },
   {
-    name: '150 photos each get the next number',
+    name: "renaming each of 150 files to its successor's name leaves both folders equal",
     async run(scene) {
       const [a, b] = await scene.pair(manyFiles('photos', 150));
       for (let number = 149; number >= 0; number--) a.rename(`photos/${number}`, `photos/${number + 1}`);

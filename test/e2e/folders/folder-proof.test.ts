@@ -89,7 +89,7 @@ runSideBySide('folder proof', [
     },
   },
   {
-    name: 'neither is an equal file under another name on another computer',
+    name: 'a deselected last copy stays although another computer has the same content under another name',
     async run(scene) {
       const [a, b] = await alone(scene, { ...CONTENT, copy: 'frames' });
       await settle(await b.sync('--skip', 'video'));
@@ -159,7 +159,7 @@ runSideBySide('folder proof', [
     },
   },
   {
-    name: 'a deselected last copy comes to rest, and its rename and its deletion are published',
+    name: 'a deselected last copy causes no further revisions, and its rename and deletion are published',
     async run(scene) {
       const [a] = await alone(scene, { ...CONTENT, 'video/clip': 'clip' });
       await expectToStay(a);

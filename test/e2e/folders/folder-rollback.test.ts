@@ -29,7 +29,7 @@ async function trackerd(world: World, ...args: string[]): Promise<void> {
 }
 
 test(
-  'a copy of its data directory is noticed by a running daemon, and by one that returns after the old revision was passed',
+  "after the tracker's data is rolled back, a running daemon and one that returns later both republish",
   inWorld(async (world) => {
     await world.startTrackers();
     const scene = new Scene(world, 'lab', await world.people('ann', 'bob'));

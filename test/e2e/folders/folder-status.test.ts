@@ -65,68 +65,76 @@ async function setLimit(world: World, ...flags: string[]): Promise<void> {
   assert.is((await limits.exit()).code, 0, limits.stderr);
 }
 
-testInScene('a refused edit, a missing folder, a stopped tracker and a limit', null, async (scene) => {
-  const { world } = scene;
-  const [a, b] = await scene.pair({ plan: 'one' }, { team: false });
-  assert.equal(await reports(scene, b, 'up_to_date'), []);
+testInScene(
+  'all commands agree on the status after a refused edit, a missing folder, an outage and a file limit',
+  null,
+  async (scene) => {
+    const { world } = scene;
+    const [a, b] = await scene.pair({ plan: 'one' }, { team: false });
+    assert.equal(await reports(scene, b, 'up_to_date'), []);
 
-  b.write({ plan: 'by bob' });
-  assert.equal(await reports(scene, b, 'attention'), ['plan']);
-  await a.ok('allow_edits', 'everyone');
-  await a.untilHas('plan', 'by bob');
+    b.write({ plan: 'by bob' });
+    assert.equal(await reports(scene, b, 'attention'), ['plan']);
+    await a.ok('allow_edits', 'everyone');
+    await a.untilHas('plan', 'by bob');
 
-  renameSync(b.root, `${b.root}-away`);
-  assert.equal(await reports(scene, b, 'attention'), [null]);
-  a.write({ plan: 'while away' });
-  renameSync(`${b.root}-away`, b.root);
-  await b.untilHas('plan', 'while away');
+    renameSync(b.root, `${b.root}-away`);
+    assert.equal(await reports(scene, b, 'attention'), [null]);
+    a.write({ plan: 'while away' });
+    renameSync(`${b.root}-away`, b.root);
+    await b.untilHas('plan', 'while away');
 
-  await world.trackers.get(1)!.stop();
-  b.write({ plan: 'offline' });
-  await reports(scene, b, 'offline');
-  await b.member.fails('TIMEOUT', 'wait', 'lab', '--timeout', '1');
-  const { kept } = JSON.parse((await b.member.mt('free', 'lab', 'plan', '--timeout', '1', '--json')).stdout);
-  assert.match(kept[0]!.reason, 'No tracker answers');
-  await b.ok('sync', '--all');
-  await world.startTracker(1);
-  await a.untilHas('plan', 'offline');
+    await world.trackers.get(1)!.stop();
+    b.write({ plan: 'offline' });
+    await reports(scene, b, 'offline');
+    await b.member.fails('TIMEOUT', 'wait', 'lab', '--timeout', '1');
+    const { kept } = JSON.parse((await b.member.mt('free', 'lab', 'plan', '--timeout', '1', '--json')).stdout);
+    assert.match(kept[0]!.reason, 'No tracker answers');
+    await b.ok('sync', '--all');
+    await world.startTracker(1);
+    await a.untilHas('plan', 'offline');
 
-  await setLimit(world, '--files-per-user', '1');
-  // A member with a folder may have KEEPER_QUOTA_FACTOR times the limit.
-  const many = Object.fromEntries(
-    Array.from({ length: KEEPER_QUOTA_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]),
-  );
-  a.write(many);
-  assert.ok((await reports(scene, a, 'attention')).length > 0);
-  await setLimit(world, '--files-per-user', '100');
-  await until('all have arrived', () => Object.keys(many).every((path) => b.read(path) !== null));
-  await expectEverywhere([a, b], { plan: 'offline', ...many });
-  assert.equal(await reports(scene, a, 'up_to_date'), []);
+    await setLimit(world, '--files-per-user', '1');
+    // A member with a folder may have KEEPER_QUOTA_FACTOR times the limit.
+    const many = Object.fromEntries(
+      Array.from({ length: KEEPER_QUOTA_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]),
+    );
+    a.write(many);
+    assert.ok((await reports(scene, a, 'attention')).length > 0);
+    await setLimit(world, '--files-per-user', '100');
+    await until('all have arrived', () => Object.keys(many).every((path) => b.read(path) !== null));
+    await expectEverywhere([a, b], { plan: 'offline', ...many });
+    assert.equal(await reports(scene, a, 'up_to_date'), []);
 
-  await b.ok('free', 'plan');
-  const doctor = await world.mt(a.member.socket, ['doctor'], a.member.dir, {}, '', world.netns);
-  assert.match(doctor.stdout, /^warning +copies +lab: 1 file \(7 B\) has only one copy: on this computer/m);
-});
+    await b.ok('free', 'plan');
+    const doctor = await world.mt(a.member.socket, ['doctor'], a.member.dir, {}, '', world.netns);
+    assert.match(doctor.stdout, /^warning +copies +lab: 1 file \(7 B\) has only one copy: on this computer/m);
+  },
+);
 
-testInScene('a full disk', mountRefusal(), async (scene) => {
-  const [a, b] = await scene.join();
-  await withMount(b.root, 'size=16m', async () => {
-    // `ip netns exec` gives a program the mounts that exist when it starts.
-    await b.member.program.stop();
-    await b.member.start();
-    await b.sync();
-    await b.ok('ignore', '--local', 'filler');
-    a.write({});
-    makeFile(b.path('filler'), 14 * MIB, 'filler');
-    makeFile(a.path('film'), 4 * MIB, 'film');
-    await settle(await a.sync());
-    assert.ok((await reports(scene, b, 'attention')).includes('film'));
-    b.remove('filler');
-    await b.untilStatus('up_to_date');
-    safety.is(b.read('film'), a.read('film'));
-    await b.ok('unsync');
-  });
-});
+testInScene(
+  'a folder on a full disk needs attention, and catches up once there is space',
+  mountRefusal(),
+  async (scene) => {
+    const [a, b] = await scene.join();
+    await withMount(b.root, 'size=16m', async () => {
+      // `ip netns exec` gives a program the mounts that exist when it starts.
+      await b.member.program.stop();
+      await b.member.start();
+      await b.sync();
+      await b.ok('ignore', '--local', 'filler');
+      a.write({});
+      makeFile(b.path('filler'), 14 * MIB, 'filler');
+      makeFile(a.path('film'), 4 * MIB, 'film');
+      await settle(await a.sync());
+      assert.ok((await reports(scene, b, 'attention')).includes('film'));
+      b.remove('filler');
+      await b.untilStatus('up_to_date');
+      safety.is(b.read('film'), a.read('film'));
+      await b.ok('unsync');
+    });
+  },
+);
 
 testInScene('at the history quota, earlier versions are forgotten before a later deletion', null, async (scene) => {
   await setLimit(scene.world, '--history-per-group', '64K');

@@ -104,7 +104,7 @@ runSideBySide('private files', [
     },
   },
   {
-    name: 'files that are written again after a rename stay ignored until their rules are lifted, and Ann is told first',
+    name: 'files that are written again after a rename stay ignored until their rules are lifted, and Ann is warned first',
     async run(scene) {
       const [a, b] = await withSecret(scene);
       await a.ok('ignore', 'site/key', 'site/own');

@@ -79,7 +79,7 @@ async function requireUpgrade(owner: Folder, old: Folder): Promise<void> {
 
 runSideBySide('purge', [
   {
-    name: 'archives, a paused folder and the cache lose it, and nothing brings it back',
+    name: 'a purge deletes the content from archives, a paused folder and the cache, beyond restore and rewind',
     async run(scene) {
       const [a, b] = await leak(scene, scene.bob);
       const reader = new Folder(await scene.member('dan'), scene.group);
@@ -112,7 +112,7 @@ runSideBySide('purge', [
     },
   },
   {
-    name: 'a computer that was offline deletes its file, its archive and its cache, and keeps its own edit',
+    name: 'an offline computer later deletes a purged file from its folder, archive and cache, but keeps its edit',
     async run(scene) {
       const [a, b] = await leak(scene, await scene.member('cat'));
       a.write({ 'd/more': secretOf(scene, 3), 'd/edited': 'theirs', 'd/.edited.swp': 'ignored' });
@@ -129,7 +129,7 @@ runSideBySide('purge', [
     },
   },
   {
-    name: 'neither a restored backup of a folder nor a lost database publishes it again, but a user can',
+    name: "neither a folder's restored backup nor a lost database republishes a purged file, but a user can",
     async run(scene) {
       const [a, b] = await leak(scene, await scene.member('cat'));
       const restored = await restoredFrom(scene, b, scene.bob);
@@ -193,7 +193,7 @@ runSideBySide('purge', [
     },
   },
   {
-    name: "a keeper loses it, and a watch neither shares its owner's file again nor deletes it",
+    name: 'a keeper deletes a purged file, and a watch neither republishes nor deletes its original',
     async run(scene) {
       const { ann, bob, cat } = await scene.lab(['ann', 'bob', 'cat']);
       const watched = { keys: secretOf(scene), plan: 'stays' };
@@ -263,7 +263,7 @@ runSideBySide('purge', [
     },
   },
   {
-    name: 'a daemon of 0.3.0 does not publish it again, and keeps it in its archive until its upgrade',
+    name: 'a daemon of 0.3.0 does not republish a purged file, and keeps it in its archive until its upgrade',
     async run(scene) {
       const [a] = await leak(scene, scene.bob);
       const b = await restoredFrom(scene, a, await releasedMember(scene, '0.3.0'));
@@ -273,7 +273,7 @@ runSideBySide('purge', [
     },
   },
   {
-    name: 'so does a keeper of 0.2.0',
+    name: 'a keeper of 0.2.0 cannot republish a purged file, and keeps it in its archive until its upgrade',
     async run(scene) {
       const [a, b] = await scene.join({ members: [scene.ann, await releasedMember(scene, '0.2.0')] });
       a.write({ keys: secretOf(scene), plan: 'stays' });

@@ -20,7 +20,7 @@ async function questionOf({ world }: Scene, { member }: Folder, words: readonly 
 
 runSideBySide('questions with --json', [
   {
-    name: 'an added question is left out, and one that a command always had is still asked',
+    name: '--json skips the confirmations that were added to existing commands, but purge and rewind still ask',
     async run(scene) {
       const [a, b] = await scene.join();
       const { group } = a;

@@ -16,7 +16,7 @@ const PHONE = { viewport: { width: 390, height: 780 }, ignoreHTTPSErrors: true, 
 
 testOrSkip(
   test,
-  'ann loses her laptop, and carol has none',
+  'with only a phone, a member deals with her lost laptop, and a newcomer joins by invitation',
   findBrowser() === null ? 'there is no browser here (install chromium)' : null,
   inWorld(async (world) => {
     await world.startTrackers();

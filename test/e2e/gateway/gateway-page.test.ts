@@ -99,7 +99,7 @@ async function saved(page: Page, act: () => Promise<unknown>): Promise<{ name: s
   return { name: download.suggestedFilename(), path: await download.path() };
 }
 
-onPhone('log in, browse, search, preview, download, log out', async (page) => {
+onPhone('a member logs in, browses, searches, previews, downloads and logs out', async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'I have an invitation or login code' }).click();
   await page.getByText('without spaces').waitFor();
@@ -144,7 +144,7 @@ onPhone('log in, browse, search, preview, download, log out', async (page) => {
   await page.getByLabel('User name').waitFor();
 });
 
-onPhone('upload, make a directory, rename, delete, Trash, versions and history', async (page) => {
+onPhone('a member uploads, makes a directory, renames, deletes, and uses Trash, versions and history', async (page) => {
   await openLab(page);
   const before = a.content();
   const pick = (...files: ReturnType<typeof fileOf>[]) => page.locator('input[type=file]').setInputFiles(files);

@@ -180,7 +180,7 @@ runSideBySide('the promises of the gateway', [
     },
   },
   {
-    name: '5: a copy that the trackers list is no proof',
+    name: '5: an upload stays in the spool if a holder that the trackers list has lost its copy',
     async run(scene) {
       const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
       const browser = await gateway.browserOf(c.member);
@@ -307,7 +307,7 @@ runSideBySide('the promises of the gateway', [
     },
   },
   {
-    name: '2: no route of the local page, and no method of a daemon',
+    name: "2: the gateway serves neither the local page's routes nor the daemon's methods",
     async run(scene) {
       const gateway = await Gateway.of(scene.world);
       const browser = await gateway.browserOf(scene.ann);

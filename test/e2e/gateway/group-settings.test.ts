@@ -95,7 +95,7 @@ runSideBySide("a group's settings", [
     },
   },
   {
-    name: 'both pages, by keyboard',
+    name: "a group's settings can be changed by keyboard, on the local page and at the gateway",
     skip: findBrowser() === null ? 'there is no browser here (install chromium)' : null,
     async run(scene) {
       const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.join()]);

@@ -114,7 +114,7 @@ async function refuseOthers(gateway: Gateway, a: Folder, b: Folder): Promise<voi
 
 testOrSkip(
   test,
-  'ann finds what changed in her groups, and takes some of it back',
+  "Home and History show the changes in a member's groups, and undo and rewind them",
   findBrowser() === null ? 'there is no browser here (install chromium)' : null,
   inWorld(async (world) => {
     await world.startTracker(1);

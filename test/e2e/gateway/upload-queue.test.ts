@@ -200,20 +200,23 @@ onPhone('after kill -9 of the gateway, sent files are there, and a partial one r
     safety.ok((await stored(name)).equals(readFileSync(source.path(name))), name);
 });
 
-onPhone('a file whose bytes all arrive, and that is not published, is not sent; its retry asks', async (page) => {
-  await open(page, 'spooled');
-  const { held } = await holdPatch(page, 0);
-  const mine = 'm'.repeat(MIB + 1);
-  await pick(page, { 'raced.txt': mine });
-  const route = await held;
-  await member.upload('spooled', 'raced.txt', 'theirs');
-  await route.continue();
-  await summary(page, '0 of 1 uploaded, 1 failed');
-  await click(page, 'Retry raced.txt');
-  await click(page, 'Keep both');
-  await summary(page, '1 of 1 uploaded');
-  assert.equal([String(await stored('raced.txt')), String(await stored('raced (2).txt')) === mine], ['theirs', true]);
-});
+onPhone(
+  'an upload whose name is taken meanwhile is shown as failed, and its retry offers to keep both',
+  async (page) => {
+    await open(page, 'spooled');
+    const { held } = await holdPatch(page, 0);
+    const mine = 'm'.repeat(MIB + 1);
+    await pick(page, { 'raced.txt': mine });
+    const route = await held;
+    await member.upload('spooled', 'raced.txt', 'theirs');
+    await route.continue();
+    await summary(page, '0 of 1 uploaded, 1 failed');
+    await click(page, 'Retry raced.txt');
+    await click(page, 'Keep both');
+    await summary(page, '1 of 1 uploaded');
+    assert.equal([String(await stored('raced.txt')), String(await stored('raced (2).txt')) === mine], ['theirs', true]);
+  },
+);
 
 onPhone("a link's page sends each file once, although an answer is lost", async (page) => {
   await member.ask('make_directory', { group_id: 'spooled', path: 'inbox' });

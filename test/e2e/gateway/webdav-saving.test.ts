@@ -245,7 +245,7 @@ runSideBySide('saving through WebDAV', [
     },
   },
   {
-    name: 'HEAD of a directory, an extension, a checksum beside a time, the quota, an upload that never fits, and a pasted address',
+    name: 'HEAD of directories, browser extensions, checksums, quota, oversized uploads and pasted URLs are handled',
     async run(scene) {
       const { app, a } = await setUp(scene, '--write', { 'd/a': 'a' });
       safety.equal(

@@ -348,7 +348,7 @@ runSideBySide('writing through WebDAV', [
     },
   },
   {
-    name: 'an item is only read, an offline source replaces nothing, and a purge reaches the copies under temporary names',
+    name: 'a bundle is read-only, a copy from an offline source replaces nothing, and a purge deletes staged copies',
     hasOwnCluster: true,
     async run(scene) {
       const [gateway, { ann: a }] = await Promise.all([

@@ -69,7 +69,7 @@ async function moveTo(after: string, ann: Folder, bob: Folder): Promise<void> {
 
 runSideBySide('keepers', [
   {
-    name: 'a keeper has what the group has, follows it, and brings back what was removed when its publisher is gone',
+    name: 'a keeper fetches all files and updates, and serves a restored file after its publisher has gone',
     async run(scene) {
       const { ann, bob, cem } = await scene.lab(['ann', 'bob', 'cem']);
       const { path, sha1 } = cem.file('plan', 2 * MB);
@@ -127,7 +127,7 @@ runSideBySide('keepers', [
     },
   },
   {
-    name: 'each version of a file that was edited several times can be brought back from who keeps the group',
+    name: 'every earlier version of an edited file can be downloaded from a keeper',
     async run(scene) {
       const { ann, bob } = await scene.lab(['ann', 'bob']);
       const path = ann.path('plan');
@@ -146,7 +146,7 @@ runSideBySide('keepers', [
     },
   },
   {
-    name: 'the room is never exceeded, and a keeper goes on after kill -9 and in a directory that comes back',
+    name: 'a keeper stays within --room, resumes after kill -9, and fetches more when --room is raised',
     async run(scene) {
       const { ann, bob } = await scene.lab(['ann', 'bob'], ['bob']);
       for (let i = 0; i < 8; i++) await ann.upload(ann.file(`f${i}`, MB).path);
@@ -177,7 +177,7 @@ runSideBySide('keepers', [
     },
   },
   {
-    name: 'a keeper who was thrown out and is back keeps on, with what lies there',
+    name: 'a keeper that is removed and added again resumes with the files that it already has',
     async run(scene) {
       const { ann, bob } = await scene.lab(['ann', 'bob'], ['bob']);
       const directory = bob.path('kept');
@@ -230,7 +230,7 @@ runSideBySide('keepers', [
     },
   },
   {
-    name: 'what people fetch themselves goes on when their daemon begins to keep the group',
+    name: 'a running download finishes when its daemon starts to keep the group',
     async run(scene) {
       const { ann, bob } = await scene.lab(['ann', 'bob'], ['bob']);
       const { path, sha1 } = ann.file('film', 4 * MB);
@@ -252,7 +252,7 @@ runSideBySide('keepers', [
     },
   },
   {
-    name: 'it does so to another disk too',
+    name: 'a keeper whose directory changes to another disk takes its files along',
     skip: mountRefusal(),
     async run(scene) {
       const { ann, bob } = await scene.lab(['ann', 'bob'], ['ann']);

@@ -10,7 +10,7 @@ const FROZEN_MS = 7_500;
 const test = suite('small files');
 
 test(
-  'arrive also from somebody who answers late, and after a connection broke off',
+  'small files reach a keeper from a holder that answers late, and after that holder restarts',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     await bob.ok('keep', 'lab', 'kept');
     const share = async (...names: string[]) =>

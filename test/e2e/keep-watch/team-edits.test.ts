@@ -28,7 +28,7 @@ function inTeam(body: (people: { alice: Daemon; bob: Daemon }) => Promise<void>)
 }
 
 test(
-  'who edited nothing publishes nothing while many new versions come',
+  'a member who only receives many new versions creates no conflict copies',
   inTeam(async ({ alice, bob }) => {
     const names = Array.from({ length: FILES }, (_, i) => `file ${i}`);
     for (const content of ['one', 'two', 'three']) {
@@ -44,7 +44,7 @@ test(
 );
 
 test(
-  'what another member renames has its new name at the one who made it, too',
+  "another member's rename of a file or directory reaches its publisher's folder",
   inTeam(async ({ alice, bob }) => {
     mkdirSync(at(alice, 'drafts'));
     for (const path of ['drafts/one', 'plan']) writeFileSync(at(alice, path), path);
@@ -72,7 +72,7 @@ test(
 );
 
 test(
-  "what one of them deletes leaves everybody's folder, and can be brought back",
+  'files that one member deletes leave every folder, and restore_file brings them back',
   inTeam(async ({ alice, bob }) => {
     const paths = ['plan', 'drafts/one', 'drafts/two'];
     mkdirSync(at(alice, 'drafts'));
@@ -121,7 +121,7 @@ test(
 );
 
 test(
-  'a file and a directory that two people give the same name at once: both have both, and the file says whose it is',
+  'if two members create a file and a directory of one name, the file becomes a conflict copy for both',
   inTeam(async ({ alice, bob }) => {
     writeFileSync(at(alice, 'notes'), 'by alice');
     mkdirSync(at(bob, 'notes'));

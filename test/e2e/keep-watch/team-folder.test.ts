@@ -47,7 +47,7 @@ function readOrNull(path: string): string | null {
 }
 
 test(
-  'is the same for all who watch and keep it',
+  "two members' synced folders stay equal through new files, edits and renames",
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     for (const one of [alice, bob]) await one.ok('sync', 'lab', 'Team');
     const areAll = async (content: Record<string, string>) => {
@@ -93,7 +93,7 @@ test(
 );
 
 test(
-  'also receives what its members shared, fetched or watch elsewhere',
+  'a synced folder also receives files that its user has shared, downloaded or watched elsewhere',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const large = alice.file('film', 2 * SMALL_FILE_BYTES_MAX);
     writeFileSync(alice.path('plan'), 'one');
@@ -122,7 +122,7 @@ test(
 );
 
 test(
-  'has subdirectories: each file in them is shared by itself, and follows its edits, moves and removal',
+  'each file in a subdirectory is its own entry, and its edits, moves and removal sync',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     mkdirSync(alice.path('Team/notes/old'), { recursive: true });
     writeFileSync(alice.path('Team/notes/plan'), 'one');
@@ -175,7 +175,7 @@ test(
 );
 
 test(
-  'a file that was renamed there outlives its old name, which makes room for others',
+  "a file that is renamed in a full keeper's folder stays when the group removes its old name",
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const names = async () =>
       (await alice.ok<{ files: { file_name: string }[] }>('list_files', 'lab')).files.map(({ file_name }) => file_name);

@@ -94,7 +94,7 @@ test(
 );
 
 test(
-  'subdirectories are shared too, from when somebody says so; and what is in the group in another way is not shared twice',
+  'a watch shares subdirectories once they are enabled, except those that are already shared',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const at = (path: string) => alice.path('out', path);
     for (const path of ['notes/old', 'photos', 'own', '.git', 'kept/.mt-kept'])

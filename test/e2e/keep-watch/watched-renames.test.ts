@@ -40,7 +40,7 @@ async function watching(bob: Daemon, ...names: string[]): Promise<(name: string)
 }
 
 test(
-  'a new name takes the place of the old one; what was deleted, copied, swapped or saved stays',
+  "a rename in a watch moves the entry; a deletion, copy, swap or editor's save removes none",
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const at = await watching(bob, 'copied', 'deleted', 'left', 'old', 'right', 'text');
     copyFileSync(at('copied'), at('copy'));

@@ -175,7 +175,7 @@ test(
 );
 
 test(
-  'mt join and the first mt sync offer it at a terminal',
+  'at a terminal, mt join and the first mt sync offer to start the daemon at login',
   asUser(async (user, world) => {
     await world.spawn('tracker', BINS.trackerd, ['--listen', formatAddress(world.trackerAddress(1))]).ready();
     await user.mt('daemon', 'start');

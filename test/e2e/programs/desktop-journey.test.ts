@@ -39,9 +39,15 @@ const SLOW = { everyMs: 300, timeoutMs: 120_000 } as const;
 
 /** Both servers have a self-signed certificate. */
 const CASES = [
-  { name: 'a newcomer on the local network', server: 'office', laptop: 'office', options: [], isMember: false },
   {
-    name: 'a member whose laptop reaches only port 443',
+    name: 'a newcomer on the local network installs the program and gets a synced folder',
+    server: 'office',
+    laptop: 'office',
+    options: [],
+    isMember: false,
+  },
+  {
+    name: 'a member whose laptop reaches only port 443 installs the program and gets a synced folder',
     server: 'rented',
     laptop: 'guest',
     options: ['--listen', '0.0.0.0:443'],

@@ -66,7 +66,7 @@ async function withOutputs(world: World, stderr: number, body: (lines: Lines) =>
 }
 
 test(
-  'on a disk without room, stdout too',
+  'the daemons keep answering when their log and stdout are on a full disk',
   inWorld(async (world) => {
     const full = openSync('/dev/full', 'w');
     await withOutputs(
@@ -103,7 +103,7 @@ function fill(pipe: string): void {
 }
 
 test(
-  'into a pipe whose reader has gone',
+  'the daemons keep answering when the reader of their log pipe has gone',
   inWorld(async (world) => {
     const { path, fd } = makePipe(world);
     const writer = openSync(path, 'w');
@@ -127,7 +127,7 @@ function readNow(fd: number, into: Buffer): number {
 }
 
 test(
-  'into a pipe that nobody empties: lines are missing, and the log says how many when somebody does',
+  'the daemons drop log lines while their pipe is full, and later log how many',
   inWorld(async (world) => {
     const { path, fd } = makePipe(world);
     await withOutputs(world, fd, async ({ ask, answer }) => {
@@ -152,7 +152,7 @@ test(
 
 testOrSkip(
   test,
-  'into a file on a disk that was full: the next lines are whole ones again',
+  'after a full disk has space again, the log reports the gap and continues with whole lines',
   mountRefusal(),
   inWorld(async (world) => {
     const disk = join(world.dir, 'disk');

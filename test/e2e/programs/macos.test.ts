@@ -19,7 +19,7 @@ const apart = (name: string) => name.normalize('NFD');
 const test = suite('macos');
 
 test(
-  'files and directories come, with accents, after kill -9, and as newer versions',
+  'files and directories with accented names download, resume after kill -9, and update',
   inWorld(
     async (world) => {
       await world.startTracker(1);
@@ -58,7 +58,7 @@ test(
 );
 
 test(
-  'a directory that others can change is no destination outside a folder, and a long path no socket',
+  'a world-writable destination outside a folder is refused, and so is an overlong socket path',
   inWorld(
     async (world) => {
       await world.startTracker(1);

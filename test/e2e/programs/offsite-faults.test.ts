@@ -33,7 +33,7 @@ const REPOSITORY = 'bucket/lab';
 
 testOrSkip(
   test,
-  'the previous copy restores, and the status is true',
+  'after kills, a full bucket and other faults, the previous copy restores and the status is accurate',
   netnsRefusal() ?? mountRefusal() ?? whyNo('restic', 'bindfs'),
   () =>
     withSite(findTool('restic')!, (site) =>

@@ -80,8 +80,10 @@ async function faults(site: Site): Promise<void> {
   safety.equal(contentOf(site.path('plain')), contentOf(server.path('Team')));
 }
 
-s3Test('a total loss', join(TOOLS, 'restic'), (site) => totalLoss(site, [REPOSITORY, '--env', site.path('keys.env')]));
-s3Test('wrong keys, kills and an outage, with a current restic', join(TOOLS, 'restic'), faults);
-s3Test("the same with the system's restic", findTool('restic'), faults);
+s3Test('a server is restored from S3 after a total loss', join(TOOLS, 'restic'), (site) =>
+  totalLoss(site, [REPOSITORY, '--env', site.path('keys.env')]),
+);
+s3Test('with a current restic, the copy restores after wrong keys, kills and an outage', join(TOOLS, 'restic'), faults);
+s3Test("with the system's restic, the copy restores after wrong keys, kills and an outage", findTool('restic'), faults);
 
 test.run();

@@ -76,7 +76,7 @@ test(
 );
 
 test(
-  'a daemon shows transfers, limits and queues, to who means this machine only',
+  "a daemon's metrics show transfers, limits and queues, and a foreign Host header gets 403",
   inWorld(async (world) => {
     await world.startTrackers();
     const daemon = await world.daemon('ann').start('--metrics-port', '0', '--upload-limit', '3M');
@@ -123,7 +123,7 @@ test(
 );
 
 test(
-  'mt daemon starts a daemon in the background, small, shows it, and stops it',
+  'mt daemon starts one background daemon within its memory budget, reports it, and stops it',
   inWorld(async (world) => {
     const daemon = world.daemon('ann');
     const { stdout } = spawnSync(process.execPath, [BINS.peerd, ...daemon.args, '--print-config'], { env: world.env });
@@ -209,7 +209,7 @@ const noNotify = has('systemd-notify') && has('perl') ? null : 'systemd-notify a
 
 testOrSkip(
   test,
-  'systemd is told when a service is ready, and when it stops',
+  'a service notifies systemd when it is ready, and when it stops',
   noNotify,
   inWorld(async (world) => {
     const path = `${world.dir}/notify`;
@@ -235,7 +235,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'systemd finds nothing wrong with the units, and the tracker and the gateway are shut in',
+  'systemd-analyze accepts the units, and rates the tracker and the gateway as sandboxed',
   has('systemd-analyze') ? null : 'systemd-analyze is needed',
   () => {
     const daemons = ['daemon/bin/mt-peerd.service', 'daemon/bin/mt-keeper.service', 'cli/bin/mt-web.service'];

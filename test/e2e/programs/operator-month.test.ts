@@ -96,7 +96,7 @@ interface Firm {
 
 testOrSkip(
   test,
-  'a new hire, a forgotten password, a theft, a leaver, a failed copy and the export',
+  'the console handles a new hire, a forgotten password, a theft, a leaver, a failed copy and an export',
   findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('oathtool', 'restic'),
   withComputers(async (add, world) => {
     const server = add('server');

@@ -26,7 +26,7 @@ const canRun = `${process.platform}-${process.arch}` === 'linux-x64' && findTool
 
 testOrSkip(
   test,
-  'the line refuses a damaged archive, installs a whole one, and replaces what runs',
+  'the install command refuses a damaged archive, installs an intact one, and replaces a running daemon',
   canRun ? null : 'it needs Linux on x64, curl and shasum',
   inWorld(
     async (world) => {

@@ -17,7 +17,7 @@ const test = suite('packaged for Windows');
 
 testOrSkip(
   test,
-  'mt.exe starts its daemon from itself and fetches a file, as far as Wine is Windows',
+  'under Wine, mt.exe starts its own daemon, downloads a file, and registers to start at login',
   wineRefusal(),
   inLab(['ann'], async ({ ann }) => {
     makePackages('win-x64');

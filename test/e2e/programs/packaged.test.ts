@@ -84,7 +84,7 @@ testOrSkip(test, "the executable's stack traces resolve with the kept source map
   }
 });
 
-testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, async () => {
+testOrSkip(test, 'the package runs trackers, daemons and a server in an empty Debian', whyNoDebian, async () => {
   for (const path of [debian, join(PACKAGES, 'mt-linux-x64.gz')]) assert.ok(statSync(path).size <= DOWNLOAD_BYTES_MAX);
   const root = mkdtempSync(join(tmpdir(), 'mt-debian-'));
   const servers: ChildProcess[] = [];
@@ -204,7 +204,7 @@ testOrSkip(
   },
 );
 
-testOrSkip(test, 'the package declares the libraries that it needs, and an older system is told', whyNoDebian, () => {
+testOrSkip(test, 'the package declares its libraries, and reports a glibc that is too old', whyNoDebian, () => {
   const bytes = readFileSync(executable);
   const newest = (library: string) =>
     [...bytes.toString('latin1').matchAll(new RegExp(`${library}_([\\d.]+)\0`, 'g'))]

@@ -56,7 +56,7 @@ class Shell {
 }
 
 test(
-  'a server, a synced folder, undo and a link',
+  'the documented commands start a server, sync a folder, undo a change and make a link',
   withComputers(async (add, world) => {
     const server = add('server');
     const laptop = add('laptop');
@@ -93,7 +93,7 @@ test(
 );
 
 test(
-  'the core: three trackers, two daemons and one file',
+  "the core's documented commands start three trackers and two daemons, and transfer a file",
   withComputers(async (add, world) => {
     const clone = add('clone');
     const inOwnNet = (text: string): string => text.replaceAll('127.0.0.1', hostIn(world, 1));

@@ -22,7 +22,7 @@ async function refused(world: World, bin: string, args: string[]): Promise<{ cod
 const test = suite('refusals');
 
 test(
-  '2: wrong arguments and wrong tracker files, for both daemons',
+  'both daemons exit with 2 on bad arguments or a bad tracker file, and create nothing',
   inWorld(async (world) => {
     const bad = join(world.dir, 'bad.txt');
     writeFileSync(bad, '127.0.0.1\n5353\nnot an address !\n');
@@ -81,7 +81,7 @@ test(
 );
 
 test(
-  '9 DATA_DIR_LOCKED: a second program on a data directory is told the full command that would start another one',
+  '9 DATA_DIR_LOCKED: a second program on a data directory is refused, with a command that would work',
   inWorld(async (world) => {
     await world.startTracker(1);
     const alice = await world.daemon('alice').start();
@@ -126,7 +126,7 @@ test(
 );
 
 test(
-  'off loopback: no key, no start (names init); no pin, no trust',
+  'off loopback, a tracker without a cluster key refuses to start, and suggests mt trackerd init',
   inWorld(async (world) => {
     const info = join(world.dir, 'far.txt');
     writeFileSync(info, '192.0.2.1:5353\n192.0.2.2:5353\n192.0.2.3:5353\n');
@@ -190,7 +190,7 @@ test(
 );
 
 test(
-  'a peer daemon takes ip and port apart too; passwords are in no log',
+  'mt-peerd accepts host and port as separate arguments, and no password reaches a log',
   inWorld(async (world) => {
     await world.startTracker(1);
     const alice = world.daemon('alice');

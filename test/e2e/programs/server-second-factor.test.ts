@@ -16,7 +16,7 @@ const test = suite('a server that requires a second factor');
 
 testOrSkip(
   test,
-  'a shell on the server is always enough, and nothing else lets a password in',
+  'a shell on the server can always restore access, and a password alone logs in nowhere else',
   whyNo('oathtool', 'script'),
   withComputers(async (add, world) => {
     const server = add('server');

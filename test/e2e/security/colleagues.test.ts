@@ -94,7 +94,7 @@ test(
 );
 
 test(
-  'a destination that a colleague leads elsewhere: nothing lands there, and the download goes on in its place',
+  'if another local user redirects a destination, nothing is written there, and the download can resume',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const colleague = new Colleague();
     try {

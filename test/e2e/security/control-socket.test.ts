@@ -49,7 +49,7 @@ async function startAt(world: World, daemon: Daemon, socket: string): Promise<{ 
 }
 
 test(
-  'the socket is 0600 in a directory that nobody else can enter: made so, closed, or refused',
+  "the socket's directory is created or changed to mode 0700, and another user's is refused",
   inWorld(async (world) => {
     const alice = world.daemon('alice');
     // Not below the world's own directory, which is private already.

@@ -35,7 +35,7 @@ async function countingListener(host: string): Promise<CountingListener> {
 }
 
 test(
-  'no stranger is dialled, whatever the caller says of itself; without a ticket nobody is; with one, seldom',
+  'a daemon calls back only a caller with a ticket, only at its real address, and at a limited rate',
   inLab(['ann'], async ({ ann }, world) => {
     const { path } = ann.file('f', 100_000);
     await ann.ok('upload_file', path, 'lab');

@@ -83,7 +83,7 @@ test(
 );
 
 test(
-  'who says that he can tell what changed, and then sends a byte now and then, does not keep an update from going on',
+  'an update finishes although a peer offers a delta and then trickles bytes',
   inLab(['alice', 'bob'], async ({ alice, bob }, world) => {
     const listen = world.daemon('mallory').address;
     const mallory = await HostilePeer.join({ tracker: world.trackerAddress(1), listen, user: 'mallory', isNew: true });

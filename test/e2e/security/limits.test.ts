@@ -69,7 +69,7 @@ const asTheUserSays = begun(
 );
 
 test(
-  'idle, half-open and slow connections, floods and deaf ears at a tracker: the others are served',
+  'a tracker serves members beside idle, half-open, slow, flooding and non-reading connections',
   inWorld(async (world) => {
     await world.startTracker(1);
     const member = await honest(world);
@@ -97,7 +97,7 @@ test(
 );
 
 test(
-  'at the control socket: strangers that never finish are cut, others are served meanwhile',
+  'the control socket closes connections that never finish the handshake, and serves others meanwhile',
   begun(
     inWorld(async (world) => {
       const alice = await world.daemon('alice').start();
@@ -130,7 +130,7 @@ test(
 );
 
 test(
-  'groups and files per user are what whoever holds the cluster key says; beyond it a clear error, and others are served',
+  "the operator's limits on groups and files apply to each user, and survive a failover",
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob } = await world.people('alice', 'bob');
@@ -179,8 +179,8 @@ test(
   }),
 );
 
-test('a frame that never becomes whole is given up, and its sender with it', neverWhole);
-test('limits of connections are what the user says: in all, and from one address', asTheUserSays);
+test('a connection whose frame never completes is closed', neverWhole);
+test('the configured connection limits apply, in total and for each address', asTheUserSays);
 test(
   'peers with tickets that are idle, or ask and never read, and strangers at a daemon: its owner and other peers are served',
   atDaemons,

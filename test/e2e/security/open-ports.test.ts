@@ -55,7 +55,7 @@ const withKey = ({ keyPem: key, certPem: cert }: TlsIdentity): ConnectionOptions
 const test = suite('open ports');
 
 test(
-  'a seeder says nothing but no to strangers, forged tickets and older TLS; honest members go on',
+  'a seeder refuses strangers, forged tickets and older TLS, and keeps serving members',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const { path, sha1 } = alice.file('f', 500_000);
     await alice.ok('upload_file', path, 'lab');
@@ -111,7 +111,7 @@ test(
 );
 
 test(
-  'a tracker serves no stranger’s noise, and takes nobody for a tracker whose key is not the cluster’s',
+  "a tracker refuses malformed input and trackers without the cluster's key, and keeps serving",
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice } = await world.people('alice');

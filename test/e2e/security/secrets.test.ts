@@ -114,7 +114,7 @@ function snapshotOf(dataDir: string): Buffer {
 }
 
 test(
-  'passwords, private keys, tickets and sessions are nowhere but at home',
+  'passwords, private keys, tickets and session ids are in no log, output or file but their own',
   inWorld(async (world) => {
     const trackers = [1, 2, 3].map((number) => world.launchTracker(number, '--log-level', 'trace'));
     await Promise.all(trackers.map((tracker) => tracker.ready()));

@@ -218,7 +218,7 @@ test(
 );
 
 test(
-  'a logout, and a removal, while the seeder hears no tracker: made up for as soon as it does; who logs in again is welcome',
+  'a seeder applies a logout and a removal when it reaches a tracker again, and serves a new login',
   inWorld(async (world) => {
     const { relay, real } = await trackerBehindWire(world);
     const { alice } = await world.people('alice');

@@ -12,7 +12,7 @@ const MiB = 1 << 20;
 const test = suite('flow');
 
 test(
-  'users, groups, requests, upload, download from one, download from both',
+  'users join a group by request, and download an uploaded file from one seeder and then from two',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob, carol } = await world.people('alice', 'bob', 'carol');
@@ -125,7 +125,7 @@ test(
 );
 
 test(
-  'ownership: accept, reject, ask again, remove, transfer, leave, end of a group',
+  'only the owner manages requests; ownership passes on, and the group ends with its last member',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob, carol } = await world.people('alice', 'bob', 'carol');
@@ -158,7 +158,7 @@ test(
 );
 
 test(
-  'two groups with the same file; the same content shared twice; other content under the same name',
+  'one file can be shared in two groups; a repeated share and other content under its name are refused',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob, carol } = await world.people('alice', 'bob', 'carol');

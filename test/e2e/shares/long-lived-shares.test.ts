@@ -103,7 +103,7 @@ async function people(world: World): Promise<Record<'alice' | 'bob' | 'carol', D
 const test = suite('long-lived shares');
 
 test('a moved file is found again, or shown as missing and not named as a seeder', inWorld(moves, 1));
-test('rot is found, not served, and repaired from the group; an edit is not', inWorld(rotting, 1));
+test('corruption is detected, not served, and repaired from the group; an edit is left alone', inWorld(rotting, 1));
 test('an edit that keeps size and mtime survives a scrub and a newer version', inWorld(hiddenEdits, 1));
 
 async function moves(world: World): Promise<void> {

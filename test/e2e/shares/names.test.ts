@@ -66,7 +66,7 @@ test(
 );
 
 test(
-  'names that are none are refused by the command line and by the trackers',
+  'invalid group, user and file names are refused with INVALID_NAME',
   inWorld(async (world) => {
     await world.startTracker(1);
     const { alice } = await world.people('alice');

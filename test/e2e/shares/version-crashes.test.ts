@@ -84,7 +84,7 @@ test(
 );
 
 test(
-  'and the whole old or the whole new directory',
+  "a kill during a directory's update leaves the whole old or the whole new directory",
   inWiredLab(async (lab) => {
     const plan = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`d${i % 7}/f${i}`, 2_000 + i * 100]));
     const path = lab.alice.path('tree');

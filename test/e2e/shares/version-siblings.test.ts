@@ -29,7 +29,7 @@ const MIB = 1024 * 1024;
 const test = suite('version siblings');
 
 test(
-  'whatever a file or directory becomes, its next version arrives as it is, and little travels',
+  "after each kind of edit, a file's or directory's next version arrives intact with little traffic",
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const up = await Meter.of(alice);
     const down = await Meter.of(bob);
@@ -114,7 +114,7 @@ test(
 );
 
 test(
-  'a version that came by another way counts, an earlier one over the newest is no edit, and a namesake is no version',
+  'a hand-copied version counts as a copy, an earlier one is updated, and a reused name overwrites nothing',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     mkdirSync(alice.path('new'));
     const path = alice.path('new', 'notes');
@@ -149,7 +149,7 @@ test(
 );
 
 test(
-  'what its user deleted is fetched again; what lost a file, or got one, with --force, and stays beside the new one',
+  'a deleted download is fetched again; a changed directory needs --force, and is kept as .old',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const name = 'd'.repeat(255);
     makeTree(alice.path(name), { one: 'one', 'sub/two': 'two' });

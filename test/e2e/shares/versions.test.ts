@@ -130,7 +130,7 @@ async function toldAsOlder(who: Daemon): Promise<boolean[]> {
 }
 
 test(
-  'versions are told, fetched, restored and brought back; nobody overwrites what they have not seen',
+  'versions are announced, downloaded and restored, and nobody replaces one that they have not seen',
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }, world) => {
     const text = (who: Daemon, name = 'notes.txt') => readFileSync(who.path(name), 'utf8');
     writeFileSync(bob.path('notes.txt'), 'one');

@@ -39,7 +39,7 @@ const cachedBy = (who: Daemon) => (existsSync(who.path('data/cache')) ? readdirS
 
 runSideBySide('mt cat', [
   {
-    name: 'ranges, bundles, links, empty files, versions and moments',
+    name: 'mt cat reads ranges, bundles, symlinks, empty files and earlier versions, and refuses bad input',
     run: async (scene) => {
       const { ann, bob, group } = scene;
       const [a, keeper] = await scene.join({ members: [ann, await scene.member('carl')] });

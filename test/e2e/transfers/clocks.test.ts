@@ -48,7 +48,7 @@ test(
 
 testOrSkip(
   test,
-  'who cannot be dialled and is an hour ahead or behind answers calls all the same',
+  'a seeder behind NAT calls back although its clock is an hour ahead or behind',
   homesRefusal(),
   atHomes(['ann', 'carol'], async ({ ann, carol }, _, world) => {
     for (const offMs of [-HOUR_MS, HOUR_MS]) {
@@ -74,7 +74,7 @@ test(
 );
 
 test(
-  'a tracker that is 400 days ahead is named, and locks nobody out, whatever it leads',
+  'a tracker whose clock is 400 days ahead is reported, and causes no lasting login lockout',
   inWorld(async (world) => {
     await withClock(world, 400 * DAY_MS, async () => world.launchTracker(1));
     await Promise.all([2, 3].map((number) => world.startTracker(number)));

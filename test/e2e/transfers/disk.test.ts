@@ -33,7 +33,7 @@ async function rowOf(daemon: Daemon, name: string): Promise<Row> {
 
 testOrSkip(
   test,
-  '9 DISK_FULL: refused by its caller at once, goes on by itself when there is room',
+  '9 DISK_FULL: the command fails at once, and the download resumes by itself when there is space',
   reason,
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const { path, sha1 } = alice.file('f', 8 * MiB);
@@ -157,7 +157,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'a daemon whose own state finds no room goes on, and says to the trackers what waits when there is some',
+  'a daemon whose data disk is full keeps running, and empties its outbox once there is space',
   reason,
   inWorld(async (world) => {
     // Behind a wire that can be cut: a tracker that starts again may take as long as a command waits.

@@ -48,30 +48,34 @@ async function inNetwork(work: (network: WideNetwork, seeder: Daemon, leecher: D
   }
 }
 
-testOrSkip(test, 'a far lone source has several connections, a near one has one', await wideRefusal(), () =>
-  inNetwork(async (network, seeder, leecher) => {
-    const meter = await Meter.of(leecher);
-    const { address } = await seeder.ok<{ address: string }>('status');
-    const port = Number(address.split(':').at(-1));
-    for (const { rttMs, loss, connections } of [
-      { rttMs: 10, loss: 0, connections: 1 },
-      // With losses, content overtakes its offer.
-      { rttMs: 160, loss: 1, connections: 5 },
-    ]) {
-      network.set(0, { delay: rttMs / 4, up: 4_000_000, queue: 100, loss });
-      const name = `from ${rttMs} ms`;
-      const { path, sha1 } = seeder.file(name, SIZE);
-      await seeder.ok('upload_file', path, 'lab');
-      await leecher.ok('download_file', 'lab', name, '.', '--detach');
-      const row = await meter.when('half of it is there', name, ({ bytes_done }) => bytes_done > SIZE / 2);
-      assert.is(connectionsTo(network, SEEDER, port), connections, name);
-      assert.is(row.peers, 1);
-      const { ms } = await meter.when('it is complete', name, ({ state }) => state === 'complete');
-      budget(`the second half ${name}`, ms, GIVEN_UP_MS);
-      safety.is(sha1Of(leecher.path(name)), sha1);
-    }
-    meter.close();
-  }),
+testOrSkip(
+  test,
+  'a download from a single source uses five connections at 160 ms RTT, and one at 10 ms',
+  await wideRefusal(),
+  () =>
+    inNetwork(async (network, seeder, leecher) => {
+      const meter = await Meter.of(leecher);
+      const { address } = await seeder.ok<{ address: string }>('status');
+      const port = Number(address.split(':').at(-1));
+      for (const { rttMs, loss, connections } of [
+        { rttMs: 10, loss: 0, connections: 1 },
+        // With losses, content overtakes its offer.
+        { rttMs: 160, loss: 1, connections: 5 },
+      ]) {
+        network.set(0, { delay: rttMs / 4, up: 4_000_000, queue: 100, loss });
+        const name = `from ${rttMs} ms`;
+        const { path, sha1 } = seeder.file(name, SIZE);
+        await seeder.ok('upload_file', path, 'lab');
+        await leecher.ok('download_file', 'lab', name, '.', '--detach');
+        const row = await meter.when('half of it is there', name, ({ bytes_done }) => bytes_done > SIZE / 2);
+        assert.is(connectionsTo(network, SEEDER, port), connections, name);
+        assert.is(row.peers, 1);
+        const { ms } = await meter.when('it is complete', name, ({ state }) => state === 'complete');
+        budget(`the second half ${name}`, ms, GIVEN_UP_MS);
+        safety.is(sha1Of(leecher.path(name)), sha1);
+      }
+      meter.close();
+    }),
 );
 
 test.run();

@@ -52,7 +52,7 @@ async function oddNames({ alice, bob }: Record<'alice' | 'bob', Daemon>): Promis
 for (const kind of DISKS) {
   testOrSkip(
     test,
-    `${kind}: from disk to disk, with kill -9 and a new version on the way`,
+    `${kind}: files arrive intact between two such disks, across kill -9 and a new version`,
     await whyNoDisk(kind),
     inLab(['alice', 'bob'], async ({ alice, bob }) => {
       const copies = async () => {

@@ -93,7 +93,7 @@ const bothWays = (one: Daemon, other: Daemon) => Promise.all([passes(one, other)
 
 testOrSkip(
   test,
-  'one at home, one whom everyone reaches: both fetch from each other',
+  'a daemon behind NAT and a public one download from each other',
   refusal,
   atHomes(['ann', 'carol'], async ({ ann, carol }) => {
     await bothWays(ann, carol);
@@ -102,7 +102,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'a daemon that reaches its tracker over loopback fetches from somebody at home',
+  'a daemon that reaches its tracker over loopback downloads from one behind NAT',
   refusal,
   atHomes(['ann'], async ({ ann }, homes, world) => {
     await world.trackers.get(1)!.stop();
@@ -121,7 +121,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'many small files of somebody at home come to a keeper without a pause',
+  'a keeper fetches many small files from behind NAT without a delay for each',
   refusal,
   atHomes(['ann', 'carol'], async ({ ann, carol }) => {
     const photos = ann.path('photos');
@@ -140,7 +140,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'two at home, behind two routers: both fetch several files from each other at once',
+  'two daemons behind different NATs download several files from each other at once',
   refusal,
   atHomes(['ann', 'bob'], async ({ ann, bob }) => {
     const wanted: { to: Daemon; name: string; sha1: string }[] = [];
@@ -189,7 +189,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'routers that never show the same port twice: a relay, which may go and come back midway',
+  "behind symmetric NAT, a download uses the relay, and survives the relay's restart",
   refusal,
   atHomes(
     ['ann', 'bob'],
@@ -230,7 +230,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'trackers and people who have IPv6 only',
+  'daemons exchange files in an IPv6-only network',
   refusal,
   atHomes(
     ['carol', 'dave'],

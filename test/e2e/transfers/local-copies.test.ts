@@ -189,12 +189,12 @@ testKinds('cat', async (group) => {
   safety.ok(stdout === textOf(group, 'cat', 'large'), stderr);
 });
 
-testKinds('a snapshot', async (group) => {
+testKinds('a snapshot is downloaded from local copies alone', async (group) => {
   await people.ann.ok('download_snapshot', group, 'first', out(group, 'snapshot'));
   safety.equal(contentOf(join(out(group, 'snapshot'), 'have')), bytesOf(group));
 });
 
-testKinds('a file, a version and a subdirectory', async (group) => {
+testKinds('a file, an earlier version and a subdirectory are downloaded from local copies alone', async (group) => {
   for (const [reader, ...flags] of [['file'], ['version', '--version', '1']] as const) {
     for (const size of Object.keys(SIZES))
       await people.ann.ok('download_file', group, `want/${reader}/${size}`, `${out(group, reader)}/`, ...flags);
@@ -204,7 +204,7 @@ testKinds('a file, a version and a subdirectory', async (group) => {
   safety.equal(contentOf(out(group, 'directory')), wantedBy(group, 'directory'));
 });
 
-testKinds('a folder', async (group) => {
+testKinds('a new folder is filled from local copies alone', async (group) => {
   // A computer has one receiving folder for a group.
   if (group === 'paused') return;
   const ann = await new Folder(people.ann, group).sync('--only', 'want/sync');
@@ -236,7 +236,7 @@ test('a file inside a bundle is used although a peer is listed; a purged content
   await cy.start();
 });
 
-test('a file and a bundle by their own names: in the archive, and in a paused folder', async () => {
+test('with the publisher offline, a file and a bundle are read from the archive and from a paused folder', async () => {
   const ann = new Folder(people.ann, 'own');
   const cy = new Folder(people.cy, 'own');
   await people.cy.ok('create_group', 'own', '--team');

@@ -13,7 +13,7 @@ const LARGE = 300_000_000;
 const test = suite('sizes');
 
 test(
-  `${SIZES.join(', ')} bytes`,
+  `files of ${SIZES.join(', ')} bytes arrive intact`,
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }) => {
     for (const size of SIZES) {
       const name = `f${size}`;
@@ -34,7 +34,7 @@ test(
 );
 
 test(
-  '300 MB, from two seeders',
+  'a file of 300 MB arrives intact from two seeders',
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }) => {
     const { path, sha1 } = alice.file('large', LARGE);
     safety.is((await alice.ok('upload_file', path, 'lab')).sha1, sha1);

@@ -7,7 +7,7 @@ const MiB = 1 << 20;
 const test = suite('transfer-limits');
 
 test(
-  'what mt limits set holds after a restart; what the command line says stands over it',
+  "limits set with mt limits survive a restart, and the daemon's flags override them",
   inWorld(async (world) => {
     await world.startTracker(1);
     const alice = await world.daemon('alice').start('--upload-limit', '3M');

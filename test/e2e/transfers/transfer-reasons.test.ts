@@ -33,7 +33,7 @@ async function shows(daemon: Daemon, file: string, code: string, line: RegExp): 
 }
 
 test(
-  'unreachable, no seeder online, refused, limited here, limited there, banned',
+  'a stalled download names its reason: an unreachable, offline, refusing or banned peer, or a rate limit',
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }, world) => {
     // One release of content each, and then nothing for an hour.
     await alice.ok('limits', '--up', '1');
@@ -81,7 +81,7 @@ test(
 );
 
 test(
-  'no quorum',
+  'a waiting download reports NO_QUORUM and then TRACKER_UNREACHABLE as the trackers die',
   inWorld(async (world) => {
     await world.startTrackers();
     const { alice, bob } = await world.people('alice', 'bob');

@@ -49,7 +49,7 @@ test(
 );
 
 test(
-  'pause stops the line and serves on; cancel leaves nothing of an unfinished download and everything of a finished one',
+  'a paused download still serves its pieces; cancel deletes a partial file, and keeps a finished one',
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }) => {
     const { path, sha1 } = alice.file('f', 12 * MiB);
     await alice.ok('upload_file', path, 'lab');

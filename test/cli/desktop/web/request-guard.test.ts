@@ -13,7 +13,7 @@ const fine: RequestFacts = {
 const at = (change: Partial<RequestFacts>, proxied?: string) =>
   refusalStatus({ hosts: allowedHostsOf(8080, proxied), tokens: [KEY] }, { ...fine, ...change });
 
-test('the page itself comes in', () => {
+test('a request with the key and a loopback host is accepted', () => {
   assert.is(at({}), null);
   assert.is(at({ host: 'localhost:8080', origin: undefined }), null);
   assert.is(at({ host: '[::1]:8080', origin: 'http://[::1]:8080' }), null);
@@ -31,12 +31,12 @@ test('a foreign host or origin: 403, with the right key too, and for public file
     assert.is(at({ origin, isPublic: true }), 403, origin);
 });
 
-test('a proxy shows the page under its own name, with TLS too', () => {
+test("a configured proxy's host name is accepted with an HTTPS origin, and another name gets 403", () => {
   assert.is(at({ host: 'Files.example.org', origin: 'https://files.example.org' }, 'files.example.org'), null);
   assert.is(at({ host: 'other.example.org', origin: undefined }, 'files.example.org'), 403);
 });
 
-test('a proxy that writes its own Host and keeps the Origin, as nginx does', () => {
+test("a proxy's Origin with a loopback Host, as nginx sends, is accepted only if configured", () => {
   assert.is(at({ origin: 'https://files.example.org' }, 'files.example.org'), null);
   assert.is(at({ origin: 'https://files.example.org' }), 403);
   assert.is(at({ origin: 'https://files.example.org.evil.example' }, 'files.example.org'), 403);

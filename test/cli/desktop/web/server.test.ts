@@ -46,7 +46,7 @@ async function knock(port: number, ...lines: string[]): Promise<number | null> {
   );
 }
 
-test('whatever a stranger asks for is refused, and the page goes on', async () => {
+test('malformed requests without the key are refused, and the server keeps serving', async () => {
   await withPage({}, async ({ page: { port } }) => {
     safety.is(await knock(port, 'GET // HTTP/1.1', HOST(port)), 401);
     for (const path of [
@@ -94,7 +94,7 @@ test('a large file may take longer than the five minutes that Node gives a reque
   });
 });
 
-test('mt knows the page from another program at its port, and shows that one no key', async () => {
+test("mt detects another program at the page's port, and does not send it the key", async () => {
   let isAsked = false;
   await withPage({ onClose: () => (isAsked = true) }, async ({ page, key }) => {
     const kept = { port: page.port, key, withDaemon: true };
@@ -132,7 +132,7 @@ async function locationOf(url: string, uid = process.getuid!()): Promise<string>
 
 testOrSkip(
   test,
-  'what mt web starts the browser with opens the page once, and to no other user who reads it',
+  'the URL that mt web passes to the browser works once, and not for another local user',
   whyNoTerminal,
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'mt-browser-'));
@@ -161,7 +161,7 @@ testOrSkip(
   },
 );
 
-test('a command that the trackers did not answer breaks off nothing else; a daemon that comes back is found', async () => {
+test('an OUTCOME_UNKNOWN fails no other running call, and the page reconnects after a disconnect', async () => {
   const hashed = Promise.withResolvers<void>();
   const handlers = {
     create_group: refuses('OUTCOME_UNKNOWN'),

@@ -68,7 +68,7 @@ test("one file's failure does not stop the folder", () => {
   assert.equal([trouble!.severity, trouble!.remedy], ['problem', null]);
 });
 
-test('a cause is said once', () => {
+test('problems with the same cause are shown as one', () => {
   const absent = ['a', 'b'].map((file) => ({ file, ...new NoSeeders(file).reason }));
   assert.equal(
     shown(absent).map(({ files }) => files),

@@ -164,7 +164,7 @@ const TABLES: Readonly<Record<string, readonly [string, string]>> = {
 const shown = (rows: string[][]) => rows.map((row) => row.join('¦')).join('/');
 
 for (const [name, [text, rows]] of Object.entries(TABLES)) {
-  test(`CSV with ${name}`, () => assert.is(shown(parseCsv(text, false)), rows));
+  test(`CSV with ${name} is parsed into the expected rows`, () => assert.is(shown(parseCsv(text, false)), rows));
 }
 
 test('CSV gives back what a spreadsheet wrote, and of a cut file only whole rows', () => {
@@ -281,7 +281,7 @@ test('a JPEG is whole only with its own end marker', () => {
   assert.equal([mayEndInScan(whole.subarray(10, -1)), mayEndInScan(whole.subarray(10))], [true, false]);
 });
 
-test("a JPEG without its end marker is told from a cut one, and a TIFF's second page is noticed", async () => {
+test("a JPEG that lacks only its end marker is not called truncated, and a TIFF's second page is detected", async () => {
   const vips = await startVips();
   try {
     const grey = vips.Image.gaussnoise(43, 26, { seed: 1, sigma: 60 }).cast('uchar');

@@ -64,7 +64,7 @@ const cellsOf = (lines: string[]) =>
     .join(' / ');
 
 for (const { name, kind, file, text, remarks = /^$/, elements = {} } of CASES) {
-  testOrSkip(test, `${kind}: ${name}`, noBrowser, async () => {
+  testOrSkip(test, `${kind} with ${name}: the expected text and remarks are shown`, noBrowser, async () => {
     assert.is(await show(file, kind), 'shown');
     if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${kind} ${name}.png`) });
     const find = (selector: string) => page.frames()[1]!.locator(selector);

@@ -260,7 +260,7 @@ test("no group's folder is where another group's private files are", () => {
   );
 });
 
-test('a folder gets only the bytes that the group had, also when the work is repeated', async () => {
+test("a rebuilt folder gets only files that match the group's hashes, also on a second run", async () => {
   const sha1 = hash('sha1', 'public', 'buffer');
   const rows = Buffer.concat([sha1, hash('sha256', 'public', 'buffer')]);
   const content = hash('sha256', encodeManifest({ size: 6, pieceSize: 65_536, pieceCount: 1, sha1, rows }));
