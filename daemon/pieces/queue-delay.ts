@@ -45,7 +45,7 @@ export class QueueDelay {
     while (recent.length > RECENT_MIN && recent[0]!.atMs < nowMs - RECENT_ROUNDS * rttMs) recent.shift();
     lastOf.set(id, sample);
     for (const [other, { atMs }] of lastOf) if (atMs < nowMs - LAST_ROUNDS * rttMs) lastOf.delete(other);
-    const waitMs = Math.min(...[...recent, ...lastOf.values()].map((one) => one.waitMs));
+    const waitMs = Math.min(...[...recent, ...lastOf.values()].map((sample) => sample.waitMs));
     this.noteBase({ atMs: nowMs, waitMs }, rttMs);
     this.ms = waitMs - this.baseMs;
   }

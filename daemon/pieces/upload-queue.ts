@@ -67,11 +67,11 @@ export class UploadQueue {
       slot.ranges.length > 0 ? slot.ranges : [{ first: 0, count: blockCount(geometry, pieceIndex(geometry, piece)!) }];
     const isRun = receiver.runPieces !== null && acceptsWholePiece(slot);
     const slots = isRun ? this.runFrom(slot) : [slot];
-    for (const one of slots) {
-      this.queued.delete(one);
-      this.enter(one, 'running');
-      one.startedAtMs = one.sinceMs;
-      this.running.add(one);
+    for (const started of slots) {
+      this.queued.delete(started);
+      this.enter(started, 'running');
+      started.startedAtMs = started.sinceMs;
+      this.running.add(started);
     }
     const job = { neighbour: receiver.neighbour.id, piece, ranges, reverse };
     this.core.act({ type: 'upload', ...job, ...(isRun && { count: slots.length }) });

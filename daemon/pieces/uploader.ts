@@ -97,6 +97,7 @@ export class Uploader {
     const { ranges } = accept;
     const piece = pieceIndex(this.core.geometry, accept.piece);
     if (piece === null || !areRangesValid(ranges, blockCount(this.core.geometry, piece))) return false;
+
     const offered = receiver.slots.get(accept.offered);
     if (offered) this.window.noteResponse(offered);
     // The receiver chose another piece. An offer of that piece may have crossed this accept, and the receiver then
@@ -105,11 +106,13 @@ export class Uploader {
       if (offered.isFresh) this.rivalAtMs = this.core.nowMs;
       this.refuse(offered);
     }
+
     const slot = receiver.slots.get(piece) ?? (offered && this.swapSlot(receiver, piece));
     if (!slot) {
       this.core.send(id, 'upload', { type: 'withdraw', piece });
       return true;
     }
+
     const isBlind = slot.state === 'running' || slot.state === 'sent';
     if (slot.state === 'queued' || (isBlind && ranges.length === 0)) return true;
     slot.ranges = ranges;
@@ -189,8 +192,9 @@ export class Uploader {
 
   private fillWindow(): void {
     // While pieces are held back, there will soon be more to offer, so the endgame does not start.
-    const isCalm = this.core.holdback.isActive;
-    if (isCalm && this.core.table.offerable.count === 0) return;
+    const isHoldingBack = this.core.holdback.isActive;
+    if (isHoldingBack && this.core.table.offerable.count === 0) return;
+
     let { freeSlots: room } = this.window;
     const isComplete = this.core.table.mine.complete;
     while (room > 0 && this.core.table.offerable.count > 0) {
@@ -207,7 +211,10 @@ export class Uploader {
       this.offer(receiver, runAround(this.core, piece, receiver.runPieces ?? 1, isOpen), false);
       room--;
     }
-    if (isCalm || room <= 0 || this.window.outstandingCount > 0 || (isComplete && this.window.isPassedOn)) return;
+
+    // The endgame begins only once no ordinary offer is outstanding.
+    if (isHoldingBack || room <= 0 || this.window.outstandingCount > 0 || (isComplete && this.window.isPassedOn))
+      return;
     const eligible = this.window.eligible().filter(({ endgameFromMs }) => endgameFromMs <= this.core.nowMs);
     const offer = pickEndgameOffer(this.core, eligible, (receiver, piece) => this.isEndgameOpen(receiver, piece));
     if (offer) this.offer(offer.receiver, { piece: offer.piece, count: 1 }, true);

@@ -11,7 +11,6 @@ export interface PersistedPort {
   set(port: number): void;
 }
 
-/** Chooses and binds the peer port, also on a configured address that appears only later. */
 export class ListenPort {
   readonly #listener: Pick<PeerListener, 'listen'>;
   readonly #listen: Address | null;

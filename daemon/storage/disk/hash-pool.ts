@@ -28,7 +28,6 @@ export type HashJob =
 /** A thread that returns a digest or hash rows, or null for a job without a result. A job's cost is bytes × hashes. */
 export type HashThread = JobThread<HashJob, Uint8Array | null>;
 
-/** A pool of hashing threads, which start on first use. */
 export class HashPool {
   readonly #size: number;
   readonly #threads: HashThread[] = [];

@@ -65,7 +65,6 @@ interface FileHasherOptions {
   readonly sha1States?: Sha1StateCache;
 }
 
-/** Computes files' manifests in one pass each on the hashing threads, a limited number at a time. */
 export class FileHasher {
   readonly #pool: HashPool;
   readonly #sha1States: Sha1StateCache | undefined;
@@ -126,6 +125,7 @@ export class FileHasher {
       await this.#hashUpTo(partial, request, size);
       const chain = (await partial.threads[0]!.run({ op: 'digest', task: partial.task }, 0))!;
       request.onProgress(size);
+
       const pieceSize = pieceSizeFor(size);
       const manifest = {
         size,
@@ -134,6 +134,7 @@ export class FileHasher {
         sha1: chain.slice(-SHA1_SIZE),
         rows: Buffer.concat(partial.rows),
       };
+
       if (groupId !== undefined && chain.length > SHA1_SIZE) {
         const contentHash = manifestHash(encodeManifest(treeSize === undefined ? manifest : { ...manifest, treeSize }));
         void this.#sha1States?.save(groupId, contentHash, chain.subarray(0, -SHA1_SIZE));

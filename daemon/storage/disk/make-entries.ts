@@ -91,12 +91,15 @@ export async function makeEntries(
     else files.push({ path, size, position, mode: kind === 'file' ? 0o666 : 0o777 });
     position += size;
   }
+
   for (let from = 0; from < directories.length; from += BATCH_FILES_MAX) {
     await makeBatch(0, staging, directories.slice(from, from + BATCH_FILES_MAX));
   }
+
   const linked = origin.basisFiles ? await linkBasisFiles(origin.basisFiles, staging, files, mode) : new Map();
   const rest = files.filter(({ path }) => !linked.has(path));
   await call.requireSpace(rest.reduce((sum, { size }) => sum + size, 0));
+
   const isSmall = ({ size }: PlannedEntry) => size <= SMALL_SIZE_MAX;
   await writeSmall(origin, staging, rest.filter(isSmall), call);
   const large = rest.filter((file) => !isSmall(file));
@@ -120,12 +123,15 @@ async function linkBasisFiles(
   directoryMode: number,
 ): Promise<HardLinked> {
   const linked = new Map<string, BigInt64Array>();
+  // A basis that stays must share no files with the new directory, or an edit would change both.
   if (!basisFiles.willBeRemoved) return linked;
+
   const pairs: { file: PlannedEntry; basisFile: BasisFile }[] = [];
   for (const file of files) {
     const basisFile = file.size > 0 ? await basisFiles.matchOf(file) : null;
     if (basisFile) pairs.push({ file, basisFile });
   }
+
   for (let from = 0; from < pairs.length; from += BATCH_FILES_MAX) {
     const some = pairs.slice(from, from + BATCH_FILES_MAX);
     const expected = new BigInt64Array(some.length * STATS_LENGTH);
@@ -182,6 +188,7 @@ async function writeSmall(
   let batchBytes = 0;
   let end = 0;
   let before: Promise<void> = Promise.resolve();
+
   const send = async () => {
     const some = batch;
     const position = end - batchBytes;
@@ -193,6 +200,7 @@ async function writeSmall(
     before = makeBatch(from, staging, some);
     before.catch(() => {}); // awaited by the next one
   };
+
   for (const file of files) {
     const isFull = batch.length === BATCH_FILES_MAX || batchBytes + file.size > BATCH_BYTES_MAX;
     if (isFull || file.position !== end) await send();

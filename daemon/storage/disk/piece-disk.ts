@@ -55,7 +55,6 @@ interface Lane {
   close(): Promise<void>;
 }
 
-/** A lane on the main thread. */
 class MainThreadLane implements Lane {
   readonly #jobs: PieceJobs;
   #last: Promise<void> = Promise.resolve();
@@ -166,7 +165,6 @@ interface ReceivedPiece extends PieceLocation {
   readonly mayLinger?: boolean;
 }
 
-/** Verifies and writes received pieces, on the main thread or in workers according to the file's size. */
 export class PieceDisk {
   readonly #pool: SlotPool;
   readonly #own: Lane;

@@ -34,7 +34,6 @@ export interface PieceFileContent {
   readonly manifestHash: Uint8Array;
 }
 
-/** An open part file or complete share, accessed by piece. It owns the resume map and the background fsync. */
 export class PieceFile {
   readonly content: PieceFileContent;
   /** The I/O strategy for pieces that are received and served. */

@@ -47,7 +47,6 @@ export interface PieceJobResult {
   error?: { code: string; message: string };
 }
 
-/** Runs the hash, compare and write jobs for received pieces, in a worker or on the main thread. */
 export class PieceJobs {
   readonly #memory: Uint8Array;
   /** Running hashes, by the id that the main thread assigned. */

@@ -64,8 +64,8 @@ export class SlotPool {
     assert(size <= SLOT_SIZE_MAX);
     const partSize = Math.max(SLOT_SIZE_MIN, 2 ** Math.ceil(Math.log2(size)));
     const slab =
-      this.#slabs.find((one) => one.partSize === partSize && one.free.length > 0) ??
-      this.#slabs.find((one) => one.partSize === 0);
+      this.#slabs.find((candidate) => candidate.partSize === partSize && candidate.free.length > 0) ??
+      this.#slabs.find((candidate) => candidate.partSize === 0);
     if (!slab) return null;
     if (slab.partSize === 0) {
       slab.partSize = partSize;

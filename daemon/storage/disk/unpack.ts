@@ -83,9 +83,11 @@ export async function unpackTree(
     made = await parent.enter(name).catch(() => null);
     if (!made || (await readdir(made.root)).length > 0) throw inTheWay(staging);
     call.onMade(made.inode);
+
     const { mode } = await made.handle.stat();
     // Keep other users out until it is complete.
     await chmod(made.root, 0o700);
+
     const list = { tree, position: document.length, mode: mode & 0o777 };
     const linked = await makeEntries({ fd: packed.fd, basisFiles }, made, list, call);
     const unpacked = call.isCancelled() ? null : await indexLinked(made, document, linked);

@@ -17,7 +17,6 @@ const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
 /** With more unhashed slots than this, slots are released at once and the file is read back instead. */
 export const SLOTS_HELD_MAX = 32;
 
-/** Computes a download's whole-file SHA-1 incrementally while its pieces arrive out of order. */
 export class WholeHash {
   readonly #file: PieceFile;
   readonly #disk: PieceDisk;
@@ -136,6 +135,7 @@ export class WholeHash {
         size += this.#file.locate(this.#next).size;
         this.#next++;
       }
+
       this.#isReading = true;
       this.#file.hold();
       const onRead = (ok: boolean) => {
@@ -149,6 +149,7 @@ export class WholeHash {
       if (isReferenced) this.#readReferenced({ position, size }, onRead);
       else this.#disk.extendHash(this.#follower, { fd, io, position, size }, null, ({ ok }) => onRead(ok));
     }
+
     const wake = this.#onEnd;
     this.#onEnd = null;
     wake?.();

@@ -51,8 +51,10 @@ export async function openPartFile(
       await file.begin([]);
       return { file, verified: [], unhashed: [], isNew: true };
     }
+
     if (sizeBytes !== content.manifest.size) throw notThatFile(partPath);
     if (!takesAnything && !(await areRight(file, disk, doubtful))) throw notThatFile(partPath);
+
     const unsure = new Set(takesAnything ? doubtful : []);
     const sure = verified.filter((piece) => !unsure.has(piece));
     await file.begin(sure);

@@ -47,8 +47,10 @@ export async function fetchInto(
 ): Promise<number> {
   const { resources, log } = context;
   const { manifest, manifestHash, pieces, signal, partPath, onStall, peer = null } = request;
+  // Claiming all other pieces makes the swarm fetch only these.
   const have = Bitfield.full(manifest.pieceCount);
   for (const piece of pieces) have.clear(piece);
+
   return await new Promise<number>((resolve, reject) => {
     let sources: Sources | null = null;
     let verified = have.count;
@@ -62,6 +64,7 @@ export async function fetchInto(
       else resolve(swarm.meter.total);
     };
     const onAbort = () => end(new MtError('CANCELLED', 'The repair was cancelled'));
+
     const swarm = new Swarm({
       ...resources,
       file,
@@ -81,6 +84,7 @@ export async function fetchInto(
       { file: request.file, manifestHash, onlyUser: peer, ...swarmSinkOf(swarm), onRefused: end },
       null,
     );
+
     const known = sources;
     const timer = setInterval(() => {
       const { piecesVerified } = swarm.stats;
@@ -90,6 +94,7 @@ export async function fetchInto(
       onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.message);
       if (performance.now() - progressAtMs > stallTimeoutMs) end(new MtError('NO_SEEDERS', pickReason(why)));
     }, CHECK_INTERVAL_MS);
+
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();
   });

@@ -80,6 +80,8 @@ function reasonOf(stall: Stall): StallReason {
     const who = connected === 1 ? 'The only peer online has' : `The ${connected} peers online have`;
     return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
   }
+
+  // No source is known.
   if (trackers && known === 0) {
     return {
       code: trackers.code,
@@ -96,6 +98,8 @@ function reasonOf(stall: Stall): StallReason {
     const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
     return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
   }
+
+  // Sources are known, but none delivers.
   const refused = failures.find(({ error }) => REFUSALS.has(error.code));
   if (refused) {
     const { userId, error } = refused;

@@ -18,7 +18,6 @@ export interface DownloadProgress {
 
 type Listed = Pick<DownloadRecord, 'groupId' | 'fileName' | 'destination' | 'phase' | 'sizeBytes'>;
 
-/** Builds a download's row for listings, from its record and its live progress. */
 export function downloadRow(record: Listed, seen: DownloadProgress): DownloadRow {
   const { groupId, fileName, destination, phase, sizeBytes } = record;
   const isRunning = phase === 'downloading' || phase === 'finishing';

@@ -103,7 +103,6 @@ export interface SourcesOptions extends ConnectionSink {
   readonly onRefused: (error: MtError) => void;
 }
 
-/** Dials and redials the peers that have one download's content, and renews its ticket. */
 export class Sources {
   readonly #context: FetchContext;
   readonly #options: SourcesOptions;
@@ -213,6 +212,7 @@ export class Sources {
     const { onlyUser } = this.#options;
     const ownFingerprint = this.#context.ports.identity.fingerprint;
     if (info.fingerprint === ownFingerprint || (onlyUser !== null && info.user_id !== onlyUser)) return;
+
     const source = this.#sources.get(info.fingerprint);
     if (!source) {
       this.#sources.set(info.fingerprint, {
@@ -228,6 +228,7 @@ export class Sources {
       });
       return;
     }
+
     const before = addressesOf(source.info).map(formatAddress);
     const now = addressesOf(info).map(formatAddress);
     const hasClosed = source.info.reach?.open !== false && info.reach?.open === false;
@@ -237,6 +238,7 @@ export class Sources {
     if (source.connection && before.some(isGone)) source.mayBeDead = true;
     source.info = info;
     source.isNamed = true;
+
     if (!isAnnounced && !hasMoved) return;
     // The peer came online: dial at once, without its backoff.
     source.attempts = 0;
@@ -298,11 +300,13 @@ export class Sources {
     } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
+
     // An open connection stays in use while a direct route is tried.
     const mayRelay = source.state !== 'linked' || (source.mayBeDead && source.connection?.isRelayed === true);
     if (source.state !== 'linked') source.state = 'dialling';
     source.mayBeDead = false;
     source.attempts++;
+
     source.cancel = dial(
       {
         peer,

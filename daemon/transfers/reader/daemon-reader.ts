@@ -21,7 +21,6 @@ export interface DaemonReaderDeps {
   readonly log: Logger;
 }
 
-/** Serves the logged-in user's reads without syncing, and thumbnails, with a cache in the data directory. */
 export class DaemonReader {
   readonly reader: Reader;
   readonly #bundles: Bundles;

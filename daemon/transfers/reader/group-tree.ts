@@ -51,7 +51,7 @@ interface Walk {
 }
 
 /** A resolved path: an entry that is no symlink, and for a bundle a path inside it. */
-interface Place {
+interface ResolvedPath {
   readonly row: PathRow;
   readonly inner: string;
   /** The symlinks on the way. */
@@ -60,7 +60,6 @@ interface Place {
 
 const TOP: PathRow = { path: '', kind: 'directory', size: 0, changed_at: 0 };
 
-/** A group as a `FileTree`, in which bundles appear as directories and symlinks as their targets. */
 export class GroupTree implements FileTree {
   readonly #options: GroupTreeOptions;
   readonly #root: string;
@@ -139,13 +138,14 @@ export class GroupTree implements FileTree {
     path: string,
     cursor: ListCursor | null,
     signal: AbortSignal,
-    nodesOf: (entries: PathRow[], place: Place, walk: Walk) => Promise<Node[]>,
+    nodesOf: (entries: PathRow[], resolved: ResolvedPath, walk: Walk) => Promise<Node[]>,
   ): Promise<PageOf<Node | TreeNode>> {
     const { access, groupId } = this.#options;
     const walk = this.#walk(signal, cursor?.revision ?? this.#options.revision);
-    const place = await this.#resolveTyped(path, walk);
-    if (!place || (await this.#nodeAt(place, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
-    const { row, inner } = place;
+    const resolved = await this.#resolveTyped(path, walk);
+    if (!resolved || (await this.#nodeAt(resolved, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
+
+    const { row, inner } = resolved;
     if (row.kind === 'bundle') {
       const index = await this.#indexOf(row, walk.wait);
       const children = index.children.get(inner) ?? [];
@@ -158,10 +158,11 @@ export class GroupTree implements FileTree {
         next: next ? { revision: walk.revision!, from: posix.basename(next.path) } : null,
       };
     }
+
     const at = { groupId, path: row.path, revision: walk.revision };
     const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
     return {
-      nodes: await nodesOf(entries, place, walk),
+      nodes: await nodesOf(entries, resolved, walk),
       next: next === null ? null : { revision: walk.revision!, from: next },
     };
   }
@@ -184,12 +185,12 @@ export class GroupTree implements FileTree {
   }
 
   /** Validates and resolves an untrusted path, relative to the root. */
-  async #resolveTyped(path: string, walk: Walk): Promise<Place | null> {
+  async #resolveTyped(path: string, walk: Walk): Promise<ResolvedPath | null> {
     return path === '' || pathProblem(path) === null ? await this.#resolve(join(this.#root, path), [], walk) : null;
   }
 
   /** Resolves a path in the group, following symlinks. */
-  async #resolve(path: string, symlinks: readonly string[], walk: Walk): Promise<Place | null> {
+  async #resolve(path: string, symlinks: readonly string[], walk: Walk): Promise<ResolvedPath | null> {
     const { access, groupId } = this.#options;
     if (path !== '' && pathProblem(path) !== null) return null;
     const { revision, entry } = await access.paths.findEntry({ groupId, path, revision: walk.revision }, walk.wait);
@@ -203,21 +204,23 @@ export class GroupTree implements FileTree {
     return await this.#resolve(join(join(target.row.path, target.inner), rest), target.symlinks, walk);
   }
 
-  async #follow(symlink: PathRow, before: readonly string[], walk: Walk): Promise<Place | null> {
+  async #follow(symlink: PathRow, before: readonly string[], walk: Walk): Promise<ResolvedPath | null> {
     const target = symlink.target!.normalize();
     const joined = posix.join('.', parentOf(symlink.path), target).replace(/\/$/, '');
     const path = joined === '.' ? '' : joined;
     const isInside = !target.startsWith('/') && (path === this.#root || isBelow(path, this.#root));
-    const place = isInside && walk.symlinksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
+    const resolved = isInside && walk.symlinksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
     const symlinks = [...before, symlink.path];
-    return place && !symlinks.some((passed) => isBelow(passed, place.row.path)) ? { ...place, symlinks } : null;
+    return resolved && !symlinks.some((passed) => isBelow(passed, resolved.row.path))
+      ? { ...resolved, symlinks }
+      : null;
   }
 
   /**
    * Returns the node of a symlink's target. A symlink into an unavailable bundle is left out, so that its directory can
    * still be listed. A detailed listing, from which copies are made, shows it as a directory that cannot be opened.
    */
-  async #targetNode(symlink: PathRow, { symlinks }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
+  async #targetNode(symlink: PathRow, { symlinks }: ResolvedPath, path: string, walk: Walk): Promise<TreeNode | null> {
     const target = await this.#follow(symlink, symlinks, walk);
     try {
       return target && (await this.#nodeAt(target, path, walk.wait));
@@ -229,7 +232,7 @@ export class GroupTree implements FileTree {
     }
   }
 
-  async #nodeAt({ row, inner }: Place, path: string, wait: ReadOptions): Promise<TreeNode | null> {
+  async #nodeAt({ row, inner }: ResolvedPath, path: string, wait: ReadOptions): Promise<TreeNode | null> {
     if (inner === '') return this.#node(row, path);
     // The trackers may no longer know that a content that is gone was a bundle.
     if (row.kind !== 'bundle' && row.availability !== 'gone') return null;

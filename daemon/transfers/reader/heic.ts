@@ -75,6 +75,7 @@ function runLimited(
     env: environmentIn(directory),
     stdio: ['pipe', 'pipe', 'ignore'],
   });
+
   const killAll = (): void => {
     try {
       process.kill(-child.pid!, 'SIGKILL');
@@ -85,6 +86,7 @@ function runLimited(
   const deadline = setTimeout(killAll, timeoutMs);
   // The decoder may have left children.
   child.on('exit', killAll);
+
   const chunks: Buffer[] = [];
   // Without free descriptors, a child has no streams.
   child.stdin?.on('error', () => {}).end(input);

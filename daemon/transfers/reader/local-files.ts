@@ -1,7 +1,6 @@
 // The local copies of one read. The next one is opened only when a slice is wrong in those before it.
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 
-/** The local copies of a content that one read may use, opened lazily and in order. */
 export class LocalFiles {
   readonly #source: AsyncGenerator<PieceFile, undefined>;
   readonly #opened: Promise<IteratorResult<PieceFile, undefined>>[] = [];

@@ -20,7 +20,6 @@ const NAMING_MS_MAX = 500;
 /** The kernel and file managers repeat a failed read at once. For this long, a repetition does not wait again. */
 const FAILURE_MS = 1_000;
 
-/** One session's handle on one content: its manifest, its seeders, and the periodic access check. */
 export class OpenContent {
   readonly access: ReadAccess;
   readonly ref: ContentRef;

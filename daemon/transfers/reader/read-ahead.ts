@@ -54,7 +54,6 @@ interface Window {
   isSlow: boolean;
 }
 
-/** Prefetches the slices of all running reads within one memory budget, and delivers each read's in order. */
 export class ReadAhead {
   readonly #windows = new Set<Window>();
   /** Idle buffers by their size. */
@@ -91,6 +90,7 @@ export class ReadAhead {
     };
     const { ahead } = window;
     this.#windows.add(window);
+
     try {
       for (let index = first; index <= last; index++) {
         signal.throwIfAborted();
@@ -102,6 +102,7 @@ export class ReadAhead {
         while (mayRefill && index + ahead.length < last && this.#reserve(window)) {
           ahead.push(startLoading(stream, index + ahead.length + 1, 'ahead'));
         }
+
         const bytes = await unlessAborted(current.bytes, signal).finally(() => (current.demand.level = 'none'));
         window.consumingSinceMs = performance.now();
         // After a failure a socket may still be sending the buffer, so only success gives it back.

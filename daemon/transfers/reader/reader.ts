@@ -50,7 +50,6 @@ interface Opened {
   linger: NodeJS.Timeout | null;
 }
 
-/** Reads verified byte ranges of a content from a local copy, the cache or a seeder, after authorisation. */
 export class Reader {
   readonly cache: SliceCache;
   readonly #memory = new ReadAhead();
@@ -102,7 +101,9 @@ export class Reader {
   hashesOf(groupId: string): string[] {
     const read = [...[...this.#opening].map(({ ref }) => ref), ...[...this.#opened].map(({ content }) => content.ref)];
     return [
-      ...new Set([...this.cache.contents(), ...read].flatMap((one) => (one.groupId === groupId ? one.hash : []))),
+      ...new Set(
+        [...this.cache.contents(), ...read].flatMap((content) => (content.groupId === groupId ? content.hash : [])),
+      ),
     ];
   }
 
@@ -131,6 +132,7 @@ export class Reader {
       isCached,
       isLong: length >= LONG_READ_BYTES_MIN,
     };
+
     try {
       await this.#memory.run({
         ...slicesOf(content.manifest, { start: first, end: first + length }),
@@ -177,7 +179,9 @@ export class Reader {
       if (hexOf(located.file.manifest_hash) !== ref.hash) {
         throw new MtError('NO_SUCH_FILE', `This version of "${ref.fileName}" is no longer in ${ref.groupId}`);
       }
+
       const decoded = manifest instanceof Uint8Array ? decodeManifest(manifest) : manifest;
+      // Another read may have opened the content meanwhile.
       const opened =
         this.#find(access, ref) ??
         this.#add(new OpenContent({ access, ref, manifest: decoded, located, bans: this.#bans }));

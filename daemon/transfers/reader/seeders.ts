@@ -72,7 +72,6 @@ export interface SeedersOptions {
   readonly onRefused: (error: MtError) => void;
 }
 
-/** Fetches unverified slices of one content, each from the seeder that is expected to deliver it first. */
 export class Seeders {
   readonly #context: FetchContext;
   readonly #manifest: Manifest;
@@ -140,6 +139,7 @@ export class Seeders {
     this.#connections.get(fingerprint)?.connection.close();
     const speed = this.#speeds.get(fingerprint) ?? new SeederSpeed();
     this.#speeds.set(fingerprint, speed);
+
     const seeder = new SeederConnection<Job>(connection, {
       manifest: this.#manifest,
       speed,
@@ -157,6 +157,7 @@ export class Seeders {
         this.#dispatch();
       },
     });
+
     this.#connections.set(fingerprint, seeder);
     if (isBanned(fingerprint)) return connection.close();
     // Claiming every piece keeps the seeder from offering any.

@@ -37,7 +37,6 @@ export interface SliceCacheOptions {
   readonly isOptional?: boolean;
 }
 
-/** A bounded LRU disk cache for reads without syncing. Its callers must verify what it returns. */
 export class SliceCache {
   readonly #directory: string;
   readonly #log: Logger;

@@ -36,7 +36,6 @@ type SliceSource = (slice: Slice, into: Buffer, demand: Demand) => Promise<boole
 
 class NotThere extends Error {}
 
-/** Loads verified slices of one content from a local copy, else from the cache, else from a seeder. */
 export class SliceLoader {
   readonly #content: OpenContent;
   readonly #cache: SliceCache;
@@ -138,6 +137,7 @@ export class SliceLoader {
       const proof = await this.#scan(piece, place, plan.signal);
       if (proof) return proof;
     }
+
     const fits = 2 * this.#content.manifest.pieceSize <= this.#cache.sizeBytesMax;
     for (let mixedFailures = 0; ; ) {
       const senders = new Map<string, Sender>();
@@ -155,8 +155,10 @@ export class SliceLoader {
         if (fits && !plan.isCached(slice.index)) this.#staged.add(slice.index);
         return true;
       };
+
       const proof = await this.#scan(piece, seeder, plan.signal);
       if (proof) return proof;
+      // If several peers sent the slices, none of them can be blamed.
       if (senders.size === 1) this.#content.ban([...senders.values()][0]!);
       else if (++mixedFailures === MIXED_FAILURES_MAX) throw this.#unprovable(piece);
     }

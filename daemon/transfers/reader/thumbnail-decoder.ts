@@ -22,7 +22,6 @@ export interface DecoderTimes {
   readonly idleMs: number;
 }
 
-/** Decodes pictures one at a time in a subprocess, which is replaced after a crash or a timeout. */
 export class ThumbnailDecoder {
   readonly #log: Logger;
   readonly #times: DecoderTimes;

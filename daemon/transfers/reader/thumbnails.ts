@@ -29,7 +29,6 @@ export interface ThumbnailRequest extends ReadOptions {
   readonly isLarge: boolean;
 }
 
-/** Makes thumbnails on demand, and stores them in the reader's cache. */
 export class Thumbnails {
   readonly #reader: Reader;
   readonly #decoder: ThumbnailDecoder;

@@ -38,7 +38,6 @@ interface Remembered {
   readonly epoch: number | null;
 }
 
-/** A seeder's list of revoked tickets and group epochs, so that a removal acts before tickets expire. */
 export class Revocations {
   readonly #revoked = new Map<string, Remembered>();
   readonly #epochs = new Map<string, { epoch: number; sinceMs: number }>();

@@ -17,7 +17,6 @@ const BEARERS_MAX = 1_000;
 /** The trackers' verdict on whether a ticket's bearer still has a session and a membership. */
 export type BearerStatus = 'valid' | 'logged_out' | 'left';
 
-/** Rechecks peers' access with the trackers after revocation events may have been missed. */
 export class TicketBearers {
   readonly #trackers: TrackerPort;
   readonly #revocations: Revocations;

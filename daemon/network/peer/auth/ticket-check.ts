@@ -17,7 +17,6 @@ interface Expected extends Partial<FileRef> {
   readonly manifestHash?: Uint8Array;
 }
 
-/** Validates tickets offline: their signature, expiry, subject and revocation. */
 export class TicketCheck {
   readonly revocations = new Revocations();
   readonly #identity: IdentityPort;

@@ -5,7 +5,6 @@ import type { PeerConnection } from './peer-connection.ts';
 
 let budgetCount = 0;
 
-/** Applies the bandwidth limit to one download, by pausing its connections until their bytes are granted. */
 export class DownloadBudget {
   readonly #limiter: Pick<Limiter, 'take'>;
   readonly #key = `download ${budgetCount++}`;

@@ -41,7 +41,6 @@ export interface FrameReaderHandlers {
   onBlockEnd(header: BlockHeader, kept: boolean): void;
 }
 
-/** Parses a peer's frames, and has the socket write block payloads directly to their destination. */
 export class FrameReader {
   readonly #handlers: FrameReaderHandlers;
   /** Unparsed bytes: a header, or an incomplete control frame. */

@@ -34,7 +34,6 @@ export interface SocketReaderHandlers {
   onBroken(error: MtError): void;
 }
 
-/** Reads one socket of a download connection, and pauses it for lack of memory or for the rate limit. */
 export class SocketReader {
   readonly #reader: FrameReader;
   connection: PeerConnection | null = null;

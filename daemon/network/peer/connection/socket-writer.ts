@@ -10,7 +10,6 @@ const UNSENT_BYTES_MAX = 1024 * 1024 + RUN_PIECE_SIZE_MAX;
 /** The timeout for writing one block to a peer that does not read: a floor of about 8 KB/s. */
 const STUCK_MS_MAX = 30_000;
 
-/** Writes to one peer socket: batched control frames first, and then one block at a time. */
 export class SocketWriter {
   /** Blocks given to the socket whose bytes the kernel has not taken yet. */
   unsentBlocks = 0;

@@ -19,7 +19,6 @@ interface Lane {
   bytesArrived: number;
 }
 
-/** Spreads a connection's blocks over its parallel sockets, choosing the earliest expected arrival. */
 export class StripedWriter {
   readonly #main: SocketWriter;
   readonly #lanes: Lane[] = [];

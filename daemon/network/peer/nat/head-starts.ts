@@ -6,7 +6,6 @@ export const HEAD_START_MS = 1_500;
 /** After this long, direct connections get their head start again. */
 export const RELAYED_MS = 30_000;
 
-/** Decides how long direct dialling runs before a relay is tried: not at all if the peer just needed one. */
 export class HeadStarts {
   /** Until when each peer gets the relay at once, by fingerprint, the earliest first. */
   readonly #relayedUntilMs = new Map<string, number>();

@@ -32,7 +32,6 @@ export interface LocalAddressesOptions {
   readonly onMoved: () => void;
 }
 
-/** Tracks the addresses at which peers can reach this daemon: local, observed, mapped and configured. */
 export class LocalAddresses {
   readonly #options: LocalAddressesOptions;
   readonly #timer: Ticker;
@@ -146,6 +145,6 @@ export class LocalAddresses {
   }
 }
 
-function isSame(one: Address, other: Address): boolean {
-  return one.host === other.host && one.port === other.port;
+function isSame(a: Address, b: Address): boolean {
+  return a.host === b.host && a.port === b.port;
 }

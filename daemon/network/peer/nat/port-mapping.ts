@@ -46,7 +46,6 @@ export interface PortMappingOptions {
   readonly gateway: () => Promise<string | null>;
 }
 
-/** Keeps the peer port forwarded at the router, by NAT-PMP. */
 export class PortMapping {
   readonly #options: PortMappingOptions;
   readonly #closing = new AbortController();
@@ -180,6 +179,7 @@ async function request(
   };
   socket.on('message', onMessage).once('error', responded.reject);
   responded.promise.catch(() => {});
+
   try {
     for (let n = 0; n < tries; n++) {
       socket.send(packet);

@@ -29,7 +29,6 @@ interface Waiting {
   readonly onReversalRequest: OnReversedSocket;
 }
 
-/** Requests through the trackers that an unreachable peer dial this daemon, and matches the connection. */
 export class ReversalRequester {
   readonly #trackers: TrackerPort;
   readonly #key: KeyObject;
@@ -72,6 +71,7 @@ export class ReversalRequester {
       end();
       onFailed(toMtError(error));
     };
+
     this.#waiting.set(call, {
       fingerprint: peer.fingerprint,
       onReversalRequest: (socket, isRelayed) => {
@@ -80,6 +80,7 @@ export class ReversalRequester {
         onReversalRequest(socket, isRelayed);
       },
     });
+
     const leave = this.#enqueue(peer.fingerprint, () => {
       let why: Reason = { message: 'The peer was called and did not come' };
       timer = setTimeout(() => fail(new MtError('TIMEOUT', why)), CALL_MS_MAX);

@@ -41,7 +41,6 @@ export interface ReversalResponderOptions {
   readonly log: Logger;
 }
 
-/** Dials back the ticket bearers that cannot reach this daemon, at a limited rate. */
 export class ReversalResponder {
   readonly #options: ReversalResponderOptions;
   readonly #underWay = new Map<string, number>();
@@ -119,6 +118,7 @@ export class ReversalResponder {
         rejectUnauthorized: false,
         checkServerIdentity: () => undefined,
       });
+
       const fail = (error: unknown) => {
         signal.removeEventListener('abort', onAbort);
         socket.destroy();
@@ -129,6 +129,7 @@ export class ReversalResponder {
       signal.addEventListener('abort', onAbort, { once: true });
       socket.on('error', fail);
       socket.once('close', () => fail(new MtError('CLOSED', 'The caller hung up')));
+
       socket.once('secureConnect', () => {
         if (fingerprintOfPeer(socket) !== fingerprint) return fail(new MtError('FORBIDDEN', 'Somebody else answered'));
         signal.removeEventListener('abort', onAbort);

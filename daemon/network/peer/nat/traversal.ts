@@ -52,6 +52,7 @@ export async function connectViaRelay(
   const onAbort = () => socket.destroy();
   signal.addEventListener('abort', onAbort, { once: true });
   socket.on('error', onAbort);
+
   try {
     if (tracker !== undefined) socket.write(Uint8Array.of(RELAY_SELECTOR));
     const { nonce } = await readRelayFrame(socket, 'challenge');

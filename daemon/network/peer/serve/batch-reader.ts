@@ -24,7 +24,6 @@ interface OpenFile {
   position: number;
 }
 
-/** Reads the small files of one batch from disk into the stream of records that a peer receives. */
 export class BatchReader {
   readonly #copies: LocalCopies;
   readonly #groupId: string;

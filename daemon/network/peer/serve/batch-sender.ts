@@ -12,7 +12,6 @@ import type { BatchReader } from './batch-reader.ts';
 
 type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
 
-/** Sends the batches of small files that one connection has requested, interleaved block by block. */
 export class BatchSender {
   readonly #connection: PeerConnection;
   readonly #resources: SendResources;
@@ -56,6 +55,7 @@ export class BatchSender {
     this.#isSending = true;
     const { buffers, upLimiter } = this.#resources;
     const { userId } = this.#connection;
+
     while (this.#nextBatch()) {
       const into = await buffers.takeWhenFree(userId);
       const next = this.#nextBatch();
@@ -63,6 +63,7 @@ export class BatchSender {
         buffers.release(into, userId);
         break;
       }
+
       const { number, reader } = next;
       const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.releaseSize(BLOCK_SIZE);
       let size: number;
@@ -72,6 +73,8 @@ export class BatchSender {
         buffers.release(into, userId);
         throw error;
       }
+
+      // An unfinished batch goes to the end of the map, so that the batches alternate.
       if (this.#batches.delete(number) && !reader.isDone) this.#batches.set(number, { reader });
       await this.#sendBlock(into, { piece: number, offset: 0, size });
       await nextTurn();

@@ -45,7 +45,6 @@ interface Served extends FileRef {
   checkAtMs: number;
 }
 
-/** Authorises peers' connections, attaches them to swarms, and closes them when their access ends. */
 export class PeerServer implements AdmissionGate {
   readonly #ports: PeerPorts;
   readonly #resources: SwarmResources;
@@ -84,10 +83,13 @@ export class PeerServer implements AdmissionGate {
     const file = { groupId: hello.group_id, fileName: hello.file_name };
     const ticket = this.#tickets.verify(hello.ticket, { ...file, fingerprint, manifestHash: hello.manifest_hash });
     await this.#bearers.confirm(ticket);
+    // The ticket may have been revoked during the confirmation.
     this.#tickets.requireValid(ticket);
+
     if (hello.small_files) return this.#admitToGroup(ticket);
     const served = this.#find(file, hello.manifest_hash) ?? (await this.#openOnce(file, hello.manifest_hash));
     const sha1States = hello.sha1_states && (await this.#sha1StatesOf(served));
+
     return {
       ticket,
       attributes: served.content && (await served.swarm.file.attributes()),
@@ -232,6 +234,7 @@ export class PeerServer implements AdmissionGate {
     if (!opened) throw notShared();
     const { copy, file: pieceFile } = opened;
     pieceFile.io = await pieceIoFor(copy.path);
+
     // While the file was being opened, the share may have stopped or a download of it may have begun.
     const other = this.#find(file, wanted);
     const content = copies.current(key, 'peer', copy);
@@ -240,6 +243,7 @@ export class PeerServer implements AdmissionGate {
       if (other) return other;
       throw notShared();
     }
+
     const { groupId, fileName } = file;
     const swarm = new Swarm({
       ...this.#resources,

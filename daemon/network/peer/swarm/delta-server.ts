@@ -12,7 +12,6 @@ export const DELTA_REQUESTS_MAX = 64;
 /** Cached signature lists, since rehashing a large piece for every peer would delay all of them. */
 const CACHED_SIGNATURES_MAX = 256;
 
-/** Serves delta transfers: a piece's chunk signatures, and then the byte ranges that the peer lacks. */
 export class DeltaServer {
   readonly #file: PieceFile;
   readonly #waiting = new Map<PeerConnection, number[]>();

@@ -3,7 +3,6 @@
 /** The minimum sampling interval: long enough to span several iterations of a saturated loop. */
 const SAMPLE_MS_MIN = 200;
 
-/** Samples the event loop's utilisation. */
 export class LoopMeter {
   #last = performance.eventLoopUtilization();
   #sampledAtMs = performance.now();

@@ -49,7 +49,6 @@ export interface PieceReceiverOptions {
   readonly onDiskError: (error: { code: string; message: string }) => void;
 }
 
-/** Takes a download's blocks from the sockets, and has complete pieces verified and written. */
 export class PieceReceiver {
   /** Piece → the user who sent its last block. */
   readonly suppliers = new Map<number, string>();
@@ -190,6 +189,7 @@ export class PieceReceiver {
   #begin(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): Incoming {
     const { piece, offset } = header;
     const current = this.#incoming.get(socketReader);
+    // A frame that continues a block must follow the previous one exactly.
     if (current) {
       const end = current.block * BLOCK_SIZE + current.size;
       if (current.piece !== piece || current.next !== offset || offset + header.size > end) {
@@ -200,6 +200,7 @@ export class PieceReceiver {
       }
       return current;
     }
+
     const { pieceCount } = this.#options.file.content.manifest;
     if (piece >= pieceCount) throw new MtError('PROTOCOL', `block: piece ${piece} of ${pieceCount}`);
     const pieceSize = this.#options.file.locate(piece).size;
@@ -208,6 +209,7 @@ export class PieceReceiver {
     if (offset % BLOCK_SIZE !== 0 || header.size > size) {
       throw new MtError('PROTOCOL', `block: ${header.size} bytes at ${offset} are not the beginning of a block`);
     }
+
     const wanted = this.#options.wants(connection, { piece, offset, size });
     const incoming = { connection, piece, block: offset / BLOCK_SIZE, size, next: offset, wanted, slot: null };
     this.#incoming.set(socketReader, incoming);

@@ -54,7 +54,6 @@ export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'back
   readonly events: SwarmEvents;
 }
 
-/** Exchanges one file's pieces with peers, by running the pure transfer policy against sockets and disk. */
 export class Swarm implements ConnectionOwner {
   readonly file: PieceFile;
   readonly meter = new RateMeter();
@@ -85,6 +84,7 @@ export class Swarm implements ConnectionOwner {
     this.file = options.file;
     this.#budget = new DownloadBudget(options.downLimiter);
     this.#deltaServer = new DeltaServer(options.file);
+
     const { manifest } = options.file.content;
     this.#transfer = new Transfer({
       sizeBytes: manifest.size,
@@ -94,6 +94,7 @@ export class Swarm implements ConnectionOwner {
       userFiles: options.userFiles,
       firstPieces: Math.ceil((manifest.treeSize ?? 0) / manifest.pieceSize),
     });
+
     const report = (event: TransferEvent): void => this.step(event);
     this.#uploads = new UploadRunner({
       file: options.file,
@@ -106,6 +107,7 @@ export class Swarm implements ConnectionOwner {
         options.upMeter.add(bytes);
       },
     });
+
     this.pieceReceiver =
       options.hash &&
       new PieceReceiver({
@@ -171,6 +173,7 @@ export class Swarm implements ConnectionOwner {
   addConnection(connection: PeerConnection, have?: Uint8Array): void {
     connection.owner = this;
     if (this.#isClosed || this.#banned.has(connection.fingerprint)) return connection.close();
+
     let neighbour = this.#byKey.get(connection.neighbourKey);
     // A second connection in the same direction means that the peer lost the first one before we noticed.
     neighbour?.[connection.role]?.close();
@@ -182,6 +185,7 @@ export class Swarm implements ConnectionOwner {
       this.#neighbours.set(id, neighbour);
       this.#byKey.set(connection.neighbourKey, neighbour);
     }
+
     neighbour[connection.role] = connection;
     if (connection.role === 'upload') this.#uploads.onPeerConnected(neighbour.id, connection);
     const { id, userId } = neighbour;

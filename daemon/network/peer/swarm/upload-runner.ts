@@ -60,7 +60,6 @@ export interface UploadRunnerOptions {
   readonly onContent: (bytes: number) => void;
 }
 
-/** Reads and sends the blocks of one file's upload jobs, with one rate-limited loop for each receiver. */
 export class UploadRunner {
   readonly #options: UploadRunnerOptions;
   readonly #lanes = new Map<NeighbourId, Lane>();

@@ -65,6 +65,7 @@ async function scanDirectory(
   if (at.listed.split('/').length >= TREE_DEPTH_MAX) {
     throw new MtError('TOO_LARGE', `${directory} is more than ${TREE_DEPTH_MAX} directories deep`);
   }
+
   const found: Found[] = [];
   const seen = new Map<string, string>();
   const answer = await runTreeJob(root, { op: 'list', directory: at.onDisk }).catch((error: unknown) =>
@@ -72,6 +73,7 @@ async function scanDirectory(
   );
   const names = answer.names!;
   const stats = answer.stats!;
+
   for (const [i, name] of names.entries()) {
     if (skips?.(directory, name)) continue;
     const listed = requireName(directory, name);
@@ -84,6 +86,7 @@ async function scanDirectory(
       );
     }
     seen.set(listed, name);
+
     const path = at.listed === '' ? listed : `${at.listed}/${listed}`;
     const [mode, inode, mtimeNs, size] = stats.subarray(i * STATS_LENGTH, (i + 1) * STATS_LENGTH);
     const sizeBytes = Number(size);

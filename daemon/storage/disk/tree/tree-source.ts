@@ -29,7 +29,6 @@ interface OpenFile {
   readers: number;
 }
 
-/** Reads a bundle's directory as one byte stream: its tree document, and then each file in order. */
 export class TreeSource {
   readonly #root: DirectoryHandle;
   readonly #index: TreeIndex;

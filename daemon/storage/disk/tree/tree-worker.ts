@@ -57,6 +57,7 @@ function run(job: TreeJob, descent: PathResolver): TreeJobResult {
       act(descent.at(next), i);
     }
   };
+
   try {
     switch (job.op) {
       case 'read':

@@ -15,7 +15,6 @@ interface Entry {
   retryAtMs: number | null;
 }
 
-/** Keeps one connection for small-file batches to each peer of a group, with a backoff after failures. */
 export class BatchConnectionPool {
   readonly #context: FetchContext;
   readonly #entries = new Map<string, Entry>();

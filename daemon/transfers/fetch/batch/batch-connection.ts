@@ -46,7 +46,6 @@ export interface ConnectionFailure {
 
 type Opener = VersionRef & { readonly manifestHash: Uint8Array };
 
-/** A connection over which one peer sends batches of a group's small files. It stays open between them. */
 export class BatchConnection implements ConnectionOwner {
   /** Why the connection closed; null while it is usable. */
   failure: ConnectionFailure | null = null;
@@ -130,12 +129,14 @@ export class BatchConnection implements ConnectionOwner {
 
   async #dial(peer: PeerInfo, [opener, ...others]: readonly Opener[]): Promise<void> {
     const { ports, dialler } = this.#context;
+    // The ticket of any one file opens the connection. If that file is gone, the next is tried.
     const located = await ports.trackers.locateFile(opener!).catch((error: unknown) => {
       if (isMtError(error, 'NO_SUCH_FILE') && others.length > 0) return null;
       throw error;
     });
     if (this.failure) return;
     if (!located) return await this.#dial(peer, others);
+
     const onConnected = (connection: PeerConnection): void => {
       connection.owner = this;
       this.#connection = connection;
@@ -150,6 +151,7 @@ export class BatchConnection implements ConnectionOwner {
       const isRefusal = isMtError(error, 'FORBIDDEN');
       this.close({ kind: isOlder ? 'older' : isRefusal ? 'interrupted' : 'unresponsive', error });
     };
+
     const options = { dialler, ...opener!, ticket: located.ticket, isForGroup: true, isByContent: true };
     this.#stopDialling = dial({ peer: { reach: { addresses: [] }, ...peer }, ...options }, onConnected, onFailed);
   }

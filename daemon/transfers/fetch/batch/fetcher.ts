@@ -17,7 +17,6 @@ const SINGLES_AT_ONCE = 16;
 /** The most bytes of items in one tracker read, so that long paths fit its frame. */
 const LOCATE_BYTES_MAX = 384 * 1024;
 
-/** Fetches many small files, from local copies or in batched streams from peers. */
 export class BatchFetcher {
   readonly #context: FetchContext;
   readonly #staged: StagedDownloads;
@@ -100,7 +99,7 @@ export class BatchFetcher {
         const failed = await this.#round(request, part);
         if (failed.length === part.length) idleRounds++;
         const isRepeated = ({ next }: MissedItem) => next === 'again' && idleRounds < 2;
-        missed.push(...failed.filter((one) => !isRepeated(one)));
+        missed.push(...failed.filter((miss) => !isRepeated(miss)));
         part = failed.filter(isRepeated).map(({ item }) => item);
       }
     }

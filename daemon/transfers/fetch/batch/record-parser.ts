@@ -10,7 +10,6 @@ export interface ReceivedFile {
   readonly attributes: FileAttributes;
 }
 
-/** Splits the byte stream of a small-file batch into its files. */
 export class RecordParser {
   readonly #sizes: readonly number[];
   readonly #onRecord: (file: ReceivedFile | null) => void;

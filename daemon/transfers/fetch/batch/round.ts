@@ -71,7 +71,6 @@ interface Running {
   recentBytes: number;
 }
 
-/** Fetches the small files of one batch ticket, moving each to another source if the first fails or lags. */
 export class BatchRound {
   readonly #options: BatchRoundOptions;
   readonly #wanted: Wanted[] = [];
@@ -91,6 +90,7 @@ export class BatchRound {
     if (located.piece_shifts.length !== items.length || sources.some(({ has }) => !has)) {
       throw new MtError('PROTOCOL', `locate_batch: expected an answer about ${items.length} files`);
     }
+
     for (const [at, item] of items.entries()) {
       const shift = located.piece_shifts[at]!;
       if (shift === 0) {
@@ -162,7 +162,7 @@ export class BatchRound {
       const open = openItems(running);
       const isSlow = running.recentBytes < HEDGE_BYTES_MIN && !running.connection.isLimited;
       const alone = isSlow ? open.filter(({ requestCount }) => requestCount === 1) : [];
-      const repeated = isSilent(running) ? open.filter((one) => !coming.has(one)) : alone.slice(alone.length >> 1);
+      const repeated = isSilent(running) ? open.filter((file) => !coming.has(file)) : alone.slice(alone.length >> 1);
       for (const wanted of repeated) late.add(wanted);
       running.recentBytes = 0;
     }
@@ -172,6 +172,7 @@ export class BatchRound {
     );
   }
 
+  /** Requests each file from the least loaded of its remaining sources. */
   #assign(all: readonly Wanted[], mayUse: (peer: PeerInfo) => boolean): void {
     const { groupId, connections } = this.#options;
     const plans = new Map<PeerInfo, { wanted: Wanted[]; loadBytes: number; failure: ConnectionFailure | null }>();
@@ -186,6 +187,8 @@ export class BatchRound {
       }
       return plans.get(peer)!;
     };
+
+    // Loads are compared in steps of SPLIT_BYTES, so that a small batch stays with one peer.
     const rank = (peer: PeerInfo) => Math.floor(planOf(peer).loadBytes / SPLIT_BYTES);
     for (const wanted of all) {
       let best: PeerInfo | null = null;
@@ -199,6 +202,7 @@ export class BatchRound {
       planOf(best).wanted.push(wanted);
       planOf(best).loadBytes += wanted.item.sizeBytes;
     }
+
     for (const [peer, { wanted }] of plans) if (wanted.length > 0) this.#request(peer, wanted);
   }
 
@@ -206,11 +210,13 @@ export class BatchRound {
     const { groupId, connections, located } = this.#options;
     const openers = () => wanted.map(({ item: { fileName, manifestHash } }) => ({ groupId, fileName, manifestHash }));
     const connection = connections.find(groupId, peer) ?? connections.open(groupId, peer, openers());
+
     const bits = new Bitfield(this.#wanted.length);
-    for (const one of wanted) {
-      bits.set(one.position);
-      one.requestCount++;
+    for (const file of wanted) {
+      bits.set(file.position);
+      file.requestCount++;
     }
+
     const sizes = wanted.map(({ item }) => item.sizeBytes);
     const request: SourceRequest = {
       ticket: located.ticket,
@@ -220,13 +226,14 @@ export class BatchRound {
       parser: new RecordParser(sizes, (file) => this.#onRecord(running, file)),
       onEnd: (failure) => {
         this.#running.delete(running);
-        for (const one of wanted.slice(running.receivedCount)) {
-          one.requestCount--;
-          if (failure) noteFailure(one, peer, failure);
+        for (const file of wanted.slice(running.receivedCount)) {
+          file.requestCount--;
+          if (failure) noteFailure(file, peer, failure);
         }
         this.#advance();
       },
     };
+
     const running: Running = { peer, connection, request, wanted, receivedCount: 0, recentBytes: 0 };
     this.#running.add(running);
     connection.request(request);

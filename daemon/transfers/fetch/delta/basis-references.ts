@@ -20,7 +20,6 @@ const COMPARED_BYTES = 256 * 1024;
 /** Pieces recorded in the map together. A kill -9 costs at most this many hashes. */
 const NOTED_TOGETHER = 64;
 
-/** Reads a bundle download's unchanged pieces from the old directory, instead of copying them. */
 export class BasisReferences implements ReferencedContent {
   readonly #root: DirectoryHandle;
   /** The basis is removed when the new directory gets its name. */
@@ -229,12 +228,12 @@ export class BasisReferences implements ReferencedContent {
   }
 
   async #isSame(at: number, from: number, size: number): Promise<boolean> {
-    const [one, other] = [0, 1].map(() => Buffer.allocUnsafe(Math.min(size, COMPARED_BYTES))) as [Buffer, Buffer];
-    for (let done = 0; done < size; done += one.length) {
-      const count = Math.min(one.length, size - done);
-      await this.#file.readAll(one.subarray(0, count), at + done);
+    const [own, other] = [0, 1].map(() => Buffer.allocUnsafe(Math.min(size, COMPARED_BYTES))) as [Buffer, Buffer];
+    for (let done = 0; done < size; done += own.length) {
+      const count = Math.min(own.length, size - done);
+      await this.#file.readAll(own.subarray(0, count), at + done);
       if (!(await this.#old.read(other.subarray(0, count), from + done))) return false;
-      if (one.compare(other, 0, count, 0, count) !== 0) return false;
+      if (own.compare(other, 0, count, 0, count) !== 0) return false;
     }
     return true;
   }

@@ -19,7 +19,6 @@ const SEARCHED_BYTES_MAX = 2 * 1024 * SEARCH_BYTES;
 /** The local copy that a delta transfer starts from. */
 export type BasisFile = Pick<ServableShare, 'path' | 'inode' | 'tree' | 'manifest'>;
 
-/** An open local file or directory from which a delta transfer reuses data, as in rsync. */
 export class Basis {
   readonly sizeBytes: number;
   readonly #source: HashSource;

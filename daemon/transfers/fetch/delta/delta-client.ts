@@ -36,7 +36,6 @@ export interface DeltaTarget {
   readonly peer: string | null;
 }
 
-/** Requests pieces' chunk signatures and byte ranges from peers, for a delta transfer. */
 export class DeltaClient implements ConnectionOwner {
   bytesFetched = 0;
   readonly #context: FetchContext;

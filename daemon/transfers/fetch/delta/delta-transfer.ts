@@ -75,6 +75,7 @@ async function reuseOne(
   const { manifest, manifestHash } = file.content;
   const old = await Basis.open(share);
   if (!old) return NOTHING;
+
   const { disk, pool } = context.resources;
   const willBeRemoved = share.path === request.destination;
   const wanted = { file: request.versionRef, manifest, manifestHash, peer: request.peer };
@@ -86,6 +87,7 @@ async function reuseOne(
   if (isAlone && Buffer.compare(share.manifest, request.manifest) === 0) giveUp();
   signal.addEventListener('abort', giveUp, { once: true });
   const patcher = new Patcher({ deltaClient, old, file, disk, pool, signal });
+
   let bytesFetched = 0;
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
     const probe = { ...wanted, pieces, partPath: request.partPath, signal, onStall: () => {} };
@@ -97,6 +99,7 @@ async function reuseOne(
       return false; // the download itself reports unreachable peers
     }
   };
+
   let references: BasisReferences | null = null;
   try {
     if (isFirst && old.tree && manifest.treeSize)

@@ -49,7 +49,6 @@ interface Window {
   readonly bytes: Buffer;
 }
 
-/** Rebuilds changed pieces from the matching chunks of the basis, and fetches only the remaining ranges. */
 export class Patcher {
   readonly #deps: PatcherDeps;
   #farSearches = 0;
@@ -127,7 +126,7 @@ export class Patcher {
     const signatures = await deltaClient.requestSignatures(piece);
     const chunks = signatures && decodeSignatures(signatures, size, file.content.manifest.pieceSize);
     if (!chunks) return false;
-    const bytesOf = (deps: PieceRanges) => deps.reduce((sum, [, count]) => sum + count, 0);
+    const bytesOf = (ranges: PieceRanges) => ranges.reduce((sum, [, count]) => sum + count, 0);
     let missing = await this.#takeKnown(chunks, into, { position, shifts: shiftsIn(runs, position, size) });
     if (bytesOf(missing) === size) {
       const far = await this.#searchFar(chunks[chunks.length >> 1]!, position);
@@ -141,11 +140,11 @@ export class Patcher {
    * Fetches byte ranges of a piece through a private buffer, so that late data from a peer that timed out cannot
    * overwrite another piece.
    */
-  async #receive(piece: number, into: Buffer, deps: PieceRanges): Promise<boolean> {
+  async #receive(piece: number, into: Buffer, ranges: PieceRanges): Promise<boolean> {
     const { deltaClient, file } = this.#deps;
     const received = this.#spare.pop() ?? Buffer.allocUnsafe(file.content.manifest.pieceSize);
-    if (!(await deltaClient.receive(piece, received.subarray(0, into.length), deps))) return false;
-    for (const [offset, size] of deps) received.copy(into, offset, offset, offset + size);
+    if (!(await deltaClient.receive(piece, received.subarray(0, into.length), ranges))) return false;
+    for (const [offset, size] of ranges) received.copy(into, offset, offset, offset + size);
     this.#spare.push(received);
     return true;
   }
@@ -170,6 +169,7 @@ export class Patcher {
     // Usually all but a few chunks have this shift, so one read puts them in place.
     const likely = shifts[0]!;
     const window = await this.#read(position + likely, into);
+
     const found: (number | null)[] = [];
     let last = likely;
     for (const chunk of chunks) {
@@ -178,6 +178,8 @@ export class Patcher {
       last = shift ?? last;
     }
     await this.#searchNear(chunks, found, { position, from: position + likely, size: into.length });
+
+    // Neighbouring chunks with the same shift are read together.
     const missing: [number, number][] = [];
     for (let [i, next] = [0, 0]; i < chunks.length; i = next) {
       const { offset } = chunks[i]!;

@@ -46,11 +46,13 @@ export async function runPiecePipeline(guesses: readonly Guess[], pipeline: Piec
       resolve();
     });
   };
+
   await forEachConcurrently(guesses, PIECES_AT_ONCE, async (guess) => {
     if (signal.aborted) return;
     const before = last;
     const ended = Promise.withResolvers<void>();
     last = ended.promise;
+
     const { size } = file.locate(guess.piece);
     const slot = await takeSlot(pool, size);
     try {
@@ -65,6 +67,7 @@ export async function runPiecePipeline(guesses: readonly Guess[], pipeline: Piec
     } finally {
       ended.resolve();
     }
+
     while (held.size >= BEHIND_MAX) await Promise.race(held);
   });
 }

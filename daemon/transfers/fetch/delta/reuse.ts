@@ -111,11 +111,13 @@ class Reuse {
     const first = missing();
     if (first.length > 0 && !(await fetch(first))) return;
     this.#gain(first);
+
     const document = new Uint8Array(file.content.manifest.treeSize!);
     await file.readAll(document, 0);
     const files = listedFiles(document);
     if (!files) return; // reported when it is unpacked
     this.#runs = guessByList(files, listedFiles(old.tree!.index.document)!);
+
     const byHash = new Map(same.map(({ piece, runs }) => [piece, runs]));
     const [guesses, gaps]: [Guess[], number[]] = [[], []];
     for (const piece of this.#sorted()) {
@@ -124,6 +126,7 @@ class Reuse {
       if (runs) guesses.push({ piece, runs });
       else gaps.push(piece);
     }
+
     if (isPatching && gaps.length <= PATCHED_FIRST) await this.#patch(gaps);
     await this.#take(guesses);
   }
@@ -257,6 +260,7 @@ class Reuse {
         check: ({ piece }, slot) => writePiece(file, disk, piece, slot),
       });
     }
+
     let [batch, bytes]: [number[], number] = [[], 0];
     const check = async () => {
       this.#gain(await checkPieces(file, disk, batch));

@@ -60,6 +60,7 @@ export async function finishDirectory(
     const problem = await findSpaceProblem(target.partPath, bytes);
     if (problem) throw problem;
   };
+
   return await inStaging(dirname(target.destination), async (parent) => {
     const staging = { parent, name: name + UNPACK_SUFFIX, inode: null };
     const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireSpace };
@@ -67,6 +68,7 @@ export async function finishDirectory(
       unpackTree(packedTreeOf(target, open.file.fd), open.references?.asBasisFiles(false) ?? null, staging, call),
     );
     if (!unpacked) throw signal.reason;
+
     const root = await parent.enter(staging.name);
     await syncTree(root, decodeTree(readTreeIndex(unpacked.index).document)).finally(() => root.close());
     await open.close();

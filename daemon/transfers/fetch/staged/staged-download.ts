@@ -42,7 +42,6 @@ const RETRACT_MS_MAX = 1_000;
 /** The maximum number of passes. Verified pieces that change on the disk are fetched again, but not forever. */
 const PASSES_MAX = 3;
 
-/** One attempt to fetch a content from the swarm into a folder's staging area. It does not retry. */
 export class StagedDownload {
   readonly userId: string;
   readonly request: StagingRequest;
@@ -138,6 +137,7 @@ export class StagedDownload {
       if (!file.manifestHash.equals(found.located.file.manifest_hash)) {
         throw new MtError('NO_SUCH_FILE', `"${fileName}" in ${groupId} does not have that content`);
       }
+
       const { size: sizeBytes, publisher } = found.located.file;
       this.#wanted = {
         ...file,
@@ -151,6 +151,7 @@ export class StagedDownload {
         partPath: destination + PART_SUFFIX,
         mapPath: this.#files.mapPath(destination),
       };
+
       for (let pass = 0; pass < PASSES_MAX; pass++) {
         const content = await this.#pass(this.#wanted, found.located);
         if (content) return content;
@@ -174,6 +175,7 @@ export class StagedDownload {
     const basis = (await findIdenticalCopy(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
     const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
     if (isHopeless) throw new NoSeeders(wanted.fileName);
+
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
     await this.#files.inherit(wanted.destination, this.request.predecessors ?? [], manifest);
     if (this.request.claimSpace) {
@@ -181,15 +183,18 @@ export class StagedDownload {
       this.request.claimSpace(Math.max(0, missingBytes) + spaceToUnpack(wanted, null));
     }
     await this.#files.prepare(wanted.destination, manifest);
+
     const open = await OpenDownload.open(this.#context, wanted, manifest, this.#events(), { signal, located, basis });
     this.#open = open;
     // A directory's part file is unpacked and deleted, so nothing waits for its flush.
     open.file.writesBack = !isDirectory(wanted);
+
     try {
       if (!open.isWhole && isAlone) throw new NoSeeders(wanted.fileName);
       await this.#transfer(wanted, open, located);
       if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
       signal.throwIfAborted();
+
       const tree = isDirectory(wanted) ? await finishDirectory(wanted, open, signal) : null;
       if (!tree) await finishFile(wanted, open);
       await rm(wanted.mapPath, { force: true });
@@ -209,6 +214,7 @@ export class StagedDownload {
     const missingBytes = await open.unallocatedBytes();
     const problem = await findSpaceProblem(wanted.partPath, missingBytes + spaceToUnpack(wanted, null));
     if (problem) throw problem;
+
     let fresh: LocatedFile | null = located;
     let sourcelessMs = 0;
     const announceAfterMs = this.request.announcesAtOnce || missingBytes > DELAYED_BYTES_MAX ? 0 : ANNOUNCE_AFTER_MS;
@@ -220,15 +226,19 @@ export class StagedDownload {
       this.request.onProgress?.(open.swarm.stats.bytesVerified);
       this.#stop.signal.throwIfAborted();
       if (open.isWhole) return open.disconnect();
+
       if (this.#isPaused && open.isConnected) open.disconnect();
       if (!this.#isPaused && !open.isConnected) open.connect(fresh, announceAfterMs);
+      // The trackers' response is used only at the start, since it is out of date after a pause.
       fresh = null;
+
       // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
       const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
         throw new NoSeeders(wanted.fileName, reason);
       }
+
       const woken = new AbortController();
       this.#wake = () => woken.abort();
       await sleep(CHECK_MS, null, { signal: woken.signal }).catch(() => {});

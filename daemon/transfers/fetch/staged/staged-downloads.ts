@@ -13,7 +13,6 @@ import type { OpenContext } from '../context.ts';
 import { StagedDownload } from './staged-download.ts';
 import { StagingFiles } from './staging-files.ts';
 
-/** Runs the downloads of synced folders into their staging areas. */
 export class StagedDownloads {
   readonly #context: OpenContext;
   readonly #directory: string;

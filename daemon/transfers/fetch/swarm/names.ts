@@ -36,20 +36,21 @@ export async function requireSupportedNames(
   }
   await requireLength(
     directory,
-    paths.reduce((one, other) => (other.length > one.length ? other : one), ''),
+    paths.reduce((longest, path) => (path.length > longest.length ? path : longest), ''),
   );
+
   const trials = trialsFor(paths);
   if (trials.length === 0) return;
   const name = `.mt-names-${hash('sha256', owner).slice(0, 16)}.part`;
-  let place: DirectoryHandle | null = null;
+  let scratch: DirectoryHandle | null = null;
   try {
-    place = await makeEmpty(directory, name);
-    for (const siblings of trials) await tryOut(place, directory.path, siblings);
+    scratch = await makeEmpty(directory, name);
+    for (const siblings of trials) await tryOut(scratch, directory.path, siblings);
   } catch (error) {
     throw fileError(error, directory.path);
   } finally {
-    await removeStaging({ parent: directory, name, inode: place?.inode ?? null }).catch(() => {});
-    await place?.close();
+    await removeStaging({ parent: directory, name, inode: scratch?.inode ?? null }).catch(() => {});
+    await scratch?.close();
   }
 }
 

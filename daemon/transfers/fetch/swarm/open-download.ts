@@ -50,7 +50,6 @@ export interface OpenDownloadEvents {
   onRefused(error: MtError): void;
 }
 
-/** A running download's part file, swarm and peer connections. Closing them loses no progress. */
 export class OpenDownload {
   readonly file: PieceFile;
   /** The running whole-file SHA-1; null for a folder's download, which relies on the pieces' SHA-256 alone. */
@@ -98,6 +97,7 @@ export class OpenDownload {
     this.unhashed = opened.unhashed;
     this.references = opened.reused.references;
     this.#fetchedBefore = opened.reused.bytesFetched;
+
     this.swarm = this.#makeSwarm(opened.verified);
     context.serving.add(request, this.swarm, request.manifestHash);
   }
@@ -119,11 +119,13 @@ export class OpenDownload {
     const part = await openPartFile(disk, request, content, events.takesAnything);
     const { file, unhashed } = part;
     file.onFlushFailed = (cause) => events.onDiskError(fileError(cause, request.partPath));
+
     try {
       await events.onOpened(file);
       // A directory's update hard-links its unchanged files, which needs all their pieces from the basis.
       const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(rethrowAsFileError(request.partPath));
       const verified = part.verified.concat(zeros);
+
       // The hash runs while the basis is searched.
       const hash = request.kind === 'staged' ? null : new WholeHash(file, disk, verified, basis !== null);
       const gained: number[] = [];
@@ -135,6 +137,7 @@ export class OpenDownload {
         if (hash) hash.onVerified(piece, slot, done);
         else done();
       };
+
       // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
       // download.
       if (request.kind === 'earlier') await announceOnce(context, request, signal);
@@ -274,6 +277,7 @@ export class OpenDownload {
     const request = this.#request;
     const have = new Bitfield(this.file.content.manifest.pieceCount);
     for (const piece of verified) have.set(piece);
+
     return new Swarm({
       ...resources,
       downLimiter: request.kind === 'staged' ? resources.backgroundLimiter : resources.downLimiter,

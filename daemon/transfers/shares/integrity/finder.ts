@@ -36,7 +36,6 @@ export interface FinderDeps {
   readonly log: Logger;
 }
 
-/** Searches for a single share's file after it was moved or rewritten: by inode, then by size and hash. */
 export class MovedShareFinder {
   readonly #deps: FinderDeps;
   readonly #searches = new Map<string, SearchState>();
@@ -110,16 +109,18 @@ export class MovedShareFinder {
   async #search(record: ShareRecord, problem: 'missing' | 'changed', number: number): Promise<void> {
     const { shares, log } = this.#deps;
     if (this.#closing.signal.aborted || !(await shares.checkFile(record))) return;
+    // A folder tracks its own files.
     if (shares.folders.owns(record.groupId, record.path)) return;
     // The file was moved into a folder, or a folder has another copy.
     if (problem === 'missing' && shares.folders.holds(record.groupId, record.manifestHash))
       return shares.handOver([record]);
     if (record.tree && problem === 'changed') return void (await this.#isTreeAt(record, record.path));
-    const inSight: Candidate[] = [];
+
+    const likely: Candidate[] = [];
     const trees: string[] = [];
     // Touched, or written anew with the same content.
     const atOldPlace = problem === 'changed' ? await candidateAt(record.path) : null;
-    if (atOldPlace) inSight.push(atOldPlace);
+    if (atOldPlace) likely.push(atOldPlace);
     for await (const candidate of this.#candidatesFor(record, number)) {
       if (this.#closing.signal.aborted) return;
       if (shares.folders.owns(record.groupId, candidate.path)) continue;
@@ -134,13 +135,16 @@ export class MovedShareFinder {
         log.info({ file: record.fileName, path: candidate.path }, 'a shared file was moved: it is served from there');
         return;
       }
+
       // Only a missing file is searched for. An edited share must not switch to a backup copy.
       const isLikely = problem === 'missing' && !record.tree && candidate.identity.sizeBytes === record.sizeBytes;
-      if (isLikely) inSight.push(candidate);
+      if (isLikely) likely.push(candidate);
       if (record.tree && candidate.isDirectory) trees.push(candidate.path);
     }
+
+    // No candidate is the moved file itself, so contents are compared.
     if (record.tree) return await this.#searchTree(record, trees);
-    for (const candidate of rankCandidates(inSight, { ...record, name: basename(record.path) })) {
+    for (const candidate of rankCandidates(likely, { ...record, name: basename(record.path) })) {
       if (this.#closing.signal.aborted) return;
       if (!(await this.#isContent(record, candidate, shares.manifestOf(record)))) continue;
       this.forget(record);
@@ -181,7 +185,9 @@ export class MovedShareFinder {
     const likely = encoded && (await matchTreeBySizes(path, readTreeIndex(record.tree!)));
     if (!likely) return null;
     const seen = hash('sha256', likely.tree);
+    // This directory was found to differ, and has not changed since.
     if (this.#otherTrees.get(path) === seen) return null;
+
     const manifest = decodeManifest(encoded);
     const index = readTreeIndex(likely.tree);
     await using root = await DirectoryHandle.open(path);
@@ -196,6 +202,7 @@ export class MovedShareFinder {
     } finally {
       shares.files.note(record, null);
     }
+
     if (await findChangedFile(path, index)) return false; // modified meanwhile: the next search decides
     this.forget(record);
     shares.relocate(record, path, { inode: root.inode, sizeBytes: record.sizeBytes, mtimeNs: 0n }, likely.tree);
