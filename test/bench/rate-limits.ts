@@ -154,7 +154,7 @@ async function undisturbed(world: World, limited: Daemon, seeder: Daemon): Promi
 }
 
 test(
-  '3 % over 5 s both ways, changed on the way, on one and on several connections; half for each user; notifications not delayed',
+  'limits hold within 3 % over 5 s in both directions and after a change, users share equally, and notifications are not delayed',
   inWorld(async (world) => {
     await world.startTracker(1);
     const { alice, modest, hog, dave, erin, frank, carol } = await world.people(
@@ -172,7 +172,7 @@ test(
 );
 
 test(
-  'several downloads get the same of a limited line, whatever their sources',
+  'several downloads share a rate limit equally, whatever their sources',
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }) => {
     const names = ['one', 'two', 'three'];
     for (const name of names) await alice.ok('upload_file', alice.file(name, 24 * MiB).path, 'lab');

@@ -45,7 +45,7 @@ test('wrong arguments: a sentence and exit 2', async ({ cluster }) => {
   assert.match((await run(cluster, '--help')).stdout, /^Usage: mt trackerd/);
 });
 
-test('a taken port: exit 9, and who has to go', async ({ cluster }) => {
+test('a port that is in use is reported, with exit 9', async ({ cluster }) => {
   const server = createServer().listen(cluster.tracker(1).port, '127.0.0.1');
   const ended = await run(cluster, cluster.infoFile, '1');
   server.close();
@@ -54,7 +54,9 @@ test('a taken port: exit 9, and who has to go', async ({ cluster }) => {
   assert.match(ended.stderr, /already uses/);
 });
 
-test('one tracker forms alone, says what a failure costs, and holds its data directory', async ({ cluster }) => {
+test('a single tracker forms a cluster, warns that syncing depends on it, and locks its data directory', async ({
+  cluster,
+}) => {
   const tracker = cluster.spawn(1);
   await ready(tracker);
   assert.is(tracker.stdout, `mt-trackerd 1 ready on 127.0.0.1:${tracker.port}\n`);
@@ -89,7 +91,9 @@ test('SIGTERM, SIGINT and the line "quit" end it cleanly, the end of stdin does 
   assert.is(again.process!.exitCode, null);
 });
 
-test('the cluster key: made on loopback, private, never elsewhere or in the data directory', async ({ cluster }) => {
+test('the cluster key is private, is generated only for loopback or by init, and is refused in the data directory', async ({
+  cluster,
+}) => {
   const keyFile = join(cluster.dir, 'mini-torrent/cluster.key');
   const remote = join(cluster.dir, 'remote.txt');
   writeFileSync(remote, '192.0.2.1:5353\n');
@@ -127,7 +131,7 @@ test('the cluster key: made on loopback, private, never elsewhere or in the data
   await ready(cluster.spawn(1));
 });
 
-test('a data directory of another number, and one that may not be written', async ({ cluster }) => {
+test('a data directory is refused if it belongs to another tracker or cannot be created', async ({ cluster }) => {
   const { dataDir } = cluster.tracker(1);
   await ready(cluster.spawn(1));
   await cluster.tracker(1).kill('SIGTERM');

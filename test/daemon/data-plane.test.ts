@@ -56,7 +56,7 @@ test('pieces larger than a slot are written block by block', async ({ world }) =
   assert.ok(leecher.read('file').equals(content));
 });
 
-test('a third one fetches from both', async ({ world }) => {
+test('a third daemon downloads a file that its publisher and an earlier downloader share', async ({ world }) => {
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   const carol = await world.daemon('carol');
@@ -67,7 +67,7 @@ test('a third one fetches from both', async ({ world }) => {
   assert.ok(carol.read('file').equals(content));
 });
 
-test('two that download at once serve each other', async ({ world }) => {
+test('two daemons that download at once serve each other', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: 4 * MiB, down: 0 } });
   const bob = await world.daemon('bob');
   const carol = await world.daemon('carol');
@@ -94,7 +94,7 @@ test('a taken name, a missing directory, an unknown file are refused before anyt
   assert.is(await codeOf(bob.download('file', { destination: bob.path('other') }).answer), 'ALREADY_DOWNLOADED');
 });
 
-test('a whole SHA-1 that does not match is the publisher’s fault', async ({ world }) => {
+test('a wrong whole-file SHA-1 fails the download, names the publisher and leaves no file', async ({ world }) => {
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   alice.share('file', randomBytes(200_000), 65_536, { sha1: randomBytes(20) });
@@ -105,7 +105,7 @@ test('a whole SHA-1 that does not match is the publisher’s fault', async ({ wo
   assert.equal(readdirSync(bob.path('')), [], 'nothing is left');
 });
 
-test('no room to note a finished file: its caller hears why, and it becomes a share when there is some', async ({
+test('a finished download that cannot be recorded on a full disk pauses, and becomes a share once there is space', async ({
   world,
 }) => {
   const alice = await world.daemon('alice');
@@ -131,7 +131,7 @@ test('no room to note a finished file: its caller hears why, and it becomes a sh
   }
 });
 
-test('what is fetched again takes the place of what was served, which is closed', async ({ world }) => {
+test('downloading a file again closes the copy that was served before', async ({ world }) => {
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   alice.share('file', randomBytes(1000));
@@ -157,7 +157,7 @@ test('a caller that goes away leaves the download running', async ({ world }) =>
   assert.ok(bob.read('file').equals(content));
 });
 
-test('pause, resume and cancel', async ({ world }) => {
+test('a paused download resumes with its progress, and a cancelled one leaves no file', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: 2 * MiB, down: 0 } });
   const bob = await world.daemon('bob');
   const content = randomBytes(3 * MiB);
@@ -196,7 +196,7 @@ test('verified pieces outlive the daemon, and are not fetched again', async ({ w
   assert.ok(bob.read('file').equals(content));
 });
 
-test('limits hold, and change at once', async ({ world }) => {
+test('an upload limit holds, and lifting it applies to a running transfer', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: MiB / 4, down: 0 } });
   const bob = await world.daemon('bob');
   alice.share('file', randomBytes(32 * MiB));
@@ -225,7 +225,7 @@ test('a download limit holds, and a slow line is no reason to leave a source', a
   assert.is(bob.plane.rates().upload, 0);
 });
 
-test('without a seeder it says why, and goes on when one comes', async ({ world }) => {
+test('a download without a seeder reports NO_SEEDERS, and continues when one comes online', async ({ world }) => {
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   const content = randomBytes(100_000);
@@ -249,7 +249,9 @@ test('a file that changed on the seeder’s disk is not served', async ({ world 
   assert.not(existsSync(bob.path('file')));
 });
 
-test('replaced between the trackers’ answer and their event: the newest version comes', async ({ world }) => {
+test("a download gets the newest version if the file is replaced between the trackers' answer and their event", async ({
+  world,
+}) => {
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   const first = randomBytes(200_000);
@@ -263,7 +265,9 @@ test('replaced between the trackers’ answer and their event: the newest versio
   assert.equal(bob.read('f'), next);
 });
 
-test('replaced while a download ends: who asks then gets the newest version', async ({ world }) => {
+test('a request gets the newest version if the file is replaced while an earlier download finishes', async ({
+  world,
+}) => {
   const alice = await world.daemon('alice');
   const bob = await world.daemon('bob');
   const first = randomBytes(200_000);
@@ -315,9 +319,7 @@ test('a revoked user is cut at once and stays out', async ({ world }) => {
   assert.ok(carol.read('file').equals(content));
 });
 
-test('who fetches a new version before its publisher hears the trackers’ answer is not cut off by that', async ({
-  world,
-}) => {
+test('a download of a new version continues when its publisher stops sharing the previous one', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: MiB, down: 0 } });
   const bob = await world.daemon('bob');
   const content = randomBytes(3 * MiB);

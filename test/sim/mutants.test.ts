@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 const test = suite('mutants');
 
 for (const script of ['accounts/main.ts', 'cluster/main.ts', 'folder/main.ts', 'folder/private-mutants.ts']) {
-  test(`those of ${script} fit the source`, () => {
+  test(`the mutants of ${script} match the source`, () => {
     const { status, stdout, stderr } = spawnSync(process.execPath, [script, '--mutants'], {
       cwd: import.meta.dirname,
       env: { ...process.env, DRY_RUN: '1' },

@@ -29,7 +29,7 @@ async function admin(dataDir: string, command: string, ...args: string[]): Promi
 }
 const lines = ({ stdout }: Ended) => stdout.trim().split('\n');
 
-test('events, verify and replay of a running tracker; membership is part of the story', async () => {
+test('events, verify and replay read a running tracker, including its membership changes', async () => {
   const cluster = await LocalCluster.start(1, { everyEntries: 1_000, entriesKept: 10 });
   try {
     const ann = (await (await cluster.client(1)).signUp('ann')).staysOnline();
@@ -148,7 +148,7 @@ test('--retain-events shortens the history; events, replay and verify say where 
   }
 });
 
-test('manifests that no file has any more go with the next snapshots', async () => {
+test('a manifest that no file uses is deleted by the next snapshots', async () => {
   const cluster = await LocalCluster.start(1, { everyEntries: 40, entriesKept: 5 });
   try {
     const ann = await (await cluster.client(1)).signUp('ann');
@@ -174,7 +174,7 @@ test('manifests that no file has any more go with the next snapshots', async () 
   }
 });
 
-test('--follow shows what happens as it happens', async () => {
+test("events --follow prints the chosen group's new events", async () => {
   const cluster = await TestCluster.make(1);
   try {
     await cluster.start();
@@ -204,7 +204,7 @@ test('--follow shows what happens as it happens', async () => {
   }
 });
 
-test('whatever looks at data says that it is damaged, in one sentence and with one exit number', async () => {
+test('each subcommand reports a damaged database in one sentence, with exit 8', async () => {
   const cluster = await TestCluster.make(1); // never started
   try {
     const dataDir = join(cluster.dir, 'damaged');

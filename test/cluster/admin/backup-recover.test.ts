@@ -136,7 +136,11 @@ test('a backup checks the entries before its state, and does not apply them', as
   safety.is((await run(cluster, 'backup', `${file}-2`, '--data-dir', dataDir)).code, 8);
 });
 
-test('a tracker started from it joins as a new member, also under another number', async ({ cluster, ann, file }) => {
+test('a tracker started from a backup joins as a new member, also under another number', async ({
+  cluster,
+  ann,
+  file,
+}) => {
   await ok(cluster, 'backup', file, '--data-dir', cluster.tracker(1).dataDir);
   for (let i = 0; i < 20; i++) await ann.command('create_group', { group_id: `after-${i}` });
   const before = openArchive(cluster.tracker(2).dataDir);
@@ -251,7 +255,11 @@ test('a backup whose state differs from a replay is restored with a warning, and
   safety.is(await groupCount(cluster, 3, ann), 30);
 });
 
-test('recover from a backup alone', async ({ cluster, ann, file }) => {
+test('recover rebuilds the cluster from a backup after every data directory was lost', async ({
+  cluster,
+  ann,
+  file,
+}) => {
   await ok(cluster, 'backup', file, '--data-dir', cluster.tracker(3).dataDir);
   await Promise.all(cluster.trackers.map((tracker) => tracker.kill()));
   for (const { dataDir } of cluster.trackers) rmSync(dataDir, { recursive: true });

@@ -57,7 +57,7 @@ async function comesBack({ cluster, leader, ann, acknowledged }: World): Promise
 const BROKEN: readonly [what: string, rule: string, file?: string][] = [
   ['the sync of a commit', 'fsync:error=EIO'],
   ["a write to SQLite's log", 'pwrite64:error=EIO'],
-  ['the sync of what was promised', 'fdatasync:error=EIO', WATERMARK_FILE],
+  ['the sync of the watermark', 'fdatasync:error=EIO', WATERMARK_FILE],
 ];
 for (const [what, rule, file] of BROKEN) {
   testOrSkip(

@@ -8,7 +8,7 @@ const SNAPSHOTS = { everyEntries: 100_000, entriesKept: 1_000 };
 const MANY_PAGES = 1_000_000;
 const test = suite('a full disk');
 
-test('stops a lone tracker from taking commands; it goes on by itself when there is room', async () => {
+test('a single tracker with a full disk refuses commands, and resumes by itself when there is space', async () => {
   const cluster = await LocalCluster.start(1, SNAPSHOTS);
   try {
     const ann = await (await cluster.client(1)).signUp('ann');
@@ -38,7 +38,7 @@ test('stops a lone tracker from taking commands; it goes on by itself when there
   }
 });
 
-test('of the leader: another tracker leads, and users notice a short pause only', async () => {
+test("when the leader's disk is full, another tracker leads and no command fails", async () => {
   const cluster = await LocalCluster.start(3, SNAPSHOTS);
   try {
     const first = await until('a leader', () => [1, 2, 3].find((n) => cluster.trackers.get(n)!.engine?.isLeader));

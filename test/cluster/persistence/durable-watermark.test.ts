@@ -48,31 +48,31 @@ function withYesterdaysDatabase(dir: string, first: Partial<Write>, then: Partia
 const isDamage = (pattern: RegExp) => (error: unknown) => error instanceof DamageError && pattern.test(error.message);
 const FIRST = { hardState: { term: 1, vote: null }, append: [entry(1, 1), entry(2, 1)] };
 
-test('a shorter log than was promised is damage', ({ dir }) => {
+test('a log that ends before the watermark is reported as damaged', ({ dir }) => {
   const start = withYesterdaysDatabase(dir, FIRST, { append: [entry(3, 1)] });
   assert.throws(start, isDamage(/the log ends at 2, but 3 was promised/));
 });
 
-test('so is one that ends in an older term', ({ dir }) => {
+test('a log that ends in an older term than the watermark is reported as damaged', ({ dir }) => {
   const start = withYesterdaysDatabase(dir, FIRST, { truncateFrom: 2, append: [entry(2, 2)] });
   assert.throws(start, isDamage(/log row 2 is of term 1, not 2/));
 });
 
-test('so is a vote or a term that is gone', ({ dir }) => {
+test("a database that has lost the watermark's vote is reported as damaged", ({ dir }) => {
   const vote = withYesterdaysDatabase(dir, FIRST, { hardState: { term: 1, vote: OTHER } });
   assert.throws(vote, isDamage(/the vote of term 1 is gone/));
 });
 
-test('a later term that is gone', ({ dir }) => {
+test("a database that has lost the watermark's term is reported as damaged", ({ dir }) => {
   const term = withYesterdaysDatabase(dir, FIRST, { hardState: { term: 2, vote: null } });
   assert.throws(term, isDamage(/the vote of term 2 is gone/));
 });
 
-test('nothing new: a start like any other', ({ dir }) => {
+test('an older copy of the database opens if nothing was written since', ({ dir }) => {
   assert.not.throws(withYesterdaysDatabase(dir, FIRST, {}));
 });
 
-test('killed between the cut of a log and the word of it: no false alarm', ({ dir }) => {
+test("a kill between a truncation and the watermark's update is not reported as damage", ({ dir }) => {
   const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, { append: [entry(1, 1), entry(2, 1), entry(3, 1)] });
   store.onCommit = () => {
@@ -114,20 +114,20 @@ function endAfterPowerCut(dir: string, work: (store: TrackerDatabase) => void): 
   return again.log.lastIndex();
 }
 
-test('power lost right after a log was cut back: the mark was cut back before, so nothing looks damaged', ({ dir }) => {
+test('a power loss right after a truncation is not reported as damage', ({ dir }) => {
   assert.is(
     endAfterPowerCut(dir, (store) => commit(store, { truncateFrom: 3 })),
     2,
   );
 });
 
-test('the same when the cut makes room for other entries, or with a new term', ({ dir }) => {
+test('a power loss after a truncation with new entries and a new term is not reported as damage', ({ dir }) => {
   const hardState = { term: 2, vote: OTHER };
   const cut = (store: TrackerDatabase) => commit(store, { hardState, truncateFrom: 2, append: [entry(2, 2)] });
   assert.is(endAfterPowerCut(dir, cut), 2);
 });
 
-test('the same when a snapshot from the leader takes the place of a longer log that went another way', ({ dir }) => {
+test('a power loss after a snapshot replaces a longer, conflicting log is not reported as damage', ({ dir }) => {
   const meta = { index: 2, term: 2, membership: { voters: [], learners: [], info: {} } };
   const snapshot = { meta, chain: Buffer.alloc(32), chunkCount: 0, size: 0, hash: hashOfChunks([]) };
   const write = { id: 1, hardState: null, snapshot: meta, truncateFrom: null, append: [] };

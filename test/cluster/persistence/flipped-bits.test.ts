@@ -128,32 +128,32 @@ function flipMany(from: string, file: string, random: Prng, dir: string): { noti
   return counts;
 }
 
-test('in the database of a tracker that stopped', ({ clean, dir }) => {
+test("a flipped bit in a stopped tracker's database is detected or harmless", ({ clean, dir }) => {
   const { noticed, harmless } = flipMany(clean, DATABASE_FILE, new Prng(SEED), dir);
   console.log(`  database: ${noticed} noticed, ${harmless} where nothing is`);
   assert.ok(noticed > FLIPS / 3);
 });
 
-test('in the write-ahead log of a tracker that was killed', ({ crashed, dir }) => {
+test("a flipped bit in a killed tracker's WAL is detected or harmless", ({ crashed, dir }) => {
   const { noticed, harmless } = flipMany(crashed, WAL_FILE, new Prng(SEED + 1), dir);
   console.log(`  write-ahead log: ${noticed} noticed, ${harmless} where nothing is`);
   assert.ok(noticed > FLIPS / 3);
 });
 
-test('in the state file, and in its write-ahead log', ({ clean, crashed, dir }) => {
+test('a flipped bit in the state file or its WAL is detected or harmless', ({ clean, crashed, dir }) => {
   const { noticed, harmless } = flipMany(clean, STATE_FILE, new Prng(SEED + 4), dir);
   console.log(`  state: ${noticed} noticed, ${harmless} where nothing is`);
   assert.ok(noticed > FLIPS / 20);
   flipMany(crashed, `${STATE_FILE}-wal`, new Prng(SEED + 5), dir);
 });
 
-test('in the mark of what was promised: the database itself is whole', ({ crashed, dir }) => {
+test('a flipped bit in the watermark does not make an intact database look damaged', ({ crashed, dir }) => {
   const { noticed, harmless } = flipMany(crashed, WATERMARK_FILE, new Prng(SEED + 2), dir);
   assert.ok(harmless > 0);
   assert.is(noticed, 0);
 });
 
-test('a torn end of the write-ahead log is what was never promised, or is noticed', ({ crashed, dir }) => {
+test('a truncated WAL is detected unless it has lost no acknowledged write', ({ crashed, dir }) => {
   const bytes = readFileSync(join(crashed, WAL_FILE));
   const random = new Prng(SEED + 3);
   const right = readAll(keep(crashed, join(dir, 'torn-right')));

@@ -87,7 +87,7 @@ function afterCuts(
   }
 }
 
-testOrSkip(test, `${CUTS} cuts: no false alarm, and no promise is lost`, whyNoTampering, () =>
+testOrSkip(test, `${CUTS} power cuts lose no acknowledged write, and none is reported as damage`, whyNoTampering, () =>
   // The write that was under way may have become durable before anybody heard of it.
   afterCuts(WRITER, FILES, CUTS, (store, allowed, cut) => {
     const found = JSON.stringify(promisedBy(store));

@@ -72,7 +72,7 @@ for (const [position, version] of RELEASES.entries()) {
   const trackerd = programs[position]!;
   const newest = position + 1;
 
-  test(`${version}: random commands`, async () => {
+  test(`${version} and this build replay random commands to the same events and state`, async () => {
     for (let seed = SEED * 1_000; seed < SEED * 1_000 + SEEDS; seed++) {
       const log = new RandomLog(seed);
       for (let rules = 1; rules <= newest; rules++) {
@@ -89,7 +89,7 @@ for (const [position, version] of RELEASES.entries()) {
   });
 
   if (newest !== 3) continue;
-  test(`${version}: the limits by count`, async () => {
+  test(`${version} and this build reach the same state at the limits by count`, async () => {
     const world = StateWorld.ofToday(newest).people('ann').group('g', 'ann');
     const ann = new TestFolder(world, 'ann');
     const fileCount = Math.ceil(SAVES / 3_000) * 100;

@@ -43,7 +43,7 @@ test('it shrinks, and a checkpoint has no trace of a deleted row', ({ path }) =>
   file.close();
 });
 
-test('one of release 0.4.0 that has free pages is rewritten once', ({ path }) => {
+test('a state file of release 0.4.0 that has free pages is rewritten once', ({ path }) => {
   new StateFile(path, 'durable', true).close();
   const db = new Database(path);
   db.exec(`PRAGMA auto_vacuum = NONE; VACUUM; PRAGMA secure_delete = OFF; CREATE TABLE gone (text)`);

@@ -181,7 +181,7 @@ test('scenario 7: a pre-vote reply that arrives after winning changes nothing', 
   }
 });
 
-test('scenario 7: a late pre-vote is no vote: the terms are the same, the promise is not', () => {
+test('scenario 7: a late pre-vote does not count as a vote of the same term', () => {
   const c = new TestCluster(5);
   c.campaign(1);
   for (const id of ['2', '3', '4', '5']) c.deliver(c.messages.find((m) => m.to === id)!);
@@ -202,7 +202,7 @@ test('scenario 7: a pre-vote for another term is not counted', () => {
   assert.is(c.role(1), 'candidate');
 });
 
-test('scenario 4: who could not win is refused a pre-vote, so no term rises for it', () => {
+test('scenario 4: a node with an outdated log is refused a pre-vote, so its term does not rise', () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.propose(1, 'a');
@@ -214,7 +214,7 @@ test('scenario 4: who could not win is refused a pre-vote, so no term rises for 
   assert.is(c.node(3).raft.status().term, 1);
 });
 
-test('scenario 8: a leader that hears no majority steps down, and its proposals are unknown, not failed', () => {
+test('scenario 8: a leader without replies from a majority steps down, and its proposals are unknown, not failed', () => {
   const c = new TestCluster(3);
   c.elect(1);
   const { refs } = c.propose(1, 'a', 'b');
@@ -282,7 +282,7 @@ test('scenario 28: a learner that is asked for its vote gives it', () => {
   assert.is(c.role(2), 'follower', 'but it never campaigns');
 });
 
-test('two that ask for pre-votes at the same moment do not split the vote', () => {
+test('two nodes that ask for pre-votes at the same moment do not split the vote', () => {
   const c = new TestCluster(3);
   c.campaign(2);
   c.campaign(3);

@@ -103,7 +103,7 @@ test('scenario 14: a follower commits no further than what the message proves eq
   assert.is(c.node(2).raft.status().commitIndex, 2);
 });
 
-test('scenario 15: a report about a write from before a truncation is no word about the entries after it', () => {
+test('scenario 15: a write from before a truncation does not mark later entries as durable', () => {
   const c = new TestCluster(3);
   const node = c.node(2);
   node.diskHeld = true;
@@ -188,7 +188,7 @@ test('scenario 16: an acknowledgement of an earlier term, when this node led bef
   );
 });
 
-test('a refusal that was overtaken moves nothing', () => {
+test("a stale or repeated refusal of an append does not change the follower's progress", () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.propose(1, 'a');

@@ -167,7 +167,7 @@ test('scenario 29: two wiped of three never elect anybody', () => {
   assert.is(c.node(1).raft.status().term, 1);
 });
 
-test('notes about others travel with the membership and change no quorum', () => {
+test('notes about non-members are replicated with the membership, and change no quorum', () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.run(2);
@@ -207,7 +207,7 @@ test('a removal that would leave too few voters alive and well is refused', () =
   assert.equal(reasons(change(silent, 1, { op: 'remove', node: '3' })), []);
 });
 
-test('a change that makes no sense is refused', () => {
+test('an invalid membership change is refused', () => {
   const c = new TestCluster(1, { learners: 1 });
   c.elect(1);
   const bad: MembershipChange[] = [
@@ -238,7 +238,7 @@ test('a learner far behind, silent, or without room is not promoted', () => {
   assert.equal(reasons(change(c, 1, { op: 'promote', node: '2' })), []);
 });
 
-test('a config entry is ASCII, comes back as it was, and anything else is recognised', () => {
+test('a config entry is ASCII and round-trips, and a malformed one is rejected', () => {
   const membership = { voters: ['a'], learners: ['b'], info: { a: { host: 'träcker\u{1F600}', number: 1 } } };
   const data = encodeMembership(membership);
   assert.ok(data.every((byte) => byte < 0x7f));

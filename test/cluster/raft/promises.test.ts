@@ -12,7 +12,7 @@ const isInvariant = (error: unknown) => error instanceof InvariantError;
 const requestVote = { type: 'request_vote', to: '2', term: 1, pre: false, transfer: false } as const;
 const NOTHING = { lastIndex: 0, lastTerm: 0 };
 
-test('scenario 2: who has followed a leader of a term votes for no other in it', () => {
+test('scenario 2: a node that has followed a leader of a term votes for no other in it', () => {
   const c = new TestCluster(3);
   c.step(2, input({ type: 'heartbeat', from: '1', to: '2', term: 1, round: 0 }));
   c.drop();
@@ -46,7 +46,7 @@ test('scenarios 1 and 19: a vote for itself in an earlier term, durable late, el
   assert.is(c.role(1), 'leader');
 });
 
-test('a node that cannot campaign follows nobody once its leader is silent', () => {
+test('a learner forgets a silent leader, and then refuses reads', () => {
   const c = new TestCluster(2, { learners: 1 });
   c.elect(1);
   c.run(2);
@@ -113,7 +113,7 @@ const command = (index: number, term: number) => {
   return { index, term, kind: 'command' as const, data, sizeBytes: 1 };
 };
 
-test('two leaders of one term, which cannot be, end the process that sees both', () => {
+test('a node that sees two leaders of one term throws an invariant error', () => {
   const c = new TestCluster(3);
   c.elect(1);
   const heartbeat = { type: 'heartbeat', term: 1, round: 0 } as const;
@@ -121,7 +121,7 @@ test('two leaders of one term, which cannot be, end the process that sees both',
   assert.throws(() => c.step(2, input({ ...heartbeat, from: '3', to: '2' })), isInvariant);
 });
 
-test('an acknowledgement of what the leader never had counts for nothing; a broken link is probed', () => {
+test("an acknowledgement beyond the leader's log is ignored, and an unreachable follower is probed", () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.run(2);
@@ -139,7 +139,7 @@ test('an acknowledgement of what the leader never had counts for nothing; a brok
   assert.equal(peer(), [1, 'probe']);
 });
 
-test('scenario 20: what was durable of a log that a snapshot replaces says nothing about the new one', () => {
+test('scenario 20: a snapshot that replaces the log lowers the durable index until it is persisted', () => {
   const c = new TestCluster(3);
   const node = c.node(2);
   const entries = [1, 2, 3, 4, 5].map((index) => command(index, 1));
@@ -155,7 +155,7 @@ test('scenario 20: what was durable of a log that a snapshot replaces says nothi
   assert.is(node.raft.status().durableIndex, 4);
 });
 
-test('scenario 23: the report of an older stream is not that of the present one', () => {
+test('scenario 23: the failure of an older snapshot transfer does not end the current one', () => {
   const c = new TestCluster(3, { config: { cacheBytesMax: 1 } });
   c.elect(1);
   for (let i = 0; i < 5; i++) c.propose(1, `${i}`);
@@ -176,7 +176,7 @@ test('scenario 23: the report of an older stream is not that of the present one'
   assert.is(peer(), 'probe');
 });
 
-test('of several heirs, the one with the longest log is asked to take over', () => {
+test('a leader with a full disk transfers to the follower with the longest log', () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.run(2);
@@ -189,7 +189,7 @@ test('of several heirs, the one with the longest log is asked to take over', () 
   );
 });
 
-test('what is addressed to another node is not taken', () => {
+test('a message addressed to another node is ignored', () => {
   const c = new TestCluster(3);
   const output = c.step(2, input({ ...requestVote, to: '3', from: '1', ...NOTHING }));
   assert.equal(
@@ -200,7 +200,7 @@ test('what is addressed to another node is not taken', () => {
   assert.is(c.node(2).raft.status().term, 0);
 });
 
-test('a driver that reports what was never handed out is stopped; a late report moves nothing back', () => {
+test("a driver's report of work that was never issued throws, and a late report is ignored", () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.propose(1, 'a');

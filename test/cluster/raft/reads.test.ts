@@ -104,7 +104,7 @@ test('a lost request or reply ends the read after an election timeout, for the c
   assert.equal(results(c, 2), [{ ref: 1, index: null, reason: 'read_lost' }]);
 });
 
-test('a learner confirms no round: it could not tell of another leader', () => {
+test("a learner's heartbeat reply does not confirm a read", () => {
   const c = new TestCluster(2, { learners: 1 });
   c.elect(1);
   c.run(3);
@@ -134,7 +134,7 @@ test('without a leader, or beyond the limit, a read is refused at once', () => {
   assert.equal(results(c, 1), [{ ref: 3, index: null, reason: 'overloaded' }]);
 });
 
-test('what a follower asks for is limited too, on both sides', () => {
+test("a follower's pending reads are limited, at the follower and at the leader", () => {
   const c = new TestCluster(3, { config: { pendingReadsMax: 2 } });
   c.elect(1);
   c.run(3);
@@ -157,7 +157,7 @@ test('what a follower asks for is limited too, on both sides', () => {
   );
 });
 
-test('a read that was sent to a leader ends with it', () => {
+test('a forwarded read fails when the leader changes', () => {
   const c = new TestCluster(3);
   c.elect(1);
   c.run(2);

@@ -16,7 +16,7 @@ function led(): TestCluster {
   return c;
 }
 
-test('scenario 30: the chosen one leads within a few messages, no tick needed, nothing left in doubt', () => {
+test('scenario 30: the transferee leads without a tick, and no proposal has an unknown outcome', () => {
   for (const to of ['3', null]) {
     const c = led();
     const { refs } = c.propose(1, 'a');
@@ -76,7 +76,7 @@ test('scenario 30: reads stay correct: a round is confirmed by those who still f
   );
 });
 
-test('scenario 30: the heir first catches up, and all is committed before it is told', () => {
+test('scenario 30: a transferee that is behind catches up before it gets timeout_now', () => {
   const c = led();
   for (let i = 0; i < 5; i++) c.propose(1, `${i}`);
   c.settle([1, 2]);
@@ -88,7 +88,7 @@ test('scenario 30: the heir first catches up, and all is committed before it is 
   assert.equal(c.node(3).state, ['0', '1', '2', '3', '4']);
 });
 
-test('scenario 30: the heir is not told while an entry that it holds is not committed', () => {
+test('scenario 30: the transferee gets no timeout_now while one of its entries is uncommitted', () => {
   const c = new TestCluster(5);
   c.elect(1);
   c.run(3);
@@ -102,7 +102,7 @@ test('scenario 30: the heir is not told while an entry that it holds is not comm
   assert.ok(isTold());
 });
 
-test('scenario 30: a silent, unfit or unknown heir is refused', () => {
+test('scenario 30: a silent, unfit or unknown transferee is refused', () => {
   const c = led();
   assert.equal(
     transfer(c, '9').refused.map((r) => r.reason),

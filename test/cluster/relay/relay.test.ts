@@ -40,7 +40,7 @@ async function meet(at: Address, own: KeyObject, pass: Uint8Array): Promise<Sock
   return socket;
 }
 
-test('who has a pass meets the other one, and nobody else comes in; bytes pass at the rate that was set', async () => {
+test('the relay connects only the two holders of a valid pass, at the configured rate', async () => {
   const rates = new RelayRateLimiter({ all: RATE, perUser: 0 });
   const clock = new ClusterClock();
   clock.recordSample(Date.now() + HOUR_MS);

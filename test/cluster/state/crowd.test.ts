@@ -203,7 +203,7 @@ test('gaining and losing a content that many files have are jobs, in bounded ste
   }
 });
 
-test('under rules 4 one command does it all', () => {
+test('under rules 4, gaining a content that many files have takes one command and no job', () => {
   const { world, carol, census } = twins(undefined, 4);
   carol.commit([], { hold: ['same'] });
   assert.equal([world.state.jobs.size, census()], [0, { 'v1:2': TWINS }]);

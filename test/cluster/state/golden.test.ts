@@ -43,7 +43,7 @@ function readLines(file = FILE): Line[] {
   });
 }
 
-test('every line decodes and does what it did', () => {
+test('every recorded entry decodes, and has its recorded outcome', () => {
   const state = emptyState();
   for (const { name, entry, outcome } of readLines()) assert.is(outcomeOf(state, entry), outcome, name);
 });
@@ -62,7 +62,7 @@ test('every type has a line of its newest version', () => {
   assert.ok(readLines().length >= COMMAND_TYPES.length);
 });
 
-test('a log with a tree does what it did', () => {
+test('every entry of the recorded log with a tree has its recorded outcome', () => {
   if (process.env.UPDATE === '1' && !existsSync(TREE_FILE)) {
     const state = emptyState();
     for (const entry of treeLog()) {

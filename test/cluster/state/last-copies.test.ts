@@ -77,7 +77,7 @@ test('a member does not leave with more last copies than were listed', () => {
   }
 });
 
-test('nor with other ones, although their number is the same', async () => {
+test('a removal names the current last copies if they changed after the listing, although their number did not', async () => {
   const { world, ann, bob } = team();
   ann.commit([ann.put('hers')]);
   bob.commit([bob.put('his')], { hold: ['hers'] });
@@ -172,7 +172,7 @@ test('since rules 5, what leaves with a member is lost and not deleted, and so i
   }
 });
 
-test('it is no old copy either once the trackers have forgotten the version', () => {
+test('a version that left with a member is no old copy, even after the trackers have forgotten it', () => {
   const { world, ann, bob } = team();
   const cat = new TestFolder(world, 'cat');
   cat.commit([cat.put('f', 'first')]);

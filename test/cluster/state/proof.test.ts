@@ -78,7 +78,7 @@ test('an earlier version goes without proof, unless a snapshot has it', () => {
   assert.not(evicts(world, alice, 'pinned', [], { others: 0 }));
 });
 
-test("two daemons cannot act on each other's word, even if the first still holds the content under another name", () => {
+test("two daemons cannot both evict on each other's confirmation, even if the first still holds the content under another name", () => {
   const { world, alice, bob } = team();
   alice.commit([alice.put('raw', 'same'), alice.put('work', 'same')]);
   bob.commit([], { hold: ['same'] });

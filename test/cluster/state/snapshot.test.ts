@@ -46,7 +46,7 @@ function busy(files = 3000, rules?: number): StateWorld {
   return world;
 }
 
-test('an empty state goes and comes', () => {
+test('an empty state has the same hash after a snapshot and restore', () => {
   const state = emptyState();
   assert.is(hashHex(restoreFrom(snapshotOf(state))), hashHex(state));
 });
@@ -157,7 +157,7 @@ test('every flipped byte, lost, repeated or swapped chunk of a released snapshot
   }
 });
 
-test('what an error says is no part of the state: two releases may word it in two ways', () => {
+test('the wording of a stored error does not affect the state hash', () => {
   const said = (version: number, message: string) => {
     const { state } = (version === 1 ? new StateWorld() : StateWorld.ofToday()).people('alice');
     const [client] = state.clients.values();

@@ -10,7 +10,7 @@ x509.cryptoProvider.set(webcrypto as typeof globalThis.crypto);
 const ALGORITHM = { name: 'Ed25519' };
 const test = suite('Ed25519 certificates');
 
-test('they equal those of @peculiar/x509', async () => {
+test('signed certificates equal those of @peculiar/x509', async () => {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const signingKey = privateKey.toCryptoKey(ALGORITHM, true, ['sign']);

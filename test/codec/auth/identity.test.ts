@@ -97,7 +97,7 @@ test('during a rotation trackers under either key are trackers', () => {
   assert.is(peerRoleOf(chainOf(foreignTracker)[0]!, both, NOW).role, 'tracker');
 });
 
-test('two live keys vouch for each other: whoever trusts either meets both', async () => {
+test('during a key rotation, a client that trusts the second key accepts the tracker and learns both keys', async () => {
   const other = parseClusterKeyPem(makeClusterKeyPem())[0]!;
   const rotating = await makeTrackerIdentity(ours.privateKey, 2, other);
   const fingerprint = fingerprintOf(other);
@@ -111,7 +111,7 @@ test('two live keys vouch for each other: whoever trusts either meets both', asy
   assert.is(verifyTrackerChain(chainOf(tracker), pinOurs, NOW).companion, null);
 });
 
-test('nobody vouches for himself with a key that he does not hold', async () => {
+test("a companion key's signature that is copied into another certificate is not trusted", async () => {
   const thief = parseClusterKeyPem(makeClusterKeyPem())[0]!;
   // A real companion's word is for another key: copied into one's own certificate it says nothing.
   const real = chainOf(await makeTrackerIdentity(ours.privateKey, 2, thief))[1]!.raw;

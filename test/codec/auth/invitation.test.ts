@@ -34,13 +34,13 @@ function refuses(text: string): void {
   assert.unreachable(`accepted ${text}`);
 }
 
-test('letters and digits, short enough for a line of chat', () => {
+test('a code has only letters and digits, and at most 115 characters', () => {
   assert.match(code, /^mt1[1-9A-HJ-NP-Za-km-z]+$/);
   assert.ok(code.length <= 115, `${code.length} characters`);
   assert.equal(decodeInvitation(code), lab);
 });
 
-test('any trackers come back as they were', () => {
+test('an invitation with any tracker addresses round-trips', () => {
   const port = fc.integer({ min: 1, max: 65_535 });
   const host = fc.oneof(
     fc.ipV4(),
@@ -65,12 +65,12 @@ test('any trackers come back as they were', () => {
   );
 });
 
-test('of many trackers three are told', () => {
+test('a code includes only the first three trackers', () => {
   const five = [...lab.trackers, { host: '192.0.2.4', port: 1 }, { host: '192.0.2.5', port: 1 }];
   assert.is(encodeInvitation({ ...lab, trackers: five }), code);
 });
 
-test('what chat programs, mail and people add is passed over', () => {
+test('quotes, line breaks and text around a code are ignored', () => {
   const folded = code.match(/.{1,30}/g)!;
   const seen = [
     ` ${code}\n`,
@@ -111,7 +111,7 @@ test('a code of a later version says what to do', () => {
   );
 });
 
-test('prose is no newer code, and two codes are not guessed between', () => {
+test('prose is not mistaken for a newer code, and a text with two different codes is refused', () => {
   const messageOf = (text: string) => {
     try {
       return decodeInvitation(text).id;
@@ -123,7 +123,7 @@ test('prose is no newer code, and two codes are not guessed between', () => {
   assert.match(messageOf(`${code} or ${encodeInvitation({ ...lab, id: 'ffffffffffff' })}`), 'more than one');
 });
 
-test('the hash belongs to the invitation', () => {
+test("the hash of a secret depends on the invitation's id", () => {
   assert.is(hashInvitationSecret(lab).length, 32);
   assert.not.equal(hashInvitationSecret(lab), hashInvitationSecret({ ...lab, id: 'ffffffffffff' }));
 });

@@ -30,7 +30,7 @@ function refuses(why: string, open: () => unknown): void {
   assert.throws(open, (error: unknown) => isMtError(error, 'FORBIDDEN'), why);
 }
 
-test('both of the two keys are let in, each as its own side; nobody else, no other pass, and no proof of yesterday', () => {
+test('a pass admits each of its two keys; other keys, replayed proofs, and foreign or expired passes are refused', () => {
   const open = (shown: ReturnType<typeof signRelayChallenge>, asked = nonce, nowMs = 0) =>
     verifyPass(shown as never, asked, [cluster], nowMs);
   assert.is(open(signRelayChallenge(pass(), nonce, bob)).side, 0);
@@ -50,7 +50,7 @@ test('both of the two keys are let in, each as its own side; nobody else, no oth
   refuses('noise', () => open({ ...signRelayChallenge(pass(), nonce, ann), pass: Uint8Array.from(randomBytes(100)) }));
 });
 
-test('a frame is read to its last byte and not further: what follows is not ours', async () => {
+test('reading a frame leaves the following bytes in the stream', async () => {
   const stream = new PassThrough();
   writeRelayFrame(stream, 'met', {});
   stream.write('TLS');

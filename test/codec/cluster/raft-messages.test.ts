@@ -58,7 +58,7 @@ test('the leader sends no more entries at a time than the schema takes', () => {
   assert.throws(() => roundTrip({ ...append, entries: [...entries, entries[0]] }));
 });
 
-test('a message that contradicts itself, or is none, is refused with a declared error', () => {
+test('an inconsistent or malformed message is refused with a declared error', () => {
   const bad: Record<string, unknown> = {
     'falling terms': {
       ...append,
@@ -86,7 +86,7 @@ test('a message that contradicts itself, or is none, is refused with a declared 
   }
 });
 
-test('what a newer tracker says beside what is known is passed over', () => {
+test('unknown fields from a newer tracker are ignored', () => {
   for (const message of [{ type: 'timeout_now', term: 1 } as const, { ...append, entries: [] }]) {
     assert.equal(roundTrip({ ...message, mood: 'good' }), message);
   }
@@ -107,7 +107,7 @@ test('an append has its own layout only, and its rows end where the message ends
   refuses(good.with(kindAt, 9));
 });
 
-test('what is kept of an append does not hold the memory it came in', () => {
+test('a decoded append copies its commands out of the input buffer, but not its manifests', () => {
   const bytes = bytesOf({ ...append, entries: [[7, 'command', data, data]] });
   const message = decodeRaftMessage(bytes);
   assert.ok(message.type === 'append');

@@ -14,7 +14,7 @@ import {
 const KIB = 1024;
 const test = suite('chunk signatures');
 
-test('each chunk is known again wherever it lies, and no other bytes are taken for it', () => {
+test("a chunk's signature matches its bytes, and not changed or shortened ones", () => {
   for (const [size, pieceSize] of [
     [64 * KIB, 64 * KIB],
     [3, 64 * KIB],

@@ -44,7 +44,7 @@ function changed(change: (bytes: Buffer) => Buffer | undefined): Buffer {
 
 const test = suite('manifest');
 
-test('comes back as it was, at every edge of the piece size', () => {
+test('a manifest round-trips at every edge of the piece size', () => {
   const P = PIECE_SIZE_MIN;
   for (const size of [0, 1, P - 1, P, P + 1, 7 * P, 7 * P + 1, P * PIECE_COUNT_MAX]) {
     const manifest = make(size);

@@ -127,7 +127,7 @@ test('a parent comes first and is a directory; nothing is there twice', () => {
   assert.is(decodeTree(forged([0, 'a'], [1, 'a-', 1], [1, 'a/b', 1])).entries.length, 3);
 });
 
-test('numbers that lie are refused before they cost anything', () => {
+test('a document with false counts, sizes or kinds, or too great a depth, is refused', () => {
   const good = Buffer.from(encodeTree([directory('a'), file('a/b', 7)]));
   const many = Buffer.from(good);
   many.writeUInt32BE(TREE_ENTRIES_MAX + 1, 8);
@@ -146,7 +146,7 @@ test('numbers that lie are refused before they cost anything', () => {
   for (let size = 0; size < good.length; size++) refused(good.subarray(0, size), '');
 });
 
-test('what cannot be shared is named', () => {
+test('encoding fails with TOO_LARGE for too long a path or too many entries', () => {
   const long = `${'x'.repeat(250)}/`.repeat(9);
   assert.throws(
     () => encodeTree([file(long)]),

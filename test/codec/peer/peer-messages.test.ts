@@ -120,7 +120,7 @@ test('hostile payloads give declared errors only', () => {
   );
 });
 
-test('only our types are types', () => {
+test('isPeerFrameType accepts only declared types, and no names of object properties', () => {
   for (const type of TYPES) assert.ok(isPeerFrameType(type));
   for (const type of ['toString', '__proto__', 'block', 'hello', '']) assert.not.ok(isPeerFrameType(type));
 });

@@ -5,7 +5,7 @@ import { Admission, addressGroup } from '../../../codec/service/admission.ts';
 const test = suite('admission');
 const LIMITS = { total: 6, perAddress: 4, strangers: 3, strangersPerAddress: 2 };
 
-test('strangers and guests of one address are limited, and room comes back', () => {
+test('unauthenticated and total connections are limited per address, and a closed one frees its slot', () => {
   const admission = new Admission(LIMITS);
   const never = () => assert.unreachable();
   assert.ok(admission.enter('a1', '10.0.0.1', never));
@@ -25,7 +25,7 @@ test('strangers and guests of one address are limited, and room comes back', () 
   assert.is(admission.strangers, 1);
 });
 
-test('the oldest stranger makes room; who has shown that it belongs here stays', () => {
+test('at the limit, the oldest unauthenticated connection is closed, and never an authenticated one', () => {
   const admission = new Admission(LIMITS);
   const ended: string[] = [];
   const enter = (name: string, address: string) => admission.enter(name, address, () => ended.push(name));
@@ -44,7 +44,7 @@ test('the oldest stranger makes room; who has shown that it belongs here stays',
   assert.equal(ended, ['s2']);
 });
 
-test('an IPv6 owner is a /64, a mapped IPv4 address is itself', () => {
+test('IPv6 addresses are grouped by /64, and a mapped IPv4 address counts as IPv4', () => {
   assert.is(addressGroup('192.0.2.1'), '192.0.2.1');
   assert.is(addressGroup('::ffff:192.0.2.1'), '192.0.2.1');
   assert.is(addressGroup('2001:db8::1'), addressGroup('2001:0DB8:0:0:ffff:1:2:3'));

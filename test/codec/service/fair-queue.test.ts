@@ -29,7 +29,7 @@ function scene(atOnce: number, waitingMax: number) {
   return { ask, end, began, refused };
 }
 
-test('so many at once, then one of each asker in turn', async () => {
+test('beyond the concurrency limit, waiting jobs start round-robin by requester', async () => {
   const { ask, end, began } = scene(2, 10);
   for (const name of ['m1', 'm2', 'm3', 'm4', 'm5']) void ask('mallory', name);
   void ask('alice', 'a1');
@@ -40,7 +40,7 @@ test('so many at once, then one of each asker in turn', async () => {
   assert.equal(began, ['m1', 'm2', 'm3', 'a1', 'b1', 'm4', 'a2', 'm5']);
 });
 
-test('when it is full, whoever has most in it makes room; who has most is refused', async () => {
+test('a full queue refuses or drops a job of the requester who has the most', async () => {
   const { ask, end, began, refused } = scene(1, 3);
   for (const name of ['m1', 'm2', 'm3', 'm4']) void ask('mallory', name);
   await ask('mallory', 'm5');
@@ -52,7 +52,7 @@ test('when it is full, whoever has most in it makes room; who has most is refuse
   assert.equal(began, ['m1', 'm2', 'a1', 'm3']);
 });
 
-test('a job that fails gives its place away too', async () => {
+test('a job that fails frees its slot', async () => {
   const queue = new FairQueue({ total: 1, each: 1, waitingMax: 3 });
   const failing = queue.run('a', () => Promise.reject(new Error('oh'))).catch((error: Error) => error.message);
   assert.is(await queue.run('b', async () => 'done'), 'done');

@@ -26,7 +26,7 @@ function pass(from: Socket, to: Socket): void {
   });
 }
 
-test('only small packets pass: known by an answer to a small hello', async () => {
+test('the probe gets an answer over a link that passes only small packets', async () => {
   const { keyPem: key, certPem: cert } = await makeDaemonIdentity(Date.now());
   const peer = createTlsServer({ key, cert, requestCert: true, rejectUnauthorized: false, minVersion: 'TLSv1.3' });
   peer.on('tlsClientError', () => {});
@@ -42,7 +42,7 @@ test('only small packets pass: known by an answer to a small hello', async () =>
   peer.close();
 });
 
-test('a program that takes connections and says nothing is no such line', async () => {
+test('the probe fails for a server that accepts connections and never answers', async () => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   const port = await listen(silent);
   assert.is(await respondsToSmallPackets({ host: '127.0.0.1', port }, 300), false);

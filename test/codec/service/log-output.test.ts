@@ -39,19 +39,24 @@ test('a pipe that nobody empties loses lines, waits for it once, and says how ma
   closeSync(fd);
 });
 
-testOrSkip(test, 'no room, no reader, no descriptor: no error', onlyOnLinux('/dev/full'), ({ dir }) => {
-  const path = join(dir, 'pipe');
-  execFileSync('mkfifo', [path]);
-  const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  const writer = openSync(path, constants.O_WRONLY);
-  closeSync(reader);
-  const full = openSync('/dev/full', 'w');
-  for (const fd of [full, writer, 999_999]) {
-    const output = new LogOutput(fd, {});
-    output.write('one\n');
-    output.write('two\n');
-  }
-  for (const fd of [full, writer]) closeSync(fd);
-});
+testOrSkip(
+  test,
+  'writing to a full disk, a closed pipe or an invalid descriptor does not throw',
+  onlyOnLinux('/dev/full'),
+  ({ dir }) => {
+    const path = join(dir, 'pipe');
+    execFileSync('mkfifo', [path]);
+    const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    const writer = openSync(path, constants.O_WRONLY);
+    closeSync(reader);
+    const full = openSync('/dev/full', 'w');
+    for (const fd of [full, writer, 999_999]) {
+      const output = new LogOutput(fd, {});
+      output.write('one\n');
+      output.write('two\n');
+    }
+    for (const fd of [full, writer]) closeSync(fd);
+  },
+);
 
 test.run();

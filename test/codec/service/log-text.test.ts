@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { formatLogLine } from '../../../codec/service/log-text.ts';
 
-const test = suite('log for people');
+const test = suite('text log');
 
 /** What is shown of one call of pino. */
 function shown(write: (log: pino.Logger) => void, isColoured = false): string {
@@ -14,7 +14,7 @@ function shown(write: (log: pino.Logger) => void, isColoured = false): string {
   return lines.join('').replace(/^\S*\d\d:\d\d:\d\d\S*/, 'TIME');
 }
 
-test('time, level, sentence, then the details', () => {
+test('a line has the time, the level, the message and then the fields', () => {
   assert.is(
     shown((log) => log.info({ user: 'ann', count: 2 }, 'logged in')),
     'TIME logged in  user=ann count=2\n',
@@ -37,7 +37,7 @@ test('an unexpected error has its stack, on lines of its own', () => {
   assert.match(second!, /^ +at /);
 });
 
-test('what peers named cannot command the terminal', () => {
+test('control characters in a message or field are replaced', () => {
   const evil = '\x1b]0;title\x07\n\u202e';
   assert.is(
     shown((log) => log.info({ file: evil }, evil)),

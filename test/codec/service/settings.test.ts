@@ -39,7 +39,7 @@ function refuses(code: ErrorCode, about: RegExp, work: () => unknown): void {
   assert.unreachable('it was accepted');
 }
 
-test('flags stand over the environment, which stands over the file, which stands over the default', () => {
+test('flags override the environment, which overrides the file, which overrides the default', () => {
   const config = file('rate = "file"\n');
   assert.is(load({}).get('rate'), undefined);
   assert.is(load({ config }).get('rate'), 'file');
@@ -51,13 +51,13 @@ test('flags stand over the environment, which stands over the file, which stands
   assert.is(load({ config }, { MT_THING_RATE: '' }).get('rate'), 'file', 'an empty variable is not set');
 });
 
-test('a path in a file is meant from where the file is', () => {
+test("a relative path in a configuration file is resolved from that file's directory", () => {
   const config = file('dir = "data"\n');
   assert.is(load({ config }).get('dir'), join(folder, 'data'));
   assert.is(load({ dir: 'data' }).get('dir'), join(process.cwd(), 'data'));
 });
 
-test('numbers and truths may be written as such', () => {
+test('a configuration file may use TOML numbers and booleans', () => {
   const settings = load({ config: file('rate = 1024\neager = true\n') });
   assert.is(settings.get('rate'), '1024');
   assert.ok(settings.isOn('eager'));
@@ -75,7 +75,7 @@ test('the file is found by name: --config, the environment, the configuration di
   refuses('PATH_NOT_FOUND', /nowhere/, () => load({ config: join(folder, 'nowhere.toml') }));
 });
 
-test('what is not understood is refused, with the place', () => {
+test('an invalid configuration file is refused, and the error names the line or key', () => {
   refuses('INVALID_ARGUMENT', /a\.toml, line 2/, () => load({ config: file('rate = "1"\ndir = = "x"\n') }));
   refuses('INVALID_ARGUMENT', /"rat"/, () => load({ config: file('rat = "1"\n') }));
   refuses('INVALID_ARGUMENT', /rate takes/, () => load({ config: file('rate = [1]\n') }));
@@ -91,7 +91,7 @@ test('what --print-config prints sets the same when read again', () => {
   assert.equal([again.get('rate'), again.get('dir'), again.isOn('eager')], [odd, '/a b', true]);
 });
 
-test('mt-peerd takes all of its options from a file, and flags stand over it', () => {
+test('mt-peerd takes all of its options from a file, and flags override it', () => {
   const config = file('address = "127.0.0.1:1"\ntracker-info = "t.txt"\nupload-limit = "2M"\nmetrics-port = 0\n');
   const args = parseArguments(['--config', config, '--upload-limit', '1M'], env);
   assert.equal(args.listen, { host: '127.0.0.1', port: 1 });
@@ -109,7 +109,7 @@ test('mt-peerd takes all of its options from a file, and flags stand over it', (
   );
 });
 
-test('mt-trackerd does so too', () => {
+test('mt-trackerd takes its options from a file, and refuses invalid or missing ones', () => {
   const config = file('tracker-info = "t.txt"\ntracker-number = 2\ncluster-key = "k"\nlog-level = "debug"\n');
   const args = parseTrackerArguments(['--config', config], env);
   assert.equal([args.number, args.clusterKey, args.logLevel], [2, join(folder, 'k'), 'debug']);

@@ -25,7 +25,7 @@ const CASES: readonly [wanted: string, taken: string[], expected: string][] = [
 ];
 
 for (const [wanted, taken, expected] of CASES) {
-  test(`${wanted} beside ${JSON.stringify(taken)}`, () => {
+  test(`${wanted} beside ${JSON.stringify(taken)} becomes ${expected}`, () => {
     const name = safeDirectoryName(wanted, taken);
     assert.is(name, expected);
     assert.not.ok(isRefusedName(name, 'windows'));

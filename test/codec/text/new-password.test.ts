@@ -9,7 +9,7 @@ const COMMON = commonPasswordsText('# the credit', dictionary['passwords-common'
 const verdictOf = async (password: string) =>
   (await checkNewPassword(password, 'Maximilian', () => COMMON))?.message ?? 'accepted';
 
-test('each is refused with its reason', async () => {
+test('a password that is short, common or like the user name is refused with its reason', async () => {
   const cases: [RegExp, string[]][] = [
     [/at least 8 characters/, ['', '1234567', '🔑🔑🔑🔑', 'e\u0301'.repeat(7)]],
     [/your user name/, ['Maximilian', 'maximilian', 'MAXIMILIAN!']],

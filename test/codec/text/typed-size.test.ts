@@ -24,7 +24,7 @@ function read(parse: typeof parseSize, text: string): { bytes: number; warns: bo
   return { bytes, warns };
 }
 
-test('spellings of sizes', () => {
+test('sizes are parsed with any usual unit, decimal mark and digit grouping', () => {
   const cases: [string, number][] = [
     ['500 GB', 500 * G],
     ['500\u00a0gb\r', 500 * G],

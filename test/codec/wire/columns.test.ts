@@ -18,7 +18,7 @@ const hashed = { name: v.string(), hash: sha1Schema };
 const schema = columnsSchema(row);
 const sent = (value: unknown) => decodeCbor(encodeCbor(value), schema, 'list');
 
-test('rows come back, with what each of them lacks and with null', () => {
+test('rows round-trip, including absent fields and null', () => {
   const rows = [
     { name: 'a', size: 1 },
     { name: 'b', size: 2, note: 'x' },
@@ -40,7 +40,7 @@ test('a column whose values are all the same travels as one value; the first sta
   assert.equal(toRows(sent(packColumns(toColumns(row, [])))), []);
 });
 
-test('texts travel as one, a line each, unless one has several lines', () => {
+test('a packed text column round-trips with empty and multi-line values, and its length is limited', () => {
   for (const names of [['a', ''], [''], ['a\nb', 'c'], ['é', '\r', '😀']]) {
     const rows = names.map((name) => ({ name, size: 1 }));
     assert.equal(toRows(sent(packColumns(toColumns(row, rows)))), rows, JSON.stringify(names));

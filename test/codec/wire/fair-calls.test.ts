@@ -64,7 +64,7 @@ test('a lane that is not ready waits for its wake, and a closed one is forgotten
   await until('it ran', () => ran === 1);
 });
 
-test('large jobs under way are bounded in bytes, lanes in turn; small ones of others pass them', async () => {
+test('running large calls are bounded in bytes and start round-robin, and small calls of other lanes overtake them', async () => {
   const calls = new FairCalls();
   const mallory = calls.lane(always);
   const eve = calls.lane(always);
@@ -98,7 +98,7 @@ test('large jobs under way are bounded in bytes, lanes in turn; small ones of ot
   assert.is(calls.waitingBytes, 0);
 });
 
-test('calls of all lanes under way are bounded; what lasts long does not count, so that it keeps nobody out', async () => {
+test('running calls are bounded over all lanes, and a long-running call frees its slot', async () => {
   const calls = new FairCalls();
   let begun = 0;
   const ends: (() => void)[] = [];
@@ -148,7 +148,7 @@ test('a large call is not kept waiting by smaller ones that would fit', async ()
   assert.ok(small < 8, `${small} smaller ones of another lane went before it`);
 });
 
-test('one that is larger than all of the room runs alone', async () => {
+test('a call that exceeds the whole byte limit runs alone', async () => {
   const calls = new FairCalls();
   const lane = calls.lane(always);
   const ends: (() => void)[] = [];

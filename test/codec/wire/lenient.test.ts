@@ -42,7 +42,7 @@ test('unknown fields are dropped wherever they stand; everything else is as stri
   }
 });
 
-test('a word that is new in a choice is taken, in an object of a variant, a tuple or a record too', () => {
+test('an unknown value of a picklist is accepted, also inside a variant, tuple or record', () => {
   const mood = v.strictObject({ mood: v.picklist(['good', 'bad']) });
   const soft = lenient(
     v.strictObject({
@@ -59,7 +59,7 @@ test('a word that is new in a choice is taken, in an object of a variant, a tupl
   assert.not.ok(v.safeParse(soft, { ...newer, row: [{ mood: 'x'.repeat(65) }] }).success);
 });
 
-test('whatever programs may ask and answer is read so, down to the last row', () => {
+test('no lenient schema of any API method contains a strict object', () => {
   const strict: string[] = [];
   const walk = (at: string, value: unknown) => {
     if (typeof value !== 'object' || value === null) return;

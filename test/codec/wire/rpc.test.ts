@@ -168,7 +168,7 @@ test('expected errors keep code, message and suggestion; unexpected ones tell no
   assert.match(String(causes[0]), 'secret detail badly');
 });
 
-test('an error with endless texts costs no connection', async () => {
+test('an error with a huge message is truncated, and the connection stays open', async () => {
   const { client } = pair();
   const error = await rejects(client.call('fail', { how: 'huge' }), 'NO_SUCH_GROUP');
   assert.ok(error.message.length <= 4096 && error.message.endsWith('€…'));
@@ -247,7 +247,7 @@ test('emit() tells a stream that its reader is slow, and no byte is lost', async
   assert.is(count, 200);
 });
 
-test('a stream that heeds nothing ends with its connection, in bounded memory', async () => {
+test('a stream that ignores backpressure loses its connection, in bounded memory', async () => {
   const { near, client, serving, far } = pair();
   await client.ready;
   client.call('count', { to: 10_000, bytes: 65_536 }).catch(() => {});
@@ -257,7 +257,7 @@ test('a stream that heeds nothing ends with its connection, in bounded memory', 
   assert.ok(far.writableLength < 100 * 1024 * 1024);
 });
 
-test('a side that does not read its answers is not read either', async () => {
+test('reading pauses while the other side does not read its answers', async () => {
   const { far, connection, send } = rawPeer();
   await connection.ready;
   far.pause();
@@ -354,7 +354,7 @@ test('ready is refused when the connection ends before the hello', async () => {
   await rejects(connection.ready, 'CLOSED');
 });
 
-test('other protocol versions are told, whatever else their hello holds', async () => {
+test('a hello without a common version fails with PROTOCOL_VERSION, whatever else it contains', async () => {
   const { connection } = rawPeer({ versions: { min: 98, max: 99 }, hello: { shape: 'of the future' }, more: 1 });
   const error = await rejects(connection.ready, 'PROTOCOL_VERSION');
   assert.match(error.message, '98 to 99');
@@ -477,7 +477,7 @@ test('an error code that only a newer program knows fails its own call, with its
   connection.close();
 });
 
-test('an event that cannot be read ends its own stream, and the other side hears that', async () => {
+test('a malformed event fails only its own stream, which is cancelled at the other side', async () => {
   const { connection, send, frames } = rawPeer();
   const got: number[] = [];
   const stream = connection.call('count', { to: 3, bytes: 0 }, { onEvent: ({ n }) => got.push(n) });
@@ -492,7 +492,7 @@ test('an event that cannot be read ends its own stream, and the other side hears
   connection.close();
 });
 
-test('a call may say more than this program knows, unless people gave those options: then it is refused', async () => {
+test('unknown parameters are ignored, or refused with strictParams', async () => {
   for (const strictParams of [false, true]) {
     const [near, far] = duplexPair();
     const { handlers } = new Server();
@@ -506,7 +506,7 @@ test('a call may say more than this program knows, unless people gave those opti
   }
 });
 
-test('release 0.1.0, which speaks version 1, is told no code that it does not know', () => {
+test('release 0.1.0, which speaks version 1, is sent no error code that it does not know', () => {
   const newer = new MtError('MOON_IN_THE_WAY' as ErrorCode, 'Wait for the moon');
   const codeTold = (version: number) =>
     (decodeCbor(encodeRpcError(1, newer, version), v.any(), 'error') as [number, { code: string }])[1].code;
@@ -525,7 +525,7 @@ test('a deadline far beyond any timer does not fire at once', async () => {
   peer.connection.close();
 });
 
-test('a silent side is probed, then given up; a living one is kept', async () => {
+test('a silent peer is pinged and then disconnected, and one that answers stays connected', async () => {
   // Far above what a busy machine may hold this process up: both ends are in it.
   const keepAlive = { probeMs: 20, lostMs: 500 };
   const [near, far] = duplexPair();

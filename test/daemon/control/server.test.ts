@@ -111,7 +111,7 @@ async function open(socket: string) {
 
 const mode = (path: string) => (statSync(path).mode & 0o777).toString(8);
 
-test('commands over the socket: accounts, listings in full, status', async () => {
+test('the socket serves login, complete listings, status and limits', async () => {
   const here = await place();
   await start(here);
   const mt = await open(here.socket);
@@ -131,7 +131,7 @@ test('commands over the socket: accounts, listings in full, status', async () =>
   await failsWith('PROTOCOL', mt.call('login', { user_id: '../..', password: 'pw' }));
 });
 
-test('what the daemon makes is private; what a dead one left is replaced', async () => {
+test("the daemon's files and socket are private, and a stale socket is replaced", async () => {
   const here = await place();
   const first = await start(here);
   const data = join(here.dir, 'data');
@@ -153,7 +153,7 @@ test('what the daemon makes is private; what a dead one left is replaced', async
   await open(here.socket);
 });
 
-test('a living socket, and a file that is none, are left alone', async () => {
+test("the daemon replaces neither a socket in use nor a regular file at its socket's path", async () => {
   const dir = temporary();
   const taken = join(dir, 's');
   const server = createServer(() => {}).listen(taken);
@@ -166,7 +166,7 @@ test('a living socket, and a file that is none, are left alone', async () => {
   assert.is(statSync(file).size, 8);
 });
 
-test('one daemon a data directory; the refusal has the command for another one', async () => {
+test('a second daemon on one data directory is refused, with the command that starts a separate one', async () => {
   const here = await place();
   await start(here);
   const error = await failsWith('DATA_DIR_LOCKED', start({ ...here, args: here.args.with(-1, join(here.dir, 't')) }));
@@ -176,7 +176,7 @@ test('one daemon a data directory; the refusal has the command for another one',
   assert.match(error.suggestion!, 'info.txt');
 });
 
-test('the identity stays the same over restarts, and a damaged one is said', async () => {
+test('the identity stays the same over restarts, and a damaged one fails the start', async () => {
   const here = await place();
   const first = await start(here);
   const before = (await (await open(here.socket)).call('status', {})).fingerprint;
@@ -188,7 +188,7 @@ test('the identity stays the same over restarts, and a damaged one is said', asy
   await failsWith('INTERNAL', start(here));
 });
 
-test('upload: every kind of path', async () => {
+test("upload_file shares a file or a symlink's target, and refuses invalid paths", async () => {
   const here = await place();
   await start(here);
   const mt = await open(here.socket);
@@ -285,7 +285,7 @@ test('a directory that others can write to is made private when it is ours', asy
   assert.is(mode(here.socket), '600');
 });
 
-test('it is ready without trackers, and finds them when they come', async () => {
+test('the daemon is ready without trackers, and finds them when they come', async () => {
   const here = await place();
   const [port] = await freePorts(1);
   const address = { host: '127.0.0.1', port: port! };

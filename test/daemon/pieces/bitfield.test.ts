@@ -48,7 +48,7 @@ test('agrees with a dumb set under any operations', () => {
   );
 });
 
-test('reads strictly', () => {
+test('fromBytes refuses a wrong length or a set spare bit', () => {
   assert.is(Bitfield.fromBytes(new Uint8Array(2), 8), null, 'too long');
   assert.is(Bitfield.fromBytes(new Uint8Array(1), 9), null, 'too short');
   assert.is(Bitfield.fromBytes(Uint8Array.of(0b0000_0001), 7), null, 'a spare bit is set');
@@ -56,7 +56,7 @@ test('reads strictly', () => {
   assert.ok(Bitfield.fromBytes(new Uint8Array(0), 0)!.complete, 'an empty file is complete');
 });
 
-test('full, and the first of none', () => {
+test('a full bitfield is complete, and an empty one has no first piece', () => {
   assert.ok(Bitfield.full(33).complete);
   assert.is(firstPieceOf(new Bitfield(33).pieces()), null);
   assert.is(firstPieceOf(Bitfield.full(33).pieces()), 0);

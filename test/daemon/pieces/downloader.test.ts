@@ -24,13 +24,13 @@ test('a needed piece is accepted, got, verified and announced', () => {
   assert.equal([...scene.told].sort(), ['→1 have 0', '→2 have 0']);
 });
 
-test('all are told at once what I am getting', () => {
+test('an accepted piece is announced to all peers at once with `getting`', () => {
   const scene = picture({ have: '..', peers: ['##', '##'] });
   scene.hears(1, offer(0));
   assert.equal(scene.told, ['→1 getting 0', '→2 getting 0']);
 });
 
-test('an offer of what is not needed is answered with another piece, in order if I pass nothing on', () => {
+test('a node that uploads to nobody answers an unneeded offer with the next needed piece in order', () => {
   const scene = picture({ have: '#...', peers: ['####', '##.#'] });
   scene.on({ type: 'link-down', neighbour: 2, role: 'upload' });
   assert.equal(scene.hears(1, offer(0)), ['→1 accept 1 for 0']);
@@ -38,19 +38,19 @@ test('an offer of what is not needed is answered with another piece, in order if
   assert.equal(scene.hears(2, offer(1)), ['→2 decline 1'], 'piece 2 it has not');
 });
 
-test('… and rarest first if I do', () => {
+test('a node that also uploads answers an unneeded offer with the rarest needed piece', () => {
   const scene = picture({ have: '#....', peers: ['####.', '.#...', '.#.+.'] });
   assert.equal(scene.hears(1, offer(0)), ['→1 accept 2 for 0']);
 });
 
-test('the first pieces come before what is offered, from whoever has them', () => {
+test("the file's first pieces are requested in place of an offered one, from any source that has them", () => {
   const scene = picture({ have: '.....', peers: ['#####', '.#.##'], firstPieces: 2 });
   assert.equal(scene.hears(2, offer(3)), ['→2 accept 1 for 3']);
   assert.equal(scene.hears(1, offer(4)), ['→1 accept 0 for 4']);
   assert.equal(scene.hears(1, offer(2)), ['→1 accept 2']);
 });
 
-test('a piece that I chose while its own offer was under way is accepted once', () => {
+test('a piece that was requested while its own offer was under way is accepted once', () => {
   const scene = picture({ have: '#..', peers: ['##.'] });
   assert.equal(scene.hears(1, offer(0)), ['→1 accept 1 for 0']);
   assert.equal(scene.hears(1, offer(1)), []);
@@ -67,7 +67,7 @@ test('a dead source: its blocks are kept and the rest comes from elsewhere', () 
   assert.equal(scene.gets(2, 0, [1, 3]), ['→2 got 0', 'verify 0']);
 });
 
-test('no byte for 3 s: the pieces that another source has are taken back', () => {
+test('after 3 s without a byte, pieces that another source has are cancelled', () => {
   const scene = picture({ have: '...', peers: ['###', '###'] });
   sends(scene, 2, 2);
   scene.hears(1, offer(0));
@@ -77,14 +77,14 @@ test('no byte for 3 s: the pieces that another source has are taken back', () =>
   assert.ok(scene.told.includes('→2 want 0 1'), scene.told.join());
 });
 
-test('… but not while nobody has sent anything: on a thin line, the first piece takes long', () => {
+test('until any source has sent data, a piece is cancelled only after 10 s', () => {
   const scene = picture({ have: '..', peers: ['##', '##'] });
   scene.hears(1, offer(0));
   assert.equal(scene.waits(9_950), []);
   assert.equal(scene.waits(100), ['→1 cancel 0']);
 });
 
-test('a source needs 5 s for a piece: signs of life wait behind one, and nothing is taken back for twice as long', () => {
+test('a source that needs 5 s for a piece gets about twice as long before a piece is cancelled', () => {
   const scene = picture({ have: '....', peers: ['####', '####'] });
   for (const piece of [0, 1]) {
     scene.hears(1, offer(piece));
@@ -110,7 +110,7 @@ test('a source that had nothing to send for a while is not slow', () => {
   assert.equal(scene.waits(100), ['→1 cancel 2']);
 });
 
-test('of one that was never heard, nobody says that its line is slow', () => {
+test('a source counts as slow only after it has sent something', () => {
   const scene = picture({ have: '..', peers: ['##'] });
   scene.hears(1, offer(0));
   assert.not.ok(scene.transfer.isSlow(1, 'download'));
@@ -119,7 +119,7 @@ test('of one that was never heard, nobody says that its line is slow', () => {
   assert.ok(scene.transfer.isSlow(1, 'download'));
 });
 
-test('a slow source keeps its pieces: a byte or a word is enough', () => {
+test('a slow source keeps its pieces while it sends any byte or keepalive', () => {
   const scene = picture({ have: '..', peers: ['##', '..'] });
   scene.hears(1, offer(0));
   for (let turn = 0; turn < 6; turn++) {
@@ -129,7 +129,7 @@ test('a slow source keeps its pieces: a byte or a word is enough', () => {
   }
 });
 
-test('a source that talks and sends nothing keeps its pieces only if nobody else has them', () => {
+test('a source that sends only keepalives keeps its pieces only if nobody else has them', () => {
   const scene = picture({ have: '..', peers: ['##', '.#'] });
   scene.hears(1, offer(0));
   scene.hears(1, offer(1));
@@ -141,7 +141,7 @@ test('a source that talks and sends nothing keeps its pieces only if nobody else
   assert.equal(lines, ['→1 cancel 1']);
 });
 
-test('while we do not read from a source, nothing of its silence or slowness is its fault', () => {
+test('a source does not time out while reading from it is paused', () => {
   const scene = picture({ have: '..', peers: ['##', '.#'] });
   scene.hears(1, offer(0));
   scene.hears(1, offer(1));
@@ -151,7 +151,7 @@ test('while we do not read from a source, nothing of its silence or slowness is 
   }
 });
 
-test('a liar that leaves before its hash is known is banned all the same', () => {
+test('the sender of a corrupt piece is banned even if it disconnects before the verification', () => {
   const scene = picture({ have: '..', peers: ['##', '##'] });
   scene.hears(1, offer(0));
   assert.ok(scene.gets(1, 0).includes('verify 0'));
@@ -160,7 +160,7 @@ test('a liar that leaves before its hash is known is banned all the same', () =>
   assert.equal(rejected(scene, 0), ['ban 1: corrupt']);
 });
 
-test('a source that disappoints again and again is banned', () => {
+test('a source that stalls repeatedly waits longer each time, and is then banned', () => {
   const scene = picture({ have: '...', peers: ['###', '#.#'] });
   sends(scene, 2, 2);
   const lines: string[] = [];
@@ -194,7 +194,7 @@ test('a block that comes before its offer was answered is kept', () => {
   assert.is(scene.transfer.stats().bytesUseless, 0);
 });
 
-test('the endgame: a second source in reverse, cancelled when the piece is whole', () => {
+test('in the endgame a second source sends blocks in reverse, and is cancelled when the piece is complete', () => {
   const scene = picture({ have: '#.', peers: ['##', '##'] });
   scene.hears(1, offer(1));
   scene.gets(1, 1, [0]);
@@ -214,7 +214,7 @@ test('an endgame offer is refused while other pieces are needed, unless the piec
   assert.equal(scene.hears(2, endgameOffer(0)), ['→2 accept 0 reverse']);
 });
 
-test('one source, one culprit', () => {
+test('the only source of a corrupt piece is banned, also when it reconnects', () => {
   const scene = picture({ have: '..', peers: ['##', '##'] });
   scene.hears(1, offer(0));
   scene.gets(1, 0);
@@ -225,7 +225,7 @@ test('one source, one culprit', () => {
   assert.equal(again, ['ban 1: corrupt']);
 });
 
-test('two sources, two suspects: the piece then comes from one alone', () => {
+test('a corrupt piece from two sources bans neither, and is fetched again from a single source', () => {
   const scene = picture({ have: '#.', peers: ['##', '##'] });
   const half = () => {
     scene.hears(1, offer(1));
@@ -245,7 +245,7 @@ test('two sources, two suspects: the piece then comes from one alone', () => {
   assert.equal(rejected(scene, 1), ['ban 2: corrupt']);
 });
 
-test('a full disk is nobody’s fault', () => {
+test('a failed write bans no source, and the piece is accepted again', () => {
   const scene = picture({ have: '..', peers: ['##'] });
   scene.hears(1, offer(0));
   scene.gets(1, 0);
@@ -253,7 +253,7 @@ test('a full disk is nobody’s fault', () => {
   assert.equal(scene.hears(1, offer(0)), ['→1 accept 0']);
 });
 
-test('only so many begun pieces wait in memory', () => {
+test('partial pieces without a source are discarded beyond a limit', () => {
   const scene = picture({ have: '...', peers: ['###'], orphansMax: 1 });
   for (const piece of [0, 1]) {
     scene.hears(1, offer(piece));
@@ -262,7 +262,7 @@ test('only so many begun pieces wait in memory', () => {
   assert.equal(down(scene, 1), ['discard 0']);
 });
 
-test('blocks are wanted from those who were asked, once, and in their place', () => {
+test('a block is wanted only once, from the accepted source, and within the bounds of a block', () => {
   const scene = picture({ have: '..', peers: ['##', '##'] });
   const wants = (peer: number, offset: number, size: number) =>
     scene.transfer.wantsBlock(peer, { piece: 0, offset, size });
@@ -316,7 +316,7 @@ test('a withdrawn piece is fetched elsewhere', () => {
   assert.equal(scene.hears(2, offer(0)), ['→2 accept 0']);
 });
 
-test('a source owes so much and no more: further offers wait for their answer', () => {
+test('at most 32 pieces are pending from one source, and further offers wait for their answer', () => {
   const pieces = 60;
   const scene = picture({ have: '.'.repeat(pieces), peers: ['#'.repeat(pieces)] });
   let accepted = 0;
@@ -325,7 +325,7 @@ test('a source owes so much and no more: further offers wait for their answer', 
   assert.equal(scene.gets(1, 0), ['→1 got 0', 'verify 0', '→1 accept 32']);
 });
 
-test('paused: nothing is accepted, what was begun is dropped; resumed as if new', () => {
+test('a pause discards partial pieces and declines offers until the resume', () => {
   const scene = picture({ have: '..', peers: ['##'] });
   scene.hears(1, offer(0));
   scene.gets(1, 0, [0]);

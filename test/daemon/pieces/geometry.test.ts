@@ -75,7 +75,7 @@ test('pieces and blocks tile a file of any size', () => {
   );
 });
 
-test('piece sizes of some files', () => {
+test('the piece size grows with the file, from 64 KiB to 4 MiB for 20 GiB', () => {
   assert.is(makeGeometry(0, pieceSizeFor(0)).pieceCount, 0);
   assert.is(pieceSizeFor(1), 64 * 1024);
   assert.is(pieceSizeFor(64 * 2 ** 20), 256 * 1024);

@@ -33,12 +33,12 @@ test('a piece from a leecher is offered later, to those who lack it still', () =
   assert.equal(offers(scene.waits(150)), ['→4 offer 0']);
 });
 
-test('nothing rests near the end, or among few', () => {
+test('offers are not delayed when few pieces or few leechers remain', () => {
   assert.equal(receive(crowd({ pieces: 8 }), LEECHER), ['→3 offer 0', '→4 offer 0']);
   assert.equal(receive(crowd({ leechers: 2 }), LEECHER), ['→3 offer 0']);
 });
 
-test('meanwhile the seeder hears the news soon, and leechers before the rest is over', () => {
+test('while an offer is delayed, `have` goes to the seeder first, and to leechers before the delay ends', () => {
   const scene = crowd();
   receive(scene, LEECHER);
   scene.waits(100);

@@ -34,7 +34,7 @@ const action = fc.oneof(
   fc.record({ type: fc.constant('mine'), piece: fc.nat(PIECES - 1) }),
 );
 
-test('its running counts are those of a recount, after any news', () => {
+test('the running counts equal a recount after any events', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const table = new NeighbourTable(new Bitfield(PIECES));
@@ -86,7 +86,7 @@ test('its running counts are those of a recount, after any news', () => {
   );
 });
 
-test('the round trip is the shortest that is known, and never a long one', () => {
+test("a neighbour's round-trip time is the shortest measured, and at most 500 ms", () => {
   const table = new NeighbourTable(Bitfield.full(PIECES));
   const neighbour = table.onPeerConnected(1, 'upload', { userId: 'u', rttMs: null });
   assert.is(neighbour.rttMs, 0, 'not measured yet');
@@ -104,7 +104,7 @@ test('the round trip is the shortest that is known, and never a long one', () =>
   table.noteRtt(2, 1); // of somebody who left
 });
 
-test('getting is forgotten after a while, unless said again', () => {
+test("a neighbour's `getting` expires unless it is repeated", () => {
   const table = new NeighbourTable(Bitfield.full(PIECES));
   const neighbour = table.onPeerConnected(1, 'upload', { userId: 'u', rttMs: 0 });
   table.markGetting(neighbour, 0, 0);

@@ -45,21 +45,21 @@ function offers(picture: Picture, freshFrom: number | null = null): string[] {
   return [...found].sort();
 }
 
-test('the rarest of my pieces that somebody lacks', () => {
+test('the rarest local piece that a receiver lacks is offered', () => {
   assert.equal(offers({ have: '####', peers: ['##..', '#.+.', '#...'] }), ['3 → 1', '3 → 2', '3 → 3']);
   assert.equal(offers({ have: '###.', peers: ['##..', '#.+.', '###.'] }), ['1 → 2', '2 → 1']);
   assert.equal(offers({ have: '#...', peers: ['#...', '+...'] }), ['nothing']);
 });
 
-test('who came complete says nothing about rarity', () => {
+test('a peer that connected as a seeder does not count toward rarity', () => {
   assert.equal(offers({ have: '##..', peers: ['####', '.+..', '..+.'] }), ['0 → 2', '0 → 3']);
 });
 
-test('a complete node looks at deficits', () => {
+test('a seeder offers to the receiver with the lowest deficit', () => {
   assert.equal(offers({ have: '##', peers: ['..', '..', '..'], deficits: [3, -1, 0] }), ['0 → 2', '1 → 2']);
 });
 
-test('a leecher gives to who has fewest pieces', () => {
+test('a leecher offers to the receiver with the fewest pieces', () => {
   assert.equal(offers({ have: '##..', peers: ['.###', '..#.', '..##'], deficits: [-9, 0, 0] }), ['0 → 2']);
 });
 
@@ -68,14 +68,14 @@ test('ties are broken at random, in order for a lone receiver', () => {
   assert.equal(offers({ have: '####.', peers: ['#....'] }), ['1 → 1']);
 });
 
-test('a lone seeder gives out what nobody has in the order of the file', () => {
+test('a lone seeder offers the pieces that no peer has in file order', () => {
   assert.equal(offers({ have: '####', peers: ['#...', '....'] }, 0), ['1 → 1', '1 → 2']);
   assert.equal(offers({ have: '####', peers: ['#...', '....'] }, 3), ['3 → 1', '3 → 2']);
   assert.equal(offers({ have: '####', peers: ['#..#', '....'] }, 3), ['1 → 1', '1 → 2']);
   assert.equal(offers({ have: '##', peers: ['#.', '.#'] }, 0), ['0 → 2', '1 → 1']);
 });
 
-test('only the eligible count', () => {
+test('only eligible receivers get an offer', () => {
   assert.equal(offers({ have: '###', peers: ['##.', '.##'], eligible: [2] }), ['0 → 2']);
   assert.equal(offers({ have: '###', peers: ['...', '###'], eligible: [2] }), ['nothing']);
 });
@@ -88,7 +88,7 @@ test('finds the one piece that fits among thousands', () => {
   assert.is(pickOffer(core, candidates, null)!.piece, 2345);
 });
 
-test('as a dumb search: a rarest piece that somebody lacks, and somebody who lacks it', () => {
+test('the offer agrees with a naive search for a rarest piece and a receiver that lacks it', () => {
   const marks = fc.array(fc.constantFrom('#', '+', '.'), { minLength: 5, maxLength: 5 }).map((list) => list.join(''));
   const from = fc.option(fc.nat(4));
   const own = marks.map((text) => text.replaceAll('+', '#'));
@@ -114,7 +114,7 @@ test('as a dumb search: a rarest piece that somebody lacks, and somebody who lac
   );
 });
 
-test('the endgame offers what somebody is getting elsewhere, if I have it and he is open to it', () => {
+test('the endgame offers a local piece that a receiver is getting elsewhere, if that receiver takes such offers', () => {
   const picture = { have: '##.', peers: ['#++', '###'] };
   for (let seed = 0; seed < 20; seed++) {
     const { core, candidates } = setUp(picture, seed);

@@ -34,7 +34,7 @@ test('finds a rarest piece, as a dumb search does, after any changes', () => {
   );
 });
 
-test('breaks ties at random and gives up after so many probes', () => {
+test('breaks ties at random and gives up after its limit of probes', () => {
   const index = new RarityIndex(10);
   for (let piece = 0; piece < 10; piece++) index.put(piece, 3);
   const found = new Set<number | null>();

@@ -111,7 +111,7 @@ test('when either end is CPU-bound, a run takes about 300 ms, except on a slow l
   assert.is(offerSizeAfter(1, {}, told(true), LOW_LIMIT), 1);
 });
 
-test('every source hears when the receiver becomes CPU-bound, and when that has clearly ended', () => {
+test('every source is notified when the receiver becomes CPU-bound, and when that has clearly ended', () => {
   const scene = receiver();
   assert.equal(scene.on(utilised(0.6)), []);
   assert.equal(scene.on(utilised(0.8)), ['→1 CPU-bound', '→2 CPU-bound']);

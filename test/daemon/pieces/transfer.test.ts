@@ -10,7 +10,7 @@ import { accept, bytesOf, decline, got, have, offer, picture } from './picture.t
 
 const test = suite('transfer');
 
-test('the bitfield is the first word on each link, then what I am getting', () => {
+test('a new link gets the bitfield first, and then `getting`', () => {
   const scene = picture({ have: '#..', peers: ['###'] });
   scene.hears(1, offer(1));
   scene.on({ type: 'link-up', neighbour: 2, role: 'upload', userId: 'u', rttMs: 0 });
@@ -23,7 +23,7 @@ for (const [where, rttMs, peers, batchMs] of [
   ['far away', 100, ['....#', '....#'], 4],
   ['among seeders', 0, ['#####', '#####'], 4],
 ] as const) {
-  test(`news wait for more of them: ${where}, ${batchMs} ms`, () => {
+  test(`announcements of new pieces are batched: ${where}, ${batchMs} ms`, () => {
     const scene = picture({ have: '.....', peers, rttMs });
     const news = () => scene.told.filter((line) => line.includes('have'));
     scene.nowMs += 1000;
@@ -74,13 +74,13 @@ test('whoever breaks the protocol is banned', () => {
   assert.equal(scene.hears(2, have(1), 'upload'), ['ban 2: protocol'], 'news before the bitfield');
 });
 
-test('an impossible block is the end of its sender', () => {
+test('a block that crosses a block boundary bans its sender', () => {
   const scene = picture({ have: '#..', peers: ['.#.'] });
   const block = { piece: 1, offset: 1, size: BLOCK_SIZE, kept: true };
   assert.ok(scene.on({ type: 'block', neighbour: 1, ...block }).includes('ban 1: protocol'));
 });
 
-test('words of those who left are passed over', () => {
+test('messages and events of a disconnected peer are ignored', () => {
   const scene = picture({ have: '#..', peers: ['.#.'] });
   scene.on({ type: 'link-down', neighbour: 1, role: 'download' });
   scene.on({ type: 'link-down', neighbour: 1, role: 'upload' });
@@ -96,7 +96,7 @@ test('an empty file is complete and asks for nothing', () => {
   assert.is(lines.length, 1);
 });
 
-test('it wakes soon while something moves, and seldom otherwise', () => {
+test('a transfer wakes within 50 ms while a piece is pending, and seldom when idle', () => {
   const scene = picture({ have: '...', peers: ['###'] });
   scene.waits(1000);
   assert.ok(scene.transfer.wakeAtMs() - scene.nowMs > 300);
@@ -143,7 +143,7 @@ const event: fc.Arbitrary<TransferEvent> = fc.oneof(
   fc.constantFrom<TransferEvent>({ type: 'tick' }, { type: 'pause' }, { type: 'resume' }),
 );
 
-test('no order of events, however hostile, makes it throw or act against itself', () => {
+test('no order of events makes a transfer throw or emit inconsistent actions', () => {
   const story = fc.array(fc.tuple(event, fc.nat(700)), { maxLength: 120 });
   fc.assert(
     fc.property(story, fc.nat(), fc.boolean(), (steps, randomSeed, isHalf) => {

@@ -12,7 +12,7 @@ function offered(lines: readonly string[]): number[] {
   return lines.filter((line) => line.includes('offer')).map((line) => Number(line.split(' ').at(-1)));
 }
 
-test('no piece twice while unsent ones remain', () => {
+test('no piece is offered twice while unsent ones remain', () => {
   const pieces = 20;
   const scene = picture({ have: '#'.repeat(pieces), peers: ['.'.repeat(pieces), '.'.repeat(pieces)] });
   const lines = [...scene.opening];
@@ -27,7 +27,7 @@ test('no piece twice while unsent ones remain', () => {
   assert.is(new Set(all).size, pieces);
 });
 
-test('the window is freed by got, not by the last written byte', () => {
+test("the window is freed by the receiver's `got`, not by the last written byte", () => {
   const scene = picture({ have: '#'.repeat(9), peers: ['.'.repeat(9)] });
   assert.equal(offered(scene.opening), [0, 1, 2, 3, 4]);
   scene.hears(1, accept(0));
@@ -35,7 +35,7 @@ test('the window is freed by got, not by the last written byte', () => {
   assert.equal(scene.hears(1, got(0)), ['→1 offer 5']);
 });
 
-test('a long line gets a wider window', () => {
+test('a link with a high bandwidth-delay product gets a wider window', () => {
   const scene = picture({ have: '#'.repeat(99), peers: [] });
   scene.on({ type: 'upload-rate', bytesPerS: 100 * 2 ** 20 });
   scene.on({ type: 'link-up', neighbour: 1, role: 'upload', userId: 'u', rttMs: 100 });
@@ -43,7 +43,7 @@ test('a long line gets a wider window', () => {
   assert.is(offered(lines).length, 5 + 41, '4 · 100 ms and 10 ms at 0.1 pieces a ms');
 });
 
-test('a far line gets a wider window before its speed is known, but not half of a small file', () => {
+test('a high-latency link gets a wider window before its speed is known, but not half of a small file', () => {
   const offersOf = (pieces: number) => {
     const scene = picture({ have: '#'.repeat(pieces), peers: [] });
     scene.on({ type: 'link-up', neighbour: 1, role: 'upload', userId: 'u', rttMs: 200 });
@@ -62,7 +62,7 @@ test('accepted pieces go first in, first out, one at a time', () => {
   assert.equal(sent(scene, 1, 0), ['upload 1 to 1']);
 });
 
-test('a full socket does not hold up the line', () => {
+test("one receiver's full socket does not block uploads to the others", () => {
   const scene = picture({ have: '##', peers: ['.+', '+.'] });
   scene.hears(1, accept(0));
   assert.equal(scene.hears(2, accept(1)), [], 'one at a time');
@@ -71,7 +71,7 @@ test('a full socket does not hold up the line', () => {
   assert.equal(sent(scene, 1, 0), []);
 });
 
-test('a user that takes other files too does not hold up the line, and is held up by others', () => {
+test('an upload to a user with other transfers does not block other users, but waits for theirs', () => {
   const spec = { have: '##', peers: ['.+', '+.'], users: ['a', 'b'] };
   const beside = () => {
     const userFiles = new UserFileCounts();
@@ -100,7 +100,7 @@ test('the receiver may take another piece, some blocks only, or last block first
   assert.equal(scene.hears(1, accept(3, { offered: 0, ranges, reverse: true })), ['upload 3 to 1 [1+1 3+1] reverse']);
 });
 
-test('beside another seeder nothing goes blind: both would send the same', () => {
+test('while another seeder is active, no piece is sent before its offer is accepted', () => {
   const scene = picture({ have: '#'.repeat(9), peers: ['.'.repeat(9)] });
   assert.ok(scene.opening.includes('upload 0 to 1'), 'nobody else is seen yet');
   scene.hears(1, { type: 'getting', pieces: [7] }, 'upload');
@@ -115,7 +115,7 @@ test('beside another seeder nothing goes blind: both would send the same', () =>
   );
 });
 
-test('far away, a seeder sends what nobody else can have yet to the next one without waiting for an answer', () => {
+test('on a fast link with high latency, a seeder sends the last pieces to a second receiver without waiting', () => {
   /**
    * Of the last two pieces, of which nobody says that they came: how many are sent to both. The others took so many ms
    * each.
@@ -143,14 +143,14 @@ test('far away, a seeder sends what nobody else can have yet to the next one wit
   assert.is(sentTwice(200, 1_500), 0, 'on a slow line, the first one is to pass it on');
 });
 
-test('a blind piece that the receiver swaps is stopped', () => {
+test('a piece that is sent before its answer is stopped when the receiver declines it', () => {
   const scene = picture({ have: '##', peers: ['..'] });
   assert.equal(scene.opening, ['→1 offer 0', '→1 offer 1', 'upload 0 to 1']);
   assert.equal(scene.hears(1, decline(0)), ['stop 0 to 1', 'upload 1 to 1']);
   assert.equal(scene.hears(1, accept(1)), [], 'it is running already');
 });
 
-test('an answer that crosses the other offer is one job', () => {
+test('a piece that is requested while its own offer is under way is neither withdrawn nor offered again', () => {
   const scene = picture({ have: '###', peers: ['...', '+++'] });
   const choice = scene.opening.filter((line) => line.startsWith('→1 offer'));
   assert.is(choice.length, 3);
@@ -165,7 +165,7 @@ test('an answer that crosses the other offer is one job', () => {
   );
 });
 
-test('cancel stops a piece, and a want brings it back', () => {
+test('`cancel` stops the upload of a piece, and `want` has it offered again', () => {
   const scene = picture({ have: '#..', peers: ['...', '#..'] });
   assert.equal(scene.opening, ['→1 offer 0']);
   assert.equal(scene.hears(1, accept(0)), ['upload 0 to 1']);
@@ -182,12 +182,12 @@ test('a declined piece is offered again when its receiver wants it', () => {
   assert.equal(scene.hears(1, want(0)), ['→1 offer 0']);
 });
 
-test('a liar that is getting everything is passed over, and starves nobody', () => {
+test('a peer that claims to be getting every piece does not starve the others', () => {
   const scene = picture({ have: '###', peers: ['+++', '...'] });
   assert.is(scene.opening.filter((line) => line.startsWith('→2 offer')).length, 2, 'all but what the liar was offered');
 });
 
-test('nothing to offer: one endgame offer of what is got elsewhere', () => {
+test('with nothing else to offer, one endgame offer is made for a piece that the receiver is getting elsewhere', () => {
   const scene = picture({ have: '##.', peers: ['#+.', '###'] });
   assert.equal(scene.opening, ['→1 offer 1 endgame']);
   assert.equal(scene.hears(1, decline(1)), []);
@@ -200,13 +200,13 @@ test('unanswered offers are withdrawn', () => {
   assert.equal(scene.waits(10_050).slice(0, 1), ['→1 withdraw 0']);
 });
 
-test('who waits for an accepted piece hears that I am alive', () => {
+test('a receiver that waits for an accepted piece gets keepalives', () => {
   const scene = picture({ have: '##.', peers: ['..+'] });
   scene.hears(1, accept(0));
   assert.equal(scene.waits(1900), ['→1 alive', '→1 alive', '→1 alive']);
 });
 
-test('receivers that do not take what they got do not hold up the others', () => {
+test('pieces queued for a blocked receiver do not stop offers to the others', () => {
   const pieces = 30;
   const none = '.'.repeat(pieces);
   const scene = picture({ have: '#'.repeat(pieces), peers: [none, none] });
@@ -216,7 +216,7 @@ test('receivers that do not take what they got do not hold up the others', () =>
   assert.is(lines.filter((line) => line.startsWith('→2 offer')).length, 3, lines.join());
 });
 
-test('… but a far socket is not slow while it waits for an answer', () => {
+test('a blocked receiver with high latency counts as slow only after two round trips', () => {
   const none = '.'.repeat(30);
   const scene = picture({ have: '#'.repeat(30), peers: [none, none], rttMs: 200 });
   for (const piece of [0, 1, 2, 3, 4]) scene.hears(1, accept(piece));
@@ -229,7 +229,7 @@ test('… but a far socket is not slow while it waits for an answer', () => {
   assert.ok(offersIn(scene.waits(100)) > 0);
 });
 
-test('one that takes nothing any more does not stop a slow line for the others', () => {
+test('on a slow uplink, a receiver that stops reading does not stall the others', () => {
   const count = 60;
   const none = '.'.repeat(count);
   const scene = picture({ have: '#'.repeat(count), peers: [none, none] });
@@ -253,7 +253,7 @@ test('one that takes nothing any more does not stop a slow line for the others',
   assert.ok(taken[2]! > 40, taken.join());
 });
 
-test('on a slow line, a seeder leaves to others what they pass on, also when who has it has left', () => {
+test('on a slow uplink, a seeder waits before it repeats a piece whose only holder has left', () => {
   const scene = picture({ have: '######', peers: ['......', '......'] });
   const lines = [...scene.opening];
   const had: number[] = [];
@@ -273,14 +273,14 @@ test('on a slow line, a seeder leaves to others what they pass on, also when who
   assert.equal(offered(scene.waits(15_000)).slice(0, 1), had.slice(-1), 'nobody does');
 });
 
-test('of a small file, little is given out before anything has arrived', () => {
+test('each piece of a small file is offered once at first, and again only after a delay', () => {
   const scene = picture({ have: '##', peers: ['..', '..'] });
   assert.is(offered(scene.opening).length, 2);
   assert.equal(offered(scene.waits(1_000)), []);
   assert.ok(offered(scene.waits(1_000)).length > 0, 'the other one is left out');
 });
 
-test('… but something for each receiver: the first one may be slow', () => {
+test('the first offers of a small file go to several receivers, since one may be slow', () => {
   for (let seed = 1; seed <= 10; seed++) {
     const scene = picture({ have: '##', peers: ['..', '..', '..', '..'], seed });
     const receivers = scene.opening.flatMap((line) => /→(\d) offer/.exec(line)?.[1] ?? []);
@@ -345,7 +345,7 @@ test('a piece on its way over a slow line is not offered again, however long it 
   assert.equal(sent(scene, 1, 3), ['upload 4 to 1']);
 });
 
-test('nor is it given to somebody else while unsent ones remain', () => {
+test('a piece in transit is not offered to another receiver while unsent ones remain', () => {
   const scene = picture({ have: '#######', peers: ['.......', '.......'] });
   for (const piece of [0, 1, 2, 3, 4]) scene.hears(1, accept(piece));
   scene.waits(6_000);
@@ -357,7 +357,7 @@ test('nor is it given to somebody else while unsent ones remain', () => {
   assert.equal(offered(lines).sort(), [5, 6]);
 });
 
-test('a hoarder gets no more fresh pieces', () => {
+test('a receiver that passes no pieces on stops getting unsent ones', () => {
   const pieces = 60;
   const none = '.'.repeat(pieces);
   const scene = picture({ have: '#'.repeat(pieces), peers: [none, none, none] });
@@ -376,7 +376,7 @@ test('a hoarder gets no more fresh pieces', () => {
   assert.ok(Math.abs(given[2]! - given[3]!) <= 6, `given ${given.slice(1)}`);
 });
 
-test('who comes first gets no more than its part of what nobody has', () => {
+test('the first receiver to connect gets only about its share of the unsent pieces', () => {
   const pieces = 45;
   const scene = picture({ have: '#'.repeat(pieces), peers: [] });
   const open: string[] = [];

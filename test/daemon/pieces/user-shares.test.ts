@@ -34,7 +34,7 @@ test('with one connection each there is nothing to balance', () => {
   assert.equal(shares.filterFair(['a1', 'b1'], userOf, PIECE), ['a1', 'b1']);
 });
 
-test('who comes late, or wanted nothing for a while, does not catch up on the past', () => {
+test('a user who joins late or was idle gets an equal share, with no credit for the past', () => {
   const shares = new UserShares(new UserFileCounts());
   for (const user of ['a', 'a', 'b', 'b']) shares.join(user);
   serve(shares, ['a1', 'a2'], 500);
@@ -43,7 +43,7 @@ test('who comes late, or wanted nothing for a while, does not catch up on the pa
   for (const count of [a!, b!, c!]) assert.ok(count > 80 && count < 120, `a ${a}, b ${b}, c ${c}`);
 });
 
-test('who takes other files too gets a part of its share of each, and is never left out of one', () => {
+test("a user's share of a file is divided by the number of files that the user downloads", () => {
   const files = new UserFileCounts();
   const shares = new UserShares(files);
   const others = [new UserShares(files), new UserShares(files)];
@@ -58,7 +58,7 @@ test('who takes other files too gets a part of its share of each, and is never l
   assert.ok(Math.abs(later.a! - later.b!) <= 5, `a ${later.a}, b ${later.b}`);
 });
 
-test('one connection and several files each: the shares are balanced', () => {
+test('with one connection each, a user who downloads two files gets half the share of this one', () => {
   const files = new UserFileCounts();
   const shares = new UserShares(files);
   const other = new UserShares(files);

@@ -168,7 +168,7 @@ function daemon(directory: string, addresses: Address[]) {
   return { session, shares, outbox, heard, close };
 }
 
-test('login and logout', async () => {
+test('login starts a session and logout ends it; a wrong password or a second user is refused', async () => {
   const cluster = await Cluster.start();
   const { session, shares, heard } = daemon(temporary(), [cluster.tracker.address]);
   await failsWith('NOT_LOGGED_IN', session.logout());
@@ -195,7 +195,7 @@ test('an event stream that fails unexpectedly is reopened', async () => {
   await until('the revocation', () => heard.includes('revoked bob'));
 });
 
-test('the same user again: the new session takes the place of the old one', async () => {
+test('a second login of the same user replaces the session without a logout', async () => {
   const cluster = await Cluster.start();
   const { session, heard } = daemon(temporary(), [cluster.tracker.address]);
   await session.login('alice', 'right');
@@ -247,7 +247,7 @@ test('a lease that ran out is resumed', async () => {
   assert.is(cluster.online, true);
 });
 
-test('a session that ended elsewhere ends here, told by the stream', async () => {
+test('the daemon logs out when the event stream reports that its session has ended', async () => {
   const cluster = await Cluster.start();
   const { session, heard } = daemon(temporary(), [cluster.tracker.address]);
   await session.login('alice', 'right');
@@ -258,7 +258,7 @@ test('a session that ended elsewhere ends here, told by the stream', async () =>
   assert.is(heard.at(-1), 'session null');
 });
 
-test('… or found out at the next start', async () => {
+test('the daemon logs out at its start if its session ended while it was stopped', async () => {
   const directory = temporary();
   const cluster = await Cluster.start();
   const before = daemon(directory, [cluster.tracker.address]);
@@ -269,7 +269,7 @@ test('… or found out at the next start', async () => {
   await until('logged out', () => after.session.userId === null);
 });
 
-test('logout without trackers: at once here, later there, also over a restart', async () => {
+test('a logout without trackers applies locally at once, and reaches them later, even after a restart', async () => {
   const directory = temporary();
   const cluster = await Cluster.start();
   const before = daemon(directory, [cluster.tracker.address]);

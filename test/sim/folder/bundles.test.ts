@@ -68,7 +68,7 @@ for (const rule of ['a', 'c']) {
   );
 }
 
-play('they are in the commit that ends the bundle', async ({ sim, bob }) => {
+play('ignored files of a bundle are published in the commit that ends it', async ({ sim, bob }) => {
   await bob.configure({ localRules: ['c'] });
   sh(bob, 'put s/b');
   await sim.rest();
@@ -372,7 +372,7 @@ for (const to of ['s/d', 'x'])
 const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
 for (const [why, settings] of Object.entries(LEFT_OUT)) {
   for (const change of ['write', 'remove']) {
-    play(`it stays whole after a ${change} of a file that is ${why}`, async ({ sim, ann, bob, group }) => {
+    play(`a bundle stays whole after a ${change} of a file that is ${why}`, async ({ sim, ann, bob, group }) => {
       const before = ann.content();
       await bob.configure(settings);
       if (change === 'write') bob.write({ 's/c/a': 'mine' });
@@ -388,7 +388,7 @@ for (const [why, settings] of Object.entries(LEFT_OUT)) {
   }
 }
 
-play('it stays whole while one of its files cannot be read', async ({ sim, bob, group }) => {
+play('a bundle stays whole while one of its files cannot be read', async ({ sim, bob, group }) => {
   const { fs } = bob.computer;
   sh(bob, 'put s/b');
   for (const isUnreadable of [true, false]) {
@@ -634,7 +634,7 @@ play("a copy of a purged bundle's file waits for confirmation", async ({ sim, bo
   assert.match(troubleOf(bob), /^copy: .*purged/);
 });
 
-play('after a restore, its unchanged files are deleted', async (script) => {
+play('after a restore, the unchanged files of a purged bundle are deleted', async (script) => {
   const { sim, bob, group } = script;
   bob.computer.kill();
   sh(bob, 'put s/b');
@@ -1008,18 +1008,21 @@ for (const [name, detour] of Object.entries(DETOURS))
     assert.equal([group(), bob.status().troubles.length], ['', 3]);
   });
 
-play('a copy of such a file is published once the group has that content', async ({ sim, bob, group }) => {
-  bob.computer.reinstall();
-  assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
-  bob.computer.start();
-  await sim.rest();
-  assert.ok(sim.purges.attend(bob.computer));
-  await sim.rest();
-  bob.write({ copy: bob.content()['s/a']! });
-  bob.computer.fs.modify(bob.computer.fs.find('copy'), { mtimeMs: 1 });
-  await sim.rest();
-  assert.is(group(), `copy ${FILES}`);
-});
+play(
+  "a copy of a purged bundle's file is published once the group has that content again",
+  async ({ sim, bob, group }) => {
+    bob.computer.reinstall();
+    assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+    bob.computer.start();
+    await sim.rest();
+    assert.ok(sim.purges.attend(bob.computer));
+    await sim.rest();
+    bob.write({ copy: bob.content()['s/a']! });
+    bob.computer.fs.modify(bob.computer.fs.find('copy'), { mtimeMs: 1 });
+    await sim.rest();
+    assert.is(group(), `copy ${FILES}`);
+  },
+);
 
 for (const mode of ['two-way', 'receive'] as const)
   play(`a confirmed old copy that a restore has lost returns from a ${mode} folder`, async ({ sim, bob, group }) => {

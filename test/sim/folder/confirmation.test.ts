@@ -75,7 +75,7 @@ playPurge('a copy that was ignored during the purge waits once its rule goes, un
   assert.equal([published(script), named(bob)], [['docs/f', 'old/key'], []]);
 });
 
-playPurge('so does a copy with new times that a first scan finds', async (script) => {
+playPurge('a copy of a purged file waits if a first scan finds it, even with new times', async (script) => {
   const { sim, bob } = script;
   purge(script);
   await sim.rest();
@@ -206,22 +206,25 @@ for (const [cause, spoil] of Object.entries(FLAWS)) {
 }
 
 for (const isOffline of [false, true]) {
-  playGitignore(`another member's deletion of that file releases nothing (offline: ${isOffline})`, async (script) => {
-    const { sim, ann, bob } = script;
-    bob.write({ 'p/.gitignore': APPENDED });
-    await sim.rest();
-    if (isOffline) bob.computer.kill();
-    bob.write({ 'p/.env': 'secret' });
-    await sim.rest();
-    ann.computer.fs.remove('p/.gitignore');
-    await sim.rest();
-    ann.computer.fs.rename('p', 'q');
-    await sim.rest();
-    await restart(script);
-    assert.equal([published(script), named(bob)], [['q/main'], ['q/.env']]);
-    assert.equal(await confirm(script), ['q/.env unapplied']);
-    assert.equal(published(script), ['q/.env', 'q/main']);
-  });
+  playGitignore(
+    `another member's deletion of a flawed .gitignore releases no waiting file (offline: ${isOffline})`,
+    async (script) => {
+      const { sim, ann, bob } = script;
+      bob.write({ 'p/.gitignore': APPENDED });
+      await sim.rest();
+      if (isOffline) bob.computer.kill();
+      bob.write({ 'p/.env': 'secret' });
+      await sim.rest();
+      ann.computer.fs.remove('p/.gitignore');
+      await sim.rest();
+      ann.computer.fs.rename('p', 'q');
+      await sim.rest();
+      await restart(script);
+      assert.equal([published(script), named(bob)], [['q/main'], ['q/.env']]);
+      assert.equal(await confirm(script), ['q/.env unapplied']);
+      assert.equal(published(script), ['q/.env', 'q/main']);
+    },
+  );
 }
 
 const AFTERWARDS: Record<string, (script: Script) => unknown> = {
@@ -256,36 +259,45 @@ for (const [what, act] of Object.entries(AFTERWARDS)) {
 }
 
 for (const isOffline of [false, true]) {
-  playGitignore(`nor does a conflict with another member's file (offline: ${isOffline})`, async (script) => {
-    const { sim, ann, bob } = script;
-    bob.write({ 'p/.gitignore': APPENDED });
-    await sim.rest();
-    if (isOffline) bob.computer.kill();
-    bob.write({ 'p/.env': 'secret' });
-    await sim.rest();
-    for (const content of [{ 'p/.gitignore': '*.log\n' }, { 'p/.env': 'of ann' }] as Record<string, string>[]) {
-      ann.write(content);
+  playGitignore(
+    `a conflict with another member's file releases no waiting file (offline: ${isOffline})`,
+    async (script) => {
+      const { sim, ann, bob } = script;
+      bob.write({ 'p/.gitignore': APPENDED });
       await sim.rest();
-    }
-    await restart(script);
-    assert.equal([published(script), named(bob)], [['p/.env', 'p/.gitignore', 'p/main'], ['p/.env (bob 2023-11-14)']]);
-  });
+      if (isOffline) bob.computer.kill();
+      bob.write({ 'p/.env': 'secret' });
+      await sim.rest();
+      for (const content of [{ 'p/.gitignore': '*.log\n' }, { 'p/.env': 'of ann' }] as Record<string, string>[]) {
+        ann.write(content);
+        await sim.rest();
+      }
+      await restart(script);
+      assert.equal(
+        [published(script), named(bob)],
+        [['p/.env', 'p/.gitignore', 'p/main'], ['p/.env (bob 2023-11-14)']],
+      );
+    },
+  );
 }
 
 for (const rules of ['.env\n', APPENDED]) {
-  playGitignore(`nor does a rename on a disk that renumbers inodes (flawed: ${rules === APPENDED})`, async (script) => {
-    const { sim, ann, bob } = script;
-    bob.write({ 'p/.gitignore': rules, 'p/.env': 'secret' });
-    await sim.rest();
-    ann.write({ 'p/.gitignore': '*.log\n' });
-    await sim.rest();
-    bob.computer.kill();
-    bob.computer.fs.mayRenumber = true;
-    for (const [, node] of bob.computer.fs.entries()) node.inode += 1_000;
-    bob.computer.fs.rename('p', 'q');
-    await restart(script);
-    assert.equal([published(script), named(bob)], [['q/.gitignore', 'q/main'], ['q/.env']]);
-  });
+  playGitignore(
+    `a rename on a disk that renumbers inodes releases no waiting file (flawed: ${rules === APPENDED})`,
+    async (script) => {
+      const { sim, ann, bob } = script;
+      bob.write({ 'p/.gitignore': rules, 'p/.env': 'secret' });
+      await sim.rest();
+      ann.write({ 'p/.gitignore': '*.log\n' });
+      await sim.rest();
+      bob.computer.kill();
+      bob.computer.fs.mayRenumber = true;
+      for (const [, node] of bob.computer.fs.entries()) node.inode += 1_000;
+      bob.computer.fs.rename('p', 'q');
+      await restart(script);
+      assert.equal([published(script), named(bob)], [['q/.gitignore', 'q/main'], ['q/.env']]);
+    },
+  );
 }
 
 const RULE_SETTERS = {
@@ -295,23 +307,26 @@ const RULE_SETTERS = {
 for (const rules of ['.env\n', APPENDED])
   for (const [source, setRules] of Object.entries(RULE_SETTERS))
     for (const rule of ['p', '.env'])
-      playGitignore(`nor does the end of a ${source} rule ${rule} (flawed: ${rules === APPENDED})`, async (script) => {
-        const { sim, ann, bob } = script;
-        bob.write({ 'p/.gitignore': rules, 'p/.env': 'secret' });
-        await sim.rest();
-        ann.write({ 'p/.gitignore': '*.log\n' });
-        await sim.rest();
-        setRules(script, [rule], []);
-        await sim.rest();
-        await restart(script);
-        assert.equal([bob.status().status, named(bob)], ['up_to_date', []]);
-        assert.equal(await confirm(script), []);
-        setRules(script, [], [rule]);
-        await sim.rest();
-        assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], ['p/.env']]);
-      });
+      playGitignore(
+        `the end of a ${source} rule ${rule} releases no waiting file (flawed: ${rules === APPENDED})`,
+        async (script) => {
+          const { sim, ann, bob } = script;
+          bob.write({ 'p/.gitignore': rules, 'p/.env': 'secret' });
+          await sim.rest();
+          ann.write({ 'p/.gitignore': '*.log\n' });
+          await sim.rest();
+          setRules(script, [rule], []);
+          await sim.rest();
+          await restart(script);
+          assert.equal([bob.status().status, named(bob)], ['up_to_date', []]);
+          assert.equal(await confirm(script), []);
+          setRules(script, [], [rule]);
+          await sim.rest();
+          assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], ['p/.env']]);
+        },
+      );
 
-playGitignore('nor does a change that arrives while a rule ignores a directory below it', async (script) => {
+playGitignore('a file waits if it lost its .gitignore line while a rule ignored its directory', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': '.env\n', 'p/d/.env': 'secret', 'p/d/f': 'f' });
   await sim.rest();
@@ -331,22 +346,25 @@ playGitignore('nor does a change that arrives while a rule ignores a directory b
 
 for (const rule of ['d', '.env'])
   for (const isRuleFirst of rule === 'd' ? [false, true] : [false])
-    playGitignore(`nor does a rename under the rule ${rule} (it came first: ${isRuleFirst})`, async (script) => {
-      const { sim, ann, bob } = script;
-      bob.write({ 'p/.gitignore': '.env\n', 'p/d/.env': 'secret' });
-      const steps = [() => ann.write({ 'p/.gitignore': '*.log\n' }), () => sim.trackers.setRules([rule], [])];
-      const rename = () => ann.computer.fs.rename('p', 'q');
-      for (const step of [
-        ...(isRuleFirst ? steps.reverse() : steps),
-        rename,
-        () => sim.trackers.setRules([], [rule]),
-      ]) {
+    playGitignore(
+      `a rename under the rule ${rule} releases no waiting file (rule first: ${isRuleFirst})`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        bob.write({ 'p/.gitignore': '.env\n', 'p/d/.env': 'secret' });
+        const steps = [() => ann.write({ 'p/.gitignore': '*.log\n' }), () => sim.trackers.setRules([rule], [])];
+        const rename = () => ann.computer.fs.rename('p', 'q');
+        for (const step of [
+          ...(isRuleFirst ? steps.reverse() : steps),
+          rename,
+          () => sim.trackers.setRules([], [rule]),
+        ]) {
+          await sim.rest();
+          step();
+        }
         await sim.rest();
-        step();
-      }
-      await sim.rest();
-      assert.equal([published(script), named(bob)], [['q/.gitignore', 'q/main'], ['q/d/.env']]);
-    });
+        assert.equal([published(script), named(bob)], [['q/.gitignore', 'q/main'], ['q/d/.env']]);
+      },
+    );
 
 playGitignore('a directory that was deleted under a rule is fetched again, whatever covered it', async (script) => {
   const { sim, ann, bob } = script;
@@ -509,17 +527,20 @@ for (const [name, change, back] of [
     assert.equal(named(bob), ['p/d/.env']);
   });
 
-playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
-  const { sim, ann, bob } = script;
-  bob.write({ 'p/.gitignore': APPENDED });
-  await sim.rest();
-  bob.computer.kill();
-  ann.write({ 'p/.gitignore': '*.log\n' });
-  await sim.rest();
-  bob.write({ 'p/.env': 'secret' });
-  await restart(script);
-  assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], ['p/.env']]);
-});
+playGitignore(
+  "a new file waits if another member's repair of the .gitignore arrives before it is hashed",
+  async (script) => {
+    const { sim, ann, bob } = script;
+    bob.write({ 'p/.gitignore': APPENDED });
+    await sim.rest();
+    bob.computer.kill();
+    ann.write({ 'p/.gitignore': '*.log\n' });
+    await sim.rest();
+    bob.write({ 'p/.env': 'secret' });
+    await restart(script);
+    assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], ['p/.env']]);
+  },
+);
 
 playGitignore('a confirmation releases no later file, and a rename is no new file', async (script) => {
   const { sim, bob } = script;
@@ -532,24 +553,27 @@ playGitignore('a confirmation releases no later file, and a rename is no new fil
   assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/renamed', 'p/src/new'], ['p/src/.env']]);
 });
 
-playGitignore('of what another member uncovers, the files that the group has alike keep syncing', async (script) => {
-  const { sim, ann, bob } = script;
-  ann.write({ 'p/.gitignore': '*.log\nlib/\n' });
-  await sim.rest();
-  const alike = { 'p/a.log': 'alike', 'p/lib/alike': 'alike' };
-  ann.write({ ...alike, 'p/b.log': 'of ann', 'p/lib/more': 'more' });
-  bob.write({ ...alike, 'p/b.log': 'of bob', 'p/lib/own': 'own' });
-  await sim.rest();
-  ann.write({ 'p/.gitignore': '\n' });
-  await sim.rest();
-  assert.equal([named(bob).sort(), bob.content()['p/lib/more']], [['p/b.log', 'p/lib/own'], 'more']);
-  ann.computer.fs.remove('p/b.log');
-  ann.write({ 'p/a.log': 'edited' });
-  await sim.rest();
-  await restart(script);
-  assert.equal([named(bob).sort(), bob.content()['p/a.log']], [['p/b.log', 'p/lib/own'], 'edited']);
-  assert.equal(published(script), ['p/.gitignore', 'p/a.log', 'p/lib/alike', 'p/lib/more', 'p/main']);
-});
+playGitignore(
+  "of the files that another member uncovers, those equal to the group's sync, and the others wait",
+  async (script) => {
+    const { sim, ann, bob } = script;
+    ann.write({ 'p/.gitignore': '*.log\nlib/\n' });
+    await sim.rest();
+    const alike = { 'p/a.log': 'alike', 'p/lib/alike': 'alike' };
+    ann.write({ ...alike, 'p/b.log': 'of ann', 'p/lib/more': 'more' });
+    bob.write({ ...alike, 'p/b.log': 'of bob', 'p/lib/own': 'own' });
+    await sim.rest();
+    ann.write({ 'p/.gitignore': '\n' });
+    await sim.rest();
+    assert.equal([named(bob).sort(), bob.content()['p/lib/more']], [['p/b.log', 'p/lib/own'], 'more']);
+    ann.computer.fs.remove('p/b.log');
+    ann.write({ 'p/a.log': 'edited' });
+    await sim.rest();
+    await restart(script);
+    assert.equal([named(bob).sort(), bob.content()['p/a.log']], [['p/b.log', 'p/lib/own'], 'edited']);
+    assert.equal(published(script), ['p/.gitignore', 'p/a.log', 'p/lib/alike', 'p/lib/more', 'p/main']);
+  },
+);
 
 for (const diesIn of [0, 3, 4]) {
   playGitignore(

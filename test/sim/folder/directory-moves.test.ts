@@ -74,7 +74,7 @@ for (const [byAnn, byBob, expected] of MEETINGS) {
   // Online, either may come first. That decides only whose name wins, and where a path that both use belongs.
   const isRace = byBob.startsWith('mv p q; mkdir') || byAnn === 'mv p r';
   for (const away of AWAYS.slice(isRace ? 1 : 0)) {
-    play(`${byAnn} meets ${byBob} (${away})`, 'put p/a; put p/s/b; put z/c', async (script) => {
+    play(`concurrent "${byAnn}" and "${byBob}" merge (${away})`, 'put p/a; put p/s/b; put z/c', async (script) => {
       await meet(script, away, byAnn, byBob);
       assert.is(listing(script.bob), expected);
       assert.is(listing(script.ann), expected.replaceAll(/\S*# /g, ''));
@@ -104,7 +104,7 @@ for (const [byBob, expected] of [
   ['mv p q; put p/new', 'p/a p/new p/s/b'],
 ] as const) {
   for (const away of AWAYS) {
-    play(`a lock takes back ${byBob} (${away})`, 'put p/a; put p/s/b', async (script) => {
+    play(`another member's lock reverts "${byBob}" (${away})`, 'put p/a; put p/s/b', async (script) => {
       const { sim, ann, bob } = script;
       const { id } = sim.trackers.entryAt('p/a')!;
       sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'p/s/b', life_ms: 1e6, automatic: false });

@@ -26,7 +26,7 @@ function limit({ computer: { fs } }: Desk, files: number): void {
   fs.sizeBytes = fs.capacity * BLOCK_BYTES;
 }
 
-play('a disk that is unmounted just after it got its marker is missed', { a: 'a' }, async ({ sim, bob }) => {
+play('a disk that is unmounted just after it got its marker counts as missing', { a: 'a' }, async ({ sim, bob }) => {
   const { computer } = bob;
   computer.setRoot(computer.fs.newNode('directory', ''));
   await sim.rest();
@@ -313,17 +313,21 @@ play('a locked file that its user has made writable stays so', { f: 'f', g: 'g' 
   );
 });
 
-play('a deletion is published although a restless file has taken a deselected name', { 'd/f': 'f' }, async (script) => {
-  const { sim, ann, bob } = script;
-  bob.computer.fs.remove('d');
-  for (let count = 0; count < 80; count++) {
-    bob.write({ d: `text ${count}` });
-    await sim.drain();
-    sim.nowMs += 500;
-  }
-  await bob.configure({ selection: { only: [], skip: ['d'] } });
-  assert.not.ok('d/f' in ann.content());
-});
+play(
+  'a deletion is published although a constantly changing file has taken a deselected name',
+  { 'd/f': 'f' },
+  async (script) => {
+    const { sim, ann, bob } = script;
+    bob.computer.fs.remove('d');
+    for (let count = 0; count < 80; count++) {
+      bob.write({ d: `text ${count}` });
+      await sim.drain();
+      sim.nowMs += 500;
+    }
+    await bob.configure({ selection: { only: [], skip: ['d'] } });
+    assert.not.ok('d/f' in ann.content());
+  },
+);
 
 play(
   'an entry stays in the group if the place of its refused name moves before a scan',

@@ -51,7 +51,7 @@ for (const [commands, atAnn, atBob] of [
   ['mv d e; put e/m', 'e/m e/x', 'e/m e/x'],
 ] as const) {
   for (const away of AWAYS) {
-    play(`stop_share and ${commands} (${away})`, async (script) => {
+    play(`after stop_share of d/m and ${commands}, the other member has ${atBob} (${away})`, async (script) => {
       const { sim, ann, bob } = script;
       await during(script, [bob, 'online'], ann, 'put d/x');
       bob.computer.kill();
@@ -115,7 +115,7 @@ for (const away of AWAYS) {
     ['mv d/a d/c | put d/a', 'd/a', ['d/b', 'd/c']],
     ['mv d e | rm e/a | put e/a', 'e/a', ['e/b']],
   ] as const) {
-    play(`mt free of a file, and ${commands} (${away})`, async (script) => {
+    play(`after mt free of a file and ${commands}, the folder has ${expected} (${away})`, async (script) => {
       const { ann, bob } = script;
       await during(script, [bob, 'online'], ann, 'put d/a; put d/b');
       await bob.configure({ selection: withFreedFile({ only: [], skip: ['d/b'] }, 'd/a') });

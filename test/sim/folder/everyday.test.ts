@@ -47,7 +47,7 @@ play(
 );
 
 play(
-  'it does not thin them as the versions of one file',
+  'a new installation does not thin the archived versions of different files as those of one',
   files(210, 'old'),
   async ({ sim, ann, bob, daysPass }) => {
     ann.write(files(210, 'new'));

@@ -185,17 +185,21 @@ for (const [action, expected] of [
   ['confirm', undefined],
   ['undo', 'old 0'],
 ]) {
-  play(`a held deletion meets a fallback: ${action}`, many('old'), async ({ sim, ann, bob, daysPass }) => {
-    await write(sim, ann, { 'old/0': 'two' });
-    await guard(sim, bob, 'on');
-    await daysPass(1);
-    sh(bob, 'rm old');
-    await sim.rest();
-    await wipe(sim, ann, 'old/0');
-    assert.equal([bob.status().status, ann.content()['old/0']], ['held', 'old 0']);
-    await guard(sim, bob, action);
-    assert.equal([ann.content()['old/0'], bob.content()['old/0']], [expected, expected]);
-  });
+  play(
+    `${action} decides a held deletion whose file has fallen back meanwhile`,
+    many('old'),
+    async ({ sim, ann, bob, daysPass }) => {
+      await write(sim, ann, { 'old/0': 'two' });
+      await guard(sim, bob, 'on');
+      await daysPass(1);
+      sh(bob, 'rm old');
+      await sim.rest();
+      await wipe(sim, ann, 'old/0');
+      assert.equal([bob.status().status, ann.content()['old/0']], ['held', 'old 0']);
+      await guard(sim, bob, action);
+      assert.equal([ann.content()['old/0'], bob.content()['old/0']], [expected, expected]);
+    },
+  );
 }
 
 play(

@@ -12,9 +12,11 @@ import { takeDirectory } from './top-folder.ts';
 
 const test = suite('a firm');
 
-for (let seed = 0; seed < 36; seed++) test(`story ${seed}`, firmStoryOf(seed));
+for (let seed = 0; seed < 36; seed++)
+  test(`only a member's own actions are published in a random history of two groups (seed ${seed})`, firmStoryOf(seed));
 test("a former root's .gitignore keeps an unseen file from another group", firmStoryOf(511));
-for (let seed = 0; seed < 10; seed++) test(`story ${seed} of an archived group`, archiveStoryOf(seed));
+for (let seed = 0; seed < 10; seed++)
+  test(`a random history of an archived group violates no invariant (seed ${seed})`, archiveStoryOf(seed));
 
 /** Bob's daemon is off while he is removed, works in his directory, and is admitted again. */
 async function whileAbsent({ sim, bob }: Script, work: () => void, isOwnJoin = false): Promise<void> {

@@ -145,7 +145,7 @@ play('the guard judges all changes from before the start', { ...files('a', 6), .
   assert.equal({ steps: stepsOf(script), deleted, overwritten }, { steps: [], deleted: 3, overwritten: 9 });
 });
 
-play("a member's edit meets changes that are not scanned yet", files('z', 3), async (script) => {
+play("a member's edits merge with an unscanned edit, deletion and rename", files('z', 3), async (script) => {
   const { sim, ann, bob } = script;
   ann.write(files('z', 3, 'ann'));
   await sim.rest();

@@ -47,7 +47,7 @@ play("a keeper confirms a snapshot's version", { f: 'pinned' }, async ({ sim, an
   assert.equal([ann.content(), ann.archived()], [{}, []]);
 });
 
-play('so does an archive', { f: 'pinned', twin: 'pinned' }, async ({ sim, ann, bob }) => {
+play("an archived copy confirms a snapshot's version", { f: 'pinned', twin: 'pinned' }, async ({ sim, ann, bob }) => {
   takeSnapshot(sim);
   ann.computer.fs.remove('twin');
   await sim.rest();
@@ -98,27 +98,31 @@ for (const [what, prepare] of Object.entries(PASTS)) {
   );
 }
 
-play('it also returns if its directory is renamed first', { 'd/f': 'text' }, async ({ sim, ann, bob }) => {
-  sh(ann, 'mkdir d/empty');
-  await sim.rest();
-  takeSnapshot(sim);
-  for (const { computer } of [ann, bob]) sim.lastCopies.removeMember(computer);
-  for (const { computer } of [ann, bob]) computer.engine!.onGap();
-  sh(bob, 'mv d e');
-  await sim.rest();
-  for (const { computer } of [bob, ann]) {
-    sim.trackers.admit(computer.name);
-    computer.engine!.onGap();
+play(
+  'a last copy returns with its member even if its directory is renamed first',
+  { 'd/f': 'text' },
+  async ({ sim, ann, bob }) => {
+    sh(ann, 'mkdir d/empty');
     await sim.rest();
-  }
-  // A rename from a time without membership is not published, so the old name returns too.
-  for (const desk of [ann, bob]) assert.is(listing(desk), 'd/empty/ d/f e/empty/ e/f');
-});
+    takeSnapshot(sim);
+    for (const { computer } of [ann, bob]) sim.lastCopies.removeMember(computer);
+    for (const { computer } of [ann, bob]) computer.engine!.onGap();
+    sh(bob, 'mv d e');
+    await sim.rest();
+    for (const { computer } of [bob, ann]) {
+      sim.trackers.admit(computer.name);
+      computer.engine!.onGap();
+      await sim.rest();
+    }
+    // A rename from a time without membership is not published, so the old name returns too.
+    for (const desk of [ann, bob]) assert.is(listing(desk), 'd/empty/ d/f e/empty/ e/f');
+  },
+);
 
 for (const rename of ['mv d/f g', 'mv d/f d/g', 'mv d e']) {
   for (const when of ['before', 'after']) {
     play(
-      `so does a newest version after another member's ${rename} ${when} the removal`,
+      `a newest version returns with its member after another member's ${rename} ${when} the removal`,
       { 'd/f': 'old' },
       async ({ sim, ann, bob }) => {
         ann.computer.kill();

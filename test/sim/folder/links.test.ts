@@ -134,23 +134,26 @@ for (const [who, become] of Object.entries(SILENT)) {
   });
 }
 
-play('so does a replacement whose report reaches the trackers just after its user became a reader', async (script) => {
-  const { sim, ann } = script;
-  sh(ann, 'mkdir in');
-  await sim.rest();
-  const id = makeLink(sim, 'in', 'upload');
-  sh(ann, 'rm in; mkdir in');
-  const demote = () => {
-    const { replaced, intent } = ann.computer.engine!.view.progress as Progress;
-    if (replaced && intent && sim.onStep.delete(demote)) sim.trackers.setRole('ann', 'reader');
-  };
-  sim.onStep.add(demote);
-  await sim.rest();
-  assert.is(standing(sim, id), 'in');
-  sim.trackers.setRole('ann', 'member');
-  await sim.rest();
-  assert.is(standing(sim, id), 'ended');
-});
+play(
+  'a replacement that is reported just as its user becomes a reader ends the link once that user may publish',
+  async (script) => {
+    const { sim, ann } = script;
+    sh(ann, 'mkdir in');
+    await sim.rest();
+    const id = makeLink(sim, 'in', 'upload');
+    sh(ann, 'rm in; mkdir in');
+    const demote = () => {
+      const { replaced, intent } = ann.computer.engine!.view.progress as Progress;
+      if (replaced && intent && sim.onStep.delete(demote)) sim.trackers.setRole('ann', 'reader');
+    };
+    sim.onStep.add(demote);
+    await sim.rest();
+    assert.is(standing(sim, id), 'in');
+    sim.trackers.setRole('ann', 'member');
+    await sim.rest();
+    assert.is(standing(sim, id), 'ended');
+  },
+);
 
 play('no step overtakes the report of a replacement that one commit has no room for', async ({ sim, ann }) => {
   const id = makeLink(sim, 'out', 'newest');
@@ -445,7 +448,7 @@ async function killOnceMarked({ sim, bob }: Script, name: string): Promise<void>
 }
 
 for (const path of ['out/new', 'out/sub/new', 'out/new/deep'])
-  play(`nor does ${path} that is scanned only after its directory has become the later one`, async (script) => {
+  play(`${path} suspends a later directory's link if it is scanned only after the replacement`, async (script) => {
     const { sim, bob } = script;
     const id = await replaceBesideUnscanned(script, path);
     await sim.settle();
@@ -453,7 +456,7 @@ for (const path of ['out/new', 'out/sub/new', 'out/new/deep'])
     assert.equal([isPublished(sim, path), standing(sim, id)], [true, 'suspended']);
   });
 
-play('nor does such a file if the daemon dies before that scan, and the directory is renamed', async (script) => {
+play("an unscanned file suspends a later directory's link after a crash and a rename", async (script) => {
   const { sim, bob } = script;
   const id = await replaceBesideUnscanned(script, 'out/new');
   await killOnceMarked(script, 'out');
@@ -466,7 +469,7 @@ for (const [name, away, back] of [
   ['the folder is ended', { isActive: false }, { isActive: true }],
   ['the directory is ignored', { localRules: ['out'] }, { localRules: [] }],
 ] as [string, Partial<FolderRecord>, Partial<FolderRecord>][])
-  play(`nor does such a file if ${name} during that scan`, async (script) => {
+  play(`an unscanned file suspends a later directory's link if ${name} during the scan`, async (script) => {
     const { sim, bob } = script;
     const id = await replaceBesideUnscanned(script, 'out/new');
     await killOnceMarked(script, 'out');
@@ -476,7 +479,7 @@ for (const [name, away, back] of [
     assert.equal([isPublished(sim, 'out/new'), standing(sim, id)], [true, 'suspended']);
   });
 
-play('nor does its conflict copy', async ({ sim, ann, bob }) => {
+play("the conflict copy of a paused folder's file enters no later directory's link", async ({ sim, ann, bob }) => {
   await bob.configure({ isPaused: true });
   bob.write({ 'out/a': 'secret' });
   sh(ann, 'rm out');
@@ -489,19 +492,22 @@ play('nor does its conflict copy', async ({ sim, ann, bob }) => {
 });
 
 for (const moved of ['private/pay', 'private'])
-  play(`nor does ${moved} that the member has moved into the earlier directory`, async ({ sim, ann, bob }) => {
-    ann.write({ 'private/pay': 'secret' });
-    await sim.rest();
-    await bob.configure({ isPaused: true });
-    sh(bob, `mv ${moved} out/moved`);
-    for (const command of ['rm out', 'put out/a']) {
-      sh(ann, command);
+  play(
+    `${moved} ends a later directory's link if it was moved into the earlier directory`,
+    async ({ sim, ann, bob }) => {
+      ann.write({ 'private/pay': 'secret' });
       await sim.rest();
-    }
-    const id = linkOut(sim);
-    await bob.configure({ isPaused: false });
-    assert.equal([Boolean(sim.trackers.entryAt('out/moved')), standing(sim, id)], [true, 'ended']);
-  });
+      await bob.configure({ isPaused: true });
+      sh(bob, `mv ${moved} out/moved`);
+      for (const command of ['rm out', 'put out/a']) {
+        sh(ann, command);
+        await sim.rest();
+      }
+      const id = linkOut(sim);
+      await bob.configure({ isPaused: false });
+      assert.equal([Boolean(sim.trackers.entryAt('out/moved')), standing(sim, id)], [true, 'ended']);
+    },
+  );
 
 play("a directory that a member's change has revived is that member's own", async ({ sim, ann, bob }) => {
   await bob.configure({ isPaused: true, localRules: ['draft'] });
@@ -548,18 +554,21 @@ for (const [way, perform] of Object.entries(WAYS))
     assert.equal([isPublished(sim, 'old/a'), standing(sim, id)], [true, 'out']);
   });
 
-play('so it does if both directories were made in one tick of the clock', async ({ sim, ann, bob }) => {
-  const { fs } = ann.computer;
-  sh(ann, 'put first/a; put second/b');
-  fs.find('second')!.birthMs = fs.find('first')!.birthMs;
-  await sim.rest();
-  await bob.configure({ isPaused: true });
-  bob.write({ 'first/a': 'secret' });
-  sh(ann, 'mv first old; mv second first');
-  await sim.rest();
-  await bob.configure({ isPaused: false });
-  assert.ok(isPublished(sim, 'old/a'));
-});
+play(
+  'an edit follows its renamed directory even if the replacement has the same birth time',
+  async ({ sim, ann, bob }) => {
+    const { fs } = ann.computer;
+    sh(ann, 'put first/a; put second/b');
+    fs.find('second')!.birthMs = fs.find('first')!.birthMs;
+    await sim.rest();
+    await bob.configure({ isPaused: true });
+    bob.write({ 'first/a': 'secret' });
+    sh(ann, 'mv first old; mv second first');
+    await sim.rest();
+    await bob.configure({ isPaused: false });
+    assert.ok(isPublished(sim, 'old/a'));
+  },
+);
 
 play('a file enters no link because a lock takes the rename of its directory back', async ({ sim, bob }) => {
   linkOut(sim);
@@ -587,7 +596,7 @@ play('a rename that a lock takes back ends no link if nothing was changed below 
   assert.equal([isPublished(sim, 'out/sub/b'), standing(sim, id)], [true, 'out']);
 });
 
-play('nor if only a time was changed there', async ({ sim, bob }) => {
+play('a rename that a lock takes back ends no link if only an mtime changed below it', async ({ sim, bob }) => {
   const id = makeLink(sim, 'out', 'newest');
   ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'out/a', life_ms: 86_400_000, automatic: false }));
   sim.trackers.onChanged();
@@ -627,7 +636,7 @@ for (const [written, moved] of [
 ])
   for (const fatal of [null, 'mine', `out/renamed/${moved}`])
     play(
-      `nor does ${written} if that member has moved it out of the directory, with a crash at ${fatal}`,
+      `${written} enters no link if another member has moved it out of a directory that both renamed (crash at ${fatal})`,
       async (script) => {
         const { sim, ann, bob } = script;
         sh(ann, 'put out/sub/inner/c');
@@ -647,7 +656,7 @@ for (const [written, moved] of [
       },
     );
 
-play("nor does it if the daemon dies as it gives the directory the group's name", async (script) => {
+play("a file enters no link if the daemon dies as it gives the directory the group's name", async (script) => {
   const { sim, ann, bob } = script;
   linkOut(sim);
   bob.computer.isOnline = false;

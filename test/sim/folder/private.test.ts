@@ -81,7 +81,7 @@ for (const source of ['local', 'group'] as const) {
 }
 
 for (const diesIn of [1, 2, 3]) {
-  play(`it stays ignored if the daemon dies at step ${diesIn} of the rename`, SITE, async (script) => {
+  play(`a file stays ignored if the daemon dies at step ${diesIn} of the rename`, SITE, async (script) => {
     const { sim, ann, bob } = script;
     await withSecret(script, 'local', RULE);
     bob.computer.diesIn = diesIn;
@@ -94,17 +94,21 @@ for (const diesIn of [1, 2, 3]) {
   });
 }
 
-play("it stays ignored after the user's own rename of its directory, until a ! rule names it", SITE, async (script) => {
-  const { sim, bob } = script;
-  await withSecret(script, 'group', RULE);
-  bob.computer.fs.rename('site', 'web');
-  await sim.rest();
-  assert.equal(published(script), ['web/sub/page']);
-  await bob.configure({ localRules: ['!*/'] });
-  assert.equal(published(script), ['web/sub/page']);
-  await bob.configure({ localRules: ['!web/sub/.env'] });
-  assert.equal(published(script), ['web/sub/.env', 'web/sub/page']);
-});
+play(
+  "a file stays ignored after the user's own rename of its directory, until a ! rule names it",
+  SITE,
+  async (script) => {
+    const { sim, bob } = script;
+    await withSecret(script, 'group', RULE);
+    bob.computer.fs.rename('site', 'web');
+    await sim.rest();
+    assert.equal(published(script), ['web/sub/page']);
+    await bob.configure({ localRules: ['!*/'] });
+    assert.equal(published(script), ['web/sub/page']);
+    await bob.configure({ localRules: ['!web/sub/.env'] });
+    assert.equal(published(script), ['web/sub/.env', 'web/sub/page']);
+  },
+);
 
 const GROUP_CHANGES = [
   { name: 'adds a ! rule', local: RULE, before: [], add: ['!*.env'], remove: [] },
@@ -160,7 +164,7 @@ play("a local rule follows the user's own rename of a directory that is one item
   assert.equal(published(script), ['t']);
 });
 
-play('it stays ignored whatever takes the name of its directory', SITE, async (script) => {
+play('a file stays ignored whatever takes the name of its directory', SITE, async (script) => {
   const { sim, ann, bob } = script;
   await withSecret(script, 'local', RULE);
   bob.computer.kill();
@@ -174,7 +178,7 @@ play('it stays ignored whatever takes the name of its directory', SITE, async (s
   assert.ok(texts(bob).includes('secret'));
 });
 
-play('it stays ignored if its directory cannot be read for a while after the rename', SITE, async (script) => {
+play('a file stays ignored if its directory cannot be read for a while after the rename', SITE, async (script) => {
   const { sim, bob } = script;
   const { fs } = bob.computer;
   await withSecret(script, 'local', RULE);
@@ -186,7 +190,7 @@ play('it stays ignored if its directory cannot be read for a while after the ren
   assert.equal(published(script), ['web/sub/page']);
 });
 
-play("so it does after another member's rename", SITE, async (script) => {
+play("a file stays ignored if its directory is unreadable after another member's rename", SITE, async (script) => {
   const { sim, ann, bob } = script;
   const { fs } = bob.computer;
   await withSecret(script, 'local', RULE);
@@ -253,7 +257,7 @@ const CHANGES: Record<string, (ann: Desk) => void> = {
   },
 };
 for (const [what, change] of Object.entries(CHANGES)) {
-  play(`litter keeps no directory alive that another member ${what}`, { 'd/f': 'f', 'e/g': 'g' }, async (script) => {
+  play(`OS metadata keeps no directory that another member ${what}`, { 'd/f': 'f', 'e/g': 'g' }, async (script) => {
     const { sim, ann, bob } = script;
     put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/Icon\r': LITTER_TEXT, 'e/Thumbs.db': LITTER_TEXT });
     put(bob, { 'd/@eaDir/f/SYNOFILE_THUMB_M.jpg': LITTER_TEXT, 'd/.@__thumb/s100f': LITTER_TEXT });
@@ -265,7 +269,7 @@ for (const [what, change] of Object.entries(CHANGES)) {
   });
 }
 
-play('litter stays beside another ignored file', { 'd/f': 'f' }, async ({ sim, ann, bob }) => {
+play('OS metadata stays beside another ignored file', { 'd/f': 'f' }, async ({ sim, ann, bob }) => {
   put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/draft.tmp': 'draft', 'd/._dir/x': 'x' });
   await sim.rest();
   CHANGES.deletes!(ann);
@@ -284,13 +288,17 @@ for (const path of ['d/@eaDir', 'd/#recycle/report', 'd/Thumbs.db/report']) {
   });
 }
 
-play('a ._ file is litter only if it is an AppleDouble file', { 'd/f': 'f', 'e/g': 'g' }, async ({ sim, ann, bob }) => {
-  put(bob, { 'd/._notes.txt': 'notes', 'e/._g': LITTER_TEXT });
-  await sim.rest();
-  for (const path of ['d/f', 'd', 'e/g', 'e']) ann.computer.fs.remove(path);
-  await sim.rest();
-  assert.equal([texts(bob), bob.status().status], [['notes'], 'up_to_date']);
-});
+play(
+  'a ._ file is OS metadata only if it is an AppleDouble file',
+  { 'd/f': 'f', 'e/g': 'g' },
+  async ({ sim, ann, bob }) => {
+    put(bob, { 'd/._notes.txt': 'notes', 'e/._g': LITTER_TEXT });
+    await sim.rest();
+    for (const path of ['d/f', 'd', 'e/g', 'e']) ann.computer.fs.remove(path);
+    await sim.rest();
+    assert.equal([texts(bob), bob.status().status], [['notes'], 'up_to_date']);
+  },
+);
 
 /** Bob has two entries that `p/.gitignore` covers. */
 function playGitignore(name: string, body: (script: Script) => Promise<void>): void {
@@ -357,7 +365,7 @@ for (const [what, change] of Object.entries(UNCOVERINGS)) {
 }
 
 playGitignore(
-  'they stop waiting when a rule covers them again, and an own edit does not release them',
+  'files stop waiting when a rule covers them again, and an own edit does not release them',
   async (script) => {
     const { sim, ann, bob } = script;
     UNCOVERINGS.edits!(ann);
@@ -482,7 +490,7 @@ playGitignore('a file still waits after its directory was away, even during a --
   assert.equal([isLeaked(script), troubles(bob)], [false, ['p/src/my.key']]);
 });
 
-play('it stays ignored at a former path when a backup is restored', SITE, async (script) => {
+play('a file stays ignored at a former path when a backup is restored', SITE, async (script) => {
   const { sim, ann, bob } = script;
   await withSecret(script, 'local', RULE);
   ann.computer.fs.rename('site', 'web');
@@ -562,7 +570,7 @@ play('without birth times, a directory that reuses an inode inherits no rule', S
   assert.equal(published(script), ['new/.env']);
 });
 
-play('it stays ignored over two renames while its directory cannot be read', SITE, async (script) => {
+play('a file stays ignored over two renames while its directory cannot be read', SITE, async (script) => {
   const { sim, bob } = script;
   const { fs } = bob.computer;
   await withSecret(script, 'local', RULE);
@@ -634,15 +642,18 @@ for (const [what, lose] of Object.entries(LOSSES))
   });
 
 for (const usesGit of [true, false])
-  playGitignore(`an unseen file loses its path's line and its directory's name (git: ${usesGit})`, async (script) => {
-    const { sim, bob } = script;
-    put(bob, { '.gitignore': '/site/my.key', 'site/page': 'page', ...(usesGit && { '.git/HEAD': 'main' }) });
-    await sim.rest();
-    bob.computer.kill();
-    sh(bob, 'put site/my.key; put .gitignore; mv site web');
-    await restart(script);
-    assert.equal([isLeaked(script), troubles(bob)], usesGit ? [false, ['web/my.key']] : [true, []]);
-  });
+  playGitignore(
+    `an unscanned file whose line is removed and whose directory is renamed waits only beside .git (git: ${usesGit})`,
+    async (script) => {
+      const { sim, bob } = script;
+      put(bob, { '.gitignore': '/site/my.key', 'site/page': 'page', ...(usesGit && { '.git/HEAD': 'main' }) });
+      await sim.rest();
+      bob.computer.kill();
+      sh(bob, 'put site/my.key; put .gitignore; mv site web');
+      await restart(script);
+      assert.equal([isLeaked(script), troubles(bob)], usesGit ? [false, ['web/my.key']] : [true, []]);
+    },
+  );
 
 playGitignore('files wait if their .gitignore is deleted together with .git', async (script) => {
   const { sim, bob } = script;
@@ -692,7 +703,7 @@ for (const [days, isCovered, isOver] of [
   [31, false, false],
 ] as const)
   playGitignore(
-    `the mark of a file that is absent for ${days} days (a rule covers it: ${isCovered})`,
+    `the mark of a file that is absent for ${days} days ${isOver ? 'expires' : 'stays'} (a rule covers it: ${isCovered})`,
     async (script) => {
       const { sim, ann, bob, daysPass } = script;
       await restart(script);
@@ -727,7 +738,8 @@ for (const line of ['site', 'sub'])
     assert.equal([published(script), troubles(bob)], [['site/sub/new', 'site/sub/page'], [RULE]]);
   });
 
-for (let seed = 1; seed <= 30; seed++) test(`random story ${seed}`, storyOf(seed));
+for (let seed = 1; seed <= 30; seed++)
+  test(`no private file is published in a random history (seed ${seed})`, storyOf(seed));
 
 const WITHOUT_P = { selection: { only: [], skip: ['p'] } };
 
@@ -800,16 +812,20 @@ play(
 );
 
 const PAGE = DATABASE.padEnd(512, '.');
-play('so does an open database without a sidecar', { 'a/db': PAGE, 'a/f': 'f' }, async ({ sim, ann, bob }) => {
-  const { fs } = bob.computer;
-  fs.handle = fs.find('a/db')!;
-  ann.computer.fs.rename('a', 'b');
-  await sim.rest();
-  assert.equal([bob.content()['a/db'], bob.content()['b/f']], [PAGE, 'f']);
-  fs.handle = null;
-  await sim.rest();
-  assert.equal(bob.content(), ann.content());
-});
+play(
+  'an open database without a sidecar keeps its place while its directory is renamed',
+  { 'a/db': PAGE, 'a/f': 'f' },
+  async ({ sim, ann, bob }) => {
+    const { fs } = bob.computer;
+    fs.handle = fs.find('a/db')!;
+    ann.computer.fs.rename('a', 'b');
+    await sim.rest();
+    assert.equal([bob.content()['a/db'], bob.content()['b/f']], [PAGE, 'f']);
+    fs.handle = null;
+    await sim.rest();
+    assert.equal(bob.content(), ann.content());
+  },
+);
 
 play(
   'every save of a document that was open during an update is a conflict',

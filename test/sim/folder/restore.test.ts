@@ -102,7 +102,7 @@ play('an older text does not replace a newer one that was published again', { f:
   for (const desk of [ann, bob]) assert.equal([desk.content().f, texts(desk)], ['v4', ['v3', 'v4']]);
 });
 
-play('nor does an edit replace an unseen version of the same millisecond', { f: 'v1' }, async (script) => {
+play('an edit does not replace an unseen version of the same millisecond', { f: 'v1' }, async (script) => {
   const { sim, ann, bob } = script;
   const { world } = sim.trackers;
   const { at } = world;
@@ -118,7 +118,7 @@ play('nor does an edit replace an unseen version of the same millisecond', { f: 
   assert.equal([ann.content().f, Object.values(ann.content()).sort()], ['v3', ['edited v2', 'v3']]);
 });
 
-play("nor does a watch's", { f: 'v1' }, async (script) => {
+play("a watch's older text does not replace a newer one that was published again", { f: 'v1' }, async (script) => {
   const { sim, ann, bob } = script;
   await bob.configure({ mode: 'send' });
   sim.trackers.takeBackup();
@@ -204,7 +204,7 @@ playKeeper('a keeper gives back what a restore has lost, and nothing else', asyn
 });
 
 playKeeper(
-  "the file is its publisher's again, and a version that the keeper may not publish is named",
+  'a file that a keeper gives back keeps its publisher, and a version that the keeper may not publish is named',
   async (script) => {
     const { sim, ann, bob } = script;
     await restore(script);
@@ -217,13 +217,13 @@ playKeeper(
   ({ sim }) => sim.trackers.allowEdits(false),
 );
 
-playKeeper('it does not publish a file that was edited at the keeper', async (script) => {
+playKeeper('a keeper does not give back a file that was edited on its disk', async (script) => {
   await write(script, script.bob, { 'd/new': 'edited' });
   await restore(script);
   assert.equal(published(script), ['d/old']);
 });
 
-playKeeper('its text becomes a conflict copy beside one that was written after the restore', async (script) => {
+playKeeper("a keeper's text becomes a conflict copy beside one that was written after the restore", async (script) => {
   const { ann, bob } = script;
   bob.computer.kill();
   await restore(script);
@@ -233,7 +233,7 @@ playKeeper('its text becomes a conflict copy beside one that was written after t
   assert.equal([ann.content()['d/new'], texts(ann)], ['later', ['later', 'new', 'v2']]);
 });
 
-playKeeper('so it does if the trackers go back again while the keeper cannot read the file', async (script) => {
+playKeeper("a keeper's conflict copy survives a second restore while it is unreadable", async (script) => {
   const { sim, ann, bob } = script;
   const { fs } = bob.computer;
   bob.computer.kill();

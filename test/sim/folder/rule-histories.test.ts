@@ -160,7 +160,7 @@ const RARE = [193, 197, 279, 362, 1248];
 const first = Array.from({ length: Number(process.env.SEEDS ?? 40) }, (_, index) => index + 1);
 for (const seed of process.env.SEED ? [Number(process.env.SEED)] : new Set([...first, ...RARE]))
   test(
-    `seed ${seed}`,
+    `a file's privacy agrees with the model under random rules and renames (seed ${seed})`,
     scripted({ 'p/.gitignore': '.env\n', 'p/d/f': 'f' }, (script) => new History(script, seed).play()),
   );
 

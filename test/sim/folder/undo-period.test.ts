@@ -70,19 +70,22 @@ play('a version and a deleted file can be restored until the last day', async (s
   await expectRestorable(script);
 });
 
-play('afterwards they go, and a longer period does not claim to reach them', async (script, store) => {
-  await ageGroup(script.sim, 62);
-  await ageGroup(script.sim, 1);
-  assert.equal(
-    { archived: store.archived(), retired: retiredOf(script.sim.trackers.world.state).length },
-    { archived: [], retired: 0 },
-  );
-  await store.keepFor(365);
-  assert.is(daysAgo(script, store.computer.engine!.view.undo.sinceMs), 30);
-  assert.is(trashOf(script).stored_since, undefined);
-});
+play(
+  'versions are deleted after the period, and a longer period does not claim to reach them',
+  async (script, store) => {
+    await ageGroup(script.sim, 62);
+    await ageGroup(script.sim, 1);
+    assert.equal(
+      { archived: store.archived(), retired: retiredOf(script.sim.trackers.world.state).length },
+      { archived: [], retired: 0 },
+    );
+    await store.keepFor(365);
+    assert.is(daysAgo(script, store.computer.engine!.view.undo.sinceMs), 30);
+    assert.is(trashOf(script).stored_since, undefined);
+  },
+);
 
-play('a shorter period deletes them', async (_, store) => {
+play('shortening the period deletes the versions beyond it', async (_, store) => {
   await store.keepFor(35);
   assert.equal(store.archived(), []);
 });

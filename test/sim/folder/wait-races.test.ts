@@ -90,7 +90,7 @@ const BACKLOGS: Record<string, (script: Script, cat: Desk) => Promise<void>> = {
 for (const [name, begin] of Object.entries(BACKLOGS)) {
   for (const seed of SEEDS) {
     test(
-      `a wait that returns is true beside ${name} (seed ${seed})`,
+      `a wait returns only when the awaited folders are equal, beside ${name} (seed ${seed})`,
       scripted(seed % 2 === 0 ? {} : { plan: 'first' }, async (script) => {
         const { sim, ann, bob } = script;
         const cat = new Desk(sim, sim.computers[2]!);

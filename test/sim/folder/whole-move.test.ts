@@ -59,7 +59,7 @@ for (const commands of ['mv p q', 'mv p z/y/q', 'mv p q; put q/d0/f0; put q/new'
   });
 }
 
-play('so does a rename while the daemon was stopped', () =>
+play('a rename of 100 files while the daemon was stopped changes fewer than 80 rows', () =>
   from(files(100), async (script) => {
     script.ann.computer.kill();
     sh(script.ann, 'mv p q');
@@ -382,7 +382,7 @@ const INTERRUPTIONS: [name: string, act: (script: Script) => void, listing: stri
   ];
 
 for (const [name, act, expected, texts = {}] of INTERRUPTIONS) {
-  play(`${name} in any phase of the rename`, async () => {
+  play(`the folders converge if ${name} in any phase of the rename`, async () => {
     for (let phase = 1, hasActed = true; hasActed; phase++) {
       await from('put p/a; put p/s/b; put z/c', async (script) => {
         const { sim, ann, bob } = script;

@@ -144,7 +144,7 @@ async function readsOfDay(months: number): Promise<Reads> {
   return reads;
 }
 
-test("a year of versions in the store does not make a day's work dearer", async () => {
+test("a day's work in the store reads about as much with a year of versions as with a month", async () => {
   const month = await readsOfDay(1);
   const year = await readsOfDay(12);
   for (const [kind, count] of Object.entries(year))

@@ -5,7 +5,7 @@ import { KeepSim } from './run.ts';
 const SEEDS = 60;
 const test = suite('simulated keepers');
 
-test('copies, room and peace hold while keepers join, fill up and die', () => {
+test('keepers preserve copies, stay within their limits and settle, while others join, fill up and die', () => {
   const first = Number(process.env.SEED ?? 1);
   let givenUp = 0;
   let refused = 0;

@@ -30,7 +30,7 @@ for (const { name, ratioMax } of swarmCases) {
   });
 }
 
-test('better than rarest-first pull', () => {
+test('the swarm finishes sooner than with rarest-first pull', () => {
   for (const name of ['base', 'x10', 'free-riders', 'wan']) {
     const ours = run(name, 1).timeMs;
     const theirs = run(name, 1, pull).timeMs;

@@ -21,7 +21,7 @@ for (const [outcome, listed, violation] of [
   ['unknown', there, null],
   ['unknown', gone, null],
 ] as const) {
-  test(`a command that was ${outcome} and is ${listed === there ? '' : 'not '}there afterwards`, () => {
+  test(`a command that was ${outcome} and is ${listed === there ? '' : 'not '}listed afterwards is ${violation ? 'a' : 'no'} violation`, () => {
     const history = unique(outcome);
     history.compare(2, listed);
     assert.is(history.violations.length, violation === null ? 0 : 1, history.violations.join());
@@ -29,7 +29,7 @@ for (const [outcome, listed, violation] of [
   });
 }
 
-test('what nobody made, and what changed hands', () => {
+test('a group that nobody created, or that has another owner, is a violation', () => {
   const history = unique('acknowledged');
   history.compare(1, new Map([...there, ['u-9', 'ann']]));
   assert.match(history.violations.join(), /tracker 1 has u-9, which nobody made/);
@@ -50,7 +50,7 @@ function shared(op: 'create' | 'look' | 'join', output: string | undefined, user
   return history;
 }
 
-test('a command that was done twice, lost, or answered from the past', () => {
+test('a command that was applied twice, lost, or answered from a stale state is a violation', () => {
   for (const [history, isRight] of [
     [shared('look', 'ann/1/none'), true],
     [shared('look', 'none'), false],

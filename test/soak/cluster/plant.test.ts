@@ -8,7 +8,7 @@ import { SEED } from '../../harness/seed.ts';
 
 const test = suite('soak with a planted loss');
 
-test('is noticed, and names what was lost', () => {
+test('the soak detects a planted loss, and names what was lost', () => {
   const few = ['--minutes', '0.05', '--clients', '3', '--seed', String(SEED)];
   const args = [join(import.meta.dirname, 'main.ts'), ...few, '--plant'];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });

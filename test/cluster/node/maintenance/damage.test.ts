@@ -59,7 +59,7 @@ test('a flipped byte in a log row is noticed at start; the tracker refills from 
   await isWholeAgain(cluster, ann);
 });
 
-test('committed transactions that a flipped byte in the WAL took away are missed', async ({ cluster, ann }) => {
+test('a tracker detects commits lost to a flipped byte in its WAL, and refills', async ({ cluster, ann }) => {
   const third = cluster.tracker(3);
   await third.kill();
   const path = join(third.dataDir, `${DATABASE_FILE}-wal`);
@@ -70,7 +70,7 @@ test('committed transactions that a flipped byte in the WAL took away are missed
   await isWholeAgain(cluster, ann);
 });
 
-test('a database that is no database any more', async ({ cluster, ann }) => {
+test('a tracker whose database is overwritten with garbage refills from the others', async ({ cluster, ann }) => {
   const third = cluster.tracker(3);
   await third.kill();
   for (const suffix of ['-wal', '-shm']) rmSync(join(third.dataDir, DATABASE_FILE + suffix), { force: true });
@@ -107,7 +107,7 @@ test('damage that the scrub finds while it runs: the process goes on, the state 
   safety.ok((await served()).equals(manifest));
 });
 
-test('a refilling tracker says in tracker_status what it is about', async ({ cluster, ann }) => {
+test('tracker_status shows a refilling tracker as a learner, and names the damage', async ({ cluster, ann }) => {
   const third = cluster.tracker(3);
   await third.kill();
   // Alone, nobody lets it in: what it says can be read at leisure.
@@ -150,7 +150,10 @@ test('a command that this program does not know halts the tracker, and says why'
   safety.not.match(third.stderr, /\n {4}at /);
 });
 
-test('two wiped of three elect nobody', async ({ cluster, ann }) => {
+test('no leader is elected after two of three trackers were wiped, and the third says why', async ({
+  cluster,
+  ann,
+}) => {
   await Promise.all([2, 3].map((number) => cluster.tracker(number).kill()));
   for (const number of [2, 3]) {
     rmSync(cluster.tracker(number).dataDir, { recursive: true });

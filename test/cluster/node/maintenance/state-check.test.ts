@@ -108,12 +108,12 @@ test('a follower whose state differs sets it aside and rebuilds it from its log'
   await healsAfterSpoiling(world, ((await leaderOf(world)) % 3) + 1);
 });
 
-test('so does a leader: another one takes its place', async ({ world }) => {
+test('a leader whose state differs rebuilds it, and the cluster has a leader again', async ({ world }) => {
   await healsAfterSpoiling(world, await leaderOf(world));
   await leaderOf(world);
 });
 
-test('what is remembered of a state keeps nothing else in memory', async ({ world, ann }) => {
+test('a remembered state hash does not retain a larger buffer', async ({ world, ann }) => {
   const engine = world.engine(1)!;
   const log = pino({ level: 'silent' });
   const channels = new Channels(

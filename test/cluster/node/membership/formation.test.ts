@@ -38,7 +38,7 @@ test('simultaneous first starts agree on one key', async ({ cluster }) => {
   safety.is(key.match(/BEGIN PRIVATE KEY/g)!.length, 1);
 });
 
-test('a tracker killed in the middle of forming hears of it later', async ({ cluster }) => {
+test('a tracker killed while the cluster forms joins it after a restart', async ({ cluster }) => {
   cluster.spawn(2);
   cluster.spawn(3);
   cluster.spawn(1);
@@ -72,7 +72,7 @@ test('trackers with different files do not form, and say why', async ({ cluster 
   }
 });
 
-test('a tracker with the data of another cluster is told apart', async ({ cluster }) => {
+test('a tracker with the data of another cluster is refused', async ({ cluster }) => {
   const stranger = await TestCluster.make(3);
   try {
     await cluster.start();

@@ -7,7 +7,7 @@ import { StateWorld } from '../../state/world.ts';
 
 const test = suite('cluster/log-clock');
 
-test('days pass while nothing can be logged, and a wrong wall clock has no effect otherwise', () => {
+test('the log clock follows the wall clock only forwards, and only while the log is stalled', () => {
   const { state } = StateWorld.ofToday().people('ann');
   const daysPassed = (isStalled: boolean, lastCommandDaysAgo: number) => {
     state.now = Date.now() - lastCommandDaysAgo * DAY_MS;

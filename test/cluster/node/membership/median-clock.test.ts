@@ -6,7 +6,7 @@ import { DAY_MS, HOUR_MS } from '../../../../codec/time.ts';
 
 const test = suite('median clock');
 
-test('the middle clock counts, whoever is wrong; of two, all choose the same', () => {
+test('the median ignores one wrong clock, and two trackers choose the same clock', () => {
   assert.is(aheadOfMedian([]), 0);
   assert.is(aheadOfMedian([5, 400 * DAY_MS]), -5);
   assert.is(aheadOfMedian([-400 * DAY_MS, -400 * DAY_MS + 5]), 400 * DAY_MS - 5);
@@ -20,7 +20,7 @@ for (const [aheadMs, note] of [
   [-HOUR_MS, 'its clock is 60 minutes behind the other trackers: set it right'],
   [400 * DAY_MS, 'its clock is 400 days ahead of the other trackers: set it right'],
 ] as const) {
-  test(`${aheadMs / 1_000} s ahead of two others`, async () => {
+  test(`a tracker ${aheadMs / 1_000} s ahead of two others uses their time, and ${note ? 'warns' : 'does not warn'}`, async () => {
     const others = [2, 3].map((number) => ({ number, ahead_ms: -aheadMs }));
     const medianClock = new MedianClock(async () => others);
     await medianClock.poll();

@@ -109,7 +109,9 @@ test('3 → 5 → 3 trackers under load lose nothing', async ({ cluster }) => {
   await untilVoters(cluster, [3, 4, 5, 6]);
 });
 
-test('what makes no sense is refused with a sentence', async ({ cluster }) => {
+test('invalid or unsafe membership commands are refused, and adding an address twice adds one tracker', async ({
+  cluster,
+}) => {
   const codeOf = async (...args: string[]) => (await admin(cluster, ...args)).code;
   assert.is(await codeOf('members'), 2);
   assert.is(await codeOf('members', 'add', 'nowhere'), 2);
@@ -132,7 +134,9 @@ test('what makes no sense is refused with a sentence', async ({ cluster }) => {
   assert.is(unsafe.code, 7, unsafe.stderr);
 });
 
-test('transfer-leader: the chosen one leads; a stranger to the key may nothing', async ({ cluster }) => {
+test('transfer-leader makes the chosen tracker lead, and a command with another cluster key is refused', async ({
+  cluster,
+}) => {
   const leader = await cluster.leader();
   const other = (leader % 3) + 1;
   const { stdout } = await ok(cluster, 'transfer-leader', String(other));
@@ -148,7 +152,7 @@ test('transfer-leader: the chosen one leads; a stranger to the key may nothing',
   assert.is(refused.code, 5, refused.stderr);
 });
 
-test('a tracker that nobody added waits, and says how it is let in', async ({ cluster }) => {
+test('a tracker that was not added waits, and prints the command that adds it', async ({ cluster }) => {
   const [port] = await freePorts(1);
   cluster.trackers.push(new TestTracker(4, port!, join(cluster.dir, 't4')));
   const fourth = cluster.spawn(4, '--listen', `127.0.0.1:${port}`);

@@ -7,7 +7,7 @@ import { MtError } from '../../../../codec/errors.ts';
 
 const test = suite('reconciler');
 
-test('one tracker that refuses keeps nobody from the others; its reason is said once', async () => {
+test("one tracker's refusal does not stop the calls to the others, and is logged once", async () => {
   const told: number[] = [];
   const said: string[] = [];
   const log = pino({ level: 'warn' }, { write: (line) => void said.push((JSON.parse(line) as { msg: string }).msg) });

@@ -9,7 +9,7 @@ import { encodeCbor } from '../../../../codec/wire/cbor.ts';
 const test = suite('leases');
 const file = (name: string, pieces: number) => ({ group_id: 'g', file_name: name, pieces });
 
-test('what is left of a share holds until a heartbeat says otherwise, and each change is told', () => {
+test("a share's shortfall lasts until a heartbeat changes it, and each change is reported", () => {
   const told: string[] = [];
   const leases = new Leases((session, group, name) => told.push(`${session} ${group} ${name}`));
   leases.heartbeat('s', 1, { downloads: [file('d', 3)], shortfalls: [file('a/b', 0), file('c', 5)] }, 0);
@@ -25,7 +25,7 @@ test('what is left of a share holds until a heartbeat says otherwise, and each c
   assert.equal(told, ['s g a/b', 's g c', 's g c', 's g a/b', 's g c']);
 });
 
-test('what is published anew is whole at once, here and with the next report elsewhere', () => {
+test('publishing a file again clears its shortfall at once, and on other trackers with the next report', () => {
   const here = new Leases();
   const there = new Leases();
   here.heartbeat('s', 1, { downloads: [], shortfalls: [file('a', 0), file('b', 0)] }, 0);
@@ -36,7 +36,7 @@ test('what is published anew is whole at once, here and with the next report els
   assert.equal([there.servablePiecesOf('s', 'g', 'a'), there.servablePiecesOf('s', 'g', 'b')], [null, 0]);
 });
 
-test('the other trackers hear it, in reports that each fit a message', () => {
+test('progress and shortfalls reach the other trackers in reports of bounded size', () => {
   const here = new Leases();
   const there = new Leases();
   for (const session of ['s', 't', 'u']) {
@@ -74,7 +74,7 @@ test('the largest report, names as long as they may be, fits a message', () => {
   assert.ok(encodeCbor([2 ** 40, 'report_leases', report, 10_000]).length < RPC_PAYLOAD_BYTES_MAX);
 });
 
-test('in a large cluster a lease is as long as the pace that its daemon was told, on every tracker', () => {
+test("in a large cluster, every tracker scales a lease by its daemon's heartbeat interval", () => {
   const here = new Leases();
   const leader = new Leases();
   const paceAt = (count: number) => {

@@ -6,10 +6,10 @@ import { REACHES_PER_REPORT_MAX } from '../../../../codec/cluster/tracker-channe
 import { OTHER_ADDRESSES_MAX, RPC_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';
 import { encodeCbor } from '../../../../codec/wire/cbor.ts';
 
-const test = suite('reaches');
+const test = suite('reachability cache');
 const reach = (...hosts: string[]) => ({ addresses: hosts.map((host) => ({ host, port: 7 })) });
 
-test('a change is told at once, here and to the others; what stays is passed on now and then, and forgotten when nobody speaks of it', () => {
+test('a changed address is reported at once, an unchanged one periodically, and an unreported one expires', () => {
   const changes: string[] = [];
   const here = new ReachabilityCache((session) => changes.push(session));
   const there = new ReachabilityCache();

@@ -87,7 +87,9 @@ async function lead({ engine, said }: ReturnType<typeof open>): Promise<void> {
   await until('it leads', () => engine.status().commitIndex === 1);
 }
 
-test('it votes for its heir, though a word of the heir in the new term came first', async ({ scene }) => {
+test('a leader that hands over waits to vote for the transferee, even after another message of the new term', async ({
+  scene,
+}) => {
   const { engine, said } = scene;
   await lead(scene);
   let isOver = false;

@@ -28,7 +28,7 @@ function inOwnLog() {
 }
 
 for (const late of ['refused', 'unknown'] as const) {
-  test(`the former leader's late word (${late}) brings nothing into the new leader's log again`, async () => {
+  test(`a former leader's late outcome (${late}) does not propose the command again`, async () => {
     const { commands, reply, logged } = inOwnLog();
     const { ref } = logged;
     commands.outcome(late === 'refused' ? { ref, outcome: late, reason: 'transferring' } : { ref, outcome: late });
@@ -39,13 +39,13 @@ for (const late of ['refused', 'unknown'] as const) {
   });
 }
 
-test('that it was applied counts, whoever says it', async () => {
+test('the outcome "applied" completes a command, even from a former leader', async () => {
   const { commands, reply, logged } = inOwnLog();
   commands.outcome({ ref: logged.ref, outcome: 'applied', reply: { ok: true, result: {} } });
   assert.equal(await reply, REPLY);
 });
 
-test('what can never be taken is told so at once', async () => {
+test('a command that is too large or malformed fails at once', async () => {
   for (const [reason, code] of [
     ['too_large', 'TOO_LARGE'],
     ['malformed', 'PROTOCOL'],
@@ -59,7 +59,7 @@ test('what can never be taken is told so at once', async () => {
   }
 });
 
-test('what leaves again is a copy, with its manifest', () => {
+test('a command that is sent again has its own buffer, and keeps its manifest', () => {
   const commands = new PendingCommands();
   const attachment = { hash: new Uint8Array(32), bytes: Uint8Array.of(9) };
   void commands.add(COMMAND.slice(), attachment, 1_000);
@@ -75,7 +75,7 @@ test('what leaves again is a copy, with its manifest', () => {
   }
 });
 
-test('refused by the leader that it is with, it waits for its turn again; too large, it ends', async () => {
+test('a forwarded command is queued again after not_leader, and fails after too_large', async () => {
   const commands = new PendingCommands();
   const reply = commands.add(COMMAND.slice(), null, 1_000);
   const [{ ref }] = commands.takeWaiting(true) as [Outgoing];
@@ -88,7 +88,7 @@ test('refused by the leader that it is with, it waits for its turn again; too la
   assert.is(commands.size, 0);
 });
 
-test('the answers to all that waited out a pause are frames that the other tracker reads', () => {
+test('14,000 outcomes are split into frames within the size limit', () => {
   const error = { code: 'FILE_EXISTS', message: 'm'.repeat(700), suggestion: 's'.repeat(1_300) } as const;
   const outcomes = Array.from(
     { length: 14_000 },
@@ -105,7 +105,7 @@ test('the answers to all that waited out a pause are frames that the other track
   );
 });
 
-test('a crowd of reads that nobody can answer yet waits on', () => {
+test('130,000 reads stay queued for a retry when their read index fails', () => {
   const reads = new ReadBarriers();
   for (let i = 0; i < 130_000; i++) reads.add(1).catch(() => {});
   reads.take(1);

@@ -42,7 +42,7 @@ async function stopLeader(cluster: TestCluster, round: number): Promise<Pause> {
   return { feltMs: longestMs(), usualMs };
 }
 
-test('of the leader under load is clean, and leaves one state', async () => {
+test('stopping the leader under load is clean, and all trackers end with the same state', async () => {
   const cluster = await TestCluster.make(3);
   try {
     await cluster.start();

@@ -5,7 +5,7 @@ import { isMtError } from '../../../../codec/errors.ts';
 
 const test = suite('address budgets');
 
-test('a burst, then a trickle, for each address alone', () => {
+test('each address gets its own burst, and then a steady rate', () => {
   const budget = new AddressRateLimit('new accounts', { burst: 3, perSecond: 2 });
   const takes = (address: string, nowMs: number) => {
     try {

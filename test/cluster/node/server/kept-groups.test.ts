@@ -9,7 +9,7 @@ import { fingerprintOf, ok, StateWorld } from '../../state/world.ts';
 
 const test = suite('kept groups');
 
-test('a keeper hears once of what changes in a moment, and of members who come', async () => {
+test('a keeper gets one notification for a burst of changes, and one when a member comes online', async () => {
   const world = StateWorld.ofToday().people('alice', 'kim', 'ken');
   for (const group of ['g', 'h']) world.group(group, 'alice', 'kim', 'ken');
   for (const keeper of ['kim', 'ken']) ok(world.run(keeper, 'keep_group', { group_id: 'g' }));

@@ -9,10 +9,10 @@ import { TestCluster, until } from '../../harness.ts';
 const FILES = 2_500;
 const cluster = await TestCluster.make(1);
 await cluster.start();
-const test = suite('news larger than a frame');
+const test = suite('events larger than a frame');
 test.after(() => cluster.stop());
 
-test('a member who leaves with thousands of files: everybody else hears of each, and the tracker lives', async () => {
+test('when a member leaves with thousands of files, each removal is reported and the tracker keeps running', async () => {
   const ann = await (await cluster.client(1)).signUp('ann');
   const bob = await (await cluster.client(1)).signUp('bob');
   await ann.command('create_group', { group_id: 'lab' });

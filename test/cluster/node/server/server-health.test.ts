@@ -42,7 +42,7 @@ test('a scrape every 15 s causes one reading a minute', async () => {
 
 for (const behaviour of ['fails', 'hangs'] as const)
   for (const sign of [1, -1])
-    test(`it is unknown three minutes ${sign > 0 ? 'after' : 'before'} the last answer of a supervisor that ${behaviour}`, async () => {
+    test(`health is unknown three minutes ${sign > 0 ? 'after' : 'before'} the last answer of a supervisor that ${behaviour}`, async () => {
       const { supervisor, codes } = setUp();
       await codes();
       supervisor.behaviour = behaviour;

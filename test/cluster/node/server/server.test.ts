@@ -124,7 +124,7 @@ test('locate_batch names who has which content, under one ticket for exactly the
   safety.is(await codeOf(eve.read('locate_batch', { group_id, items: [] })), 'NOT_MEMBER');
 });
 
-test('a session is worth nothing under another key', async () => {
+test("a session is refused under another daemon's key", async () => {
   const ann = await user(1);
   const thief = await (await cluster.client(2)).register();
   thief.session = ann.session;
@@ -132,7 +132,7 @@ test('a session is worth nothing under another key', async () => {
   safety.is(await codeOf(thief.command('create_group', { group_id: 'stolen' })), 'NOT_LOGGED_IN');
 });
 
-test('watch_file tells who comes, who goes, and that the file is gone', async () => {
+test('watch_file reports peers that come and go, and the removal of the file', async () => {
   const ann = await user(1, 18_011);
   const bob = await user(2, 18_012);
   const cat = await user(3, 18_013);
@@ -165,7 +165,7 @@ test('watch_file tells who comes, who goes, and that the file is gone', async ()
   );
 });
 
-test('a member who is removed loses the stream, and everyone hears of the new epoch', async () => {
+test("a removed member's stream ends, and the remaining member receives the new epoch", async () => {
   const ann = await user(1);
   const bob = await user(2);
   const group_id = await group(ann, bob);
@@ -189,7 +189,7 @@ test('a member who is removed loses the stream, and everyone hears of the new ep
   bobNews.stop();
 });
 
-test('a revoked session hears that it has ended', async () => {
+test('a revoked session is notified that it has ended', async () => {
   const ann = await user(1);
   const second = await (await cluster.client(2)).register();
   await second.login(ann.name);
@@ -277,7 +277,7 @@ test('the progress of a download is known through every tracker', async () => {
   });
 });
 
-test('wrong calls are refused without harm', async () => {
+test('malformed calls fail with PROTOCOL, and the connection stays usable', async () => {
   const ann = await user(1);
   assert.is(await codeOf(ann.command('create_group', { group_id: '../etc' })), 'PROTOCOL');
   assert.is(

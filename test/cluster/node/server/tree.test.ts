@@ -98,7 +98,7 @@ test('another epoch and a malformed manifest change nothing', async () => {
   assert.equal(await feed(client, group_id), []);
 });
 
-test('watch_tree tells of revisions and sources, and ends with the membership', async () => {
+test('watch_tree reports revisions and sources, and ends with the membership', async () => {
   const { client, group_id, commit } = await folderOn(1, 'cat');
   const { events, over } = watch(await at(2, client), 'watch_tree', { group_id });
   await until('the first event', () => events.length === 1);
@@ -147,7 +147,7 @@ test('listings and streams of long paths fit their frames', async () => {
   await until('every removal is told', () => events.flatMap((event) => event.removed_files).length === paths.length);
 });
 
-test('a daemon of protocol 3 sees no long or hidden path in listings, history or news', async () => {
+test('a daemon of protocol 3 sees no long or hidden path in listings, history or events', async () => {
   const { client, group_id, commit } = await folderOn(1, 'fay');
   const { max } = OWN_VERSIONS;
   OWN_VERSIONS.max = 3;

@@ -46,7 +46,7 @@ async function watch(world: StateWorld, user: string) {
   return { news, ended, watcher: added[0]! };
 }
 
-test('a crowd that comes at once is told of like the one that was there first', async () => {
+test('more new peers than an event holds are reported as a reset with a bounded list', async () => {
   const users = Array.from({ length: PEERS_REPORTED_MAX + 50 }, (_, i) => `user-${1000 + i}`);
   const world = new StateWorld().people(...users).group('g', users[0]!, ...users.slice(1));
   ok(world.share(users[0]!, 'g', 'f'));
@@ -70,7 +70,7 @@ test('a crowd that comes at once is told of like the one that was there first', 
   );
 });
 
-test('a file that leaves is all that need be said', async () => {
+test('the removal of a file is reported without peers, and ends the stream', async () => {
   const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob');
   ok(world.share('alice', 'g', 'f'));
   const { news, watcher, ended } = await watch(world, 'bob');

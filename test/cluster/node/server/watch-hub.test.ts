@@ -114,7 +114,7 @@ test("many changes of the sources share a notification, which only the group's f
   assert.equal(counts[2], { visits: 0, deliveries: 0 });
 });
 
-test('a crowd is told over several turns of the event loop', async () => {
+test('slow deliveries to many sessions are spread over several turns of the event loop', async () => {
   const { apply, session } = hub();
   let turn = 0;
   let told = 0;

@@ -8,7 +8,7 @@ import type { CallContext } from '../../../../codec/wire/rpc.ts';
 
 const test = suite('watch stream');
 
-test('given up while it waits for the barrier, it is never opened, and its place is free', async () => {
+test('a stream that is cancelled at the read barrier never opens, and frees its slot', async () => {
   let pass = () => {};
   let taken = 0;
   const engine = { readBarrier: () => new Promise<void>((resolve) => (pass = resolve)) };

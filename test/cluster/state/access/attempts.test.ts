@@ -158,7 +158,7 @@ test('a user is never kept waiting by strangers on a daemon that was logged in b
   assert.is(waitMsOf(world, 'alice', REMOTE, 'new laptop'), 0);
 });
 
-test('nor by a colleague who guesses from the same address', () => {
+test('a user on a known daemon is not delayed by guesses from the same address', () => {
   const world = StateWorld.ofToday().people('alice');
   for (let i = 0; i < 25; i++) {
     world.at += waitMsOf(world, `user${i}`);
@@ -222,7 +222,7 @@ test('while others guess, a user gets into a new computer with an invitation of 
   ok(world.login('alice', 'new'));
 });
 
-test('a session that its user revokes makes its daemon a stranger; an account knows so many daemons', () => {
+test("revoking a session makes its daemon unknown, and an account's known daemons are bounded", () => {
   const world = StateWorld.ofToday().people('alice');
   const knows = (daemon: string) => isKnownDevice(world.state, { userId: 'alice', fingerprint: fingerprintOf(daemon) });
   ok(world.login('alice', 'stolen'));

@@ -40,7 +40,7 @@ test('a repeated request gets its first reply and changes nothing (scenario 33)'
   refused(request(world, 'g', 11, 5), 'GROUP_EXISTS');
 });
 
-test('so it does after a snapshot', () => {
+test('a repeated request gets its first reply after a snapshot is restored', () => {
   const world = new StateWorld().people('alice');
   const first = ok(request(world, 'g', 10, 5));
   world.state = restoreFrom(snapshotOf(world.state));
@@ -59,7 +59,7 @@ test('an unknown client is never executed (scenario 34), nor one of another daem
   assert.is.not(hashHex(world.state), before, 'the index moved');
 });
 
-test('what was acknowledged is forgotten and refused', () => {
+test('an acknowledged reply is dropped, and its request number is refused', () => {
   const world = new StateWorld().people('alice');
   for (let seq = 10; seq < 20; seq++) ok(request(world, `g${seq}`, seq, 10));
   const kept = () => world.state.clients.get(tokenOf('client alice'))!.replies.size;
@@ -95,7 +95,7 @@ test('a client is forgotten after a quiet week of logged time', () => {
   ok(request(world, 'x', 1, 1, 'bob'));
 });
 
-test('registering twice is once; another daemon cannot take a client over', () => {
+test('registering a client is idempotent, and another daemon cannot take a client over', () => {
   const world = new StateWorld().people('alice');
   ok(request(world, 'g', 10, 5));
   const size = world.state.clients.size;
@@ -130,7 +130,7 @@ function another(world: StateWorld, daemon: string, name: string): string {
   return client_id;
 }
 
-test('clients in all are bounded: who is not logged in makes room first, the least recently used of them', () => {
+test('at the limit of clients, the least recently used one without a login is evicted first', () => {
   const world = new StateWorld().people('alice');
   world.registerClient('old stranger');
   for (let i = 0; i < CLIENTS_MAX * 1.5; i++) another(world, `d${i}`, `c${i}`);
@@ -141,7 +141,7 @@ test('clients in all are bounded: who is not logged in makes room first, the lea
   ok(request(world, 'g', 10, 10));
 });
 
-test('a user who makes clients without end evicts nobody’s but its own, however many daemons it has', () => {
+test('a user who registers too many clients evicts only their own, even from several daemons', () => {
   const world = new StateWorld().people('alice', 'mallory');
   ok(world.login('mallory', 'mallory-2'));
   for (let i = 0; i < CLIENTS_MAX * 2; i++) another(world, i % 2 === 0 ? 'mallory' : 'mallory-2', `m${i}`);
@@ -151,7 +151,7 @@ test('a user who makes clients without end evicts nobody’s but its own, howeve
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
 });
 
-test('replies in all are bounded, and whoever keeps them loses them', () => {
+test('at the limit of stored replies, the user who has the most loses them', () => {
   const world = new StateWorld().people('alice', 'mallory');
   ok(request(world, 'kept', 10, 5));
   const actor = world.command('mallory', 'create_group', { group_id: 'kept' }, 1, 1).actor;
@@ -167,7 +167,7 @@ test('replies in all are bounded, and whoever keeps them loses them', () => {
   assert.is(request(world, 'kept', 10, 5).repeated, true, 'the reply to another user is still there');
 });
 
-test('replies of strangers make room before any user’s', () => {
+test("stored replies of clients without a login are evicted before any user's", () => {
   const world = new StateWorld().people('alice');
   ok(request(world, 'kept', 10, 5));
   const daemons = Math.ceil(REPLIES_MAX / REPLIES_PER_CLIENT_MAX) + 1;

@@ -65,7 +65,7 @@ test('behaves like a sorted array', () => {
   );
 });
 
-test('a last block that is emptied goes', () => {
+test('the list stays correct when its last block is emptied and filled again', () => {
   const list = listOf();
   const key = (i: number) => String(i).padStart(4, '0');
   // In order, so that the last block begins with one item, whatever the size of a full one.
@@ -90,7 +90,7 @@ test('empty lists share nothing', () => {
   assert.equal([...listOf().values()], []);
 });
 
-test('recency: oldest first, touched last', () => {
+test('the LRU list starts with the oldest node, and a touch moves a node to its end', () => {
   class Node implements LruNode<Node> {
     older: Node | null = null;
     newer: Node | null = null;

@@ -52,7 +52,7 @@ const refusedAs = (bytes: Uint8Array): string => {
   }
 };
 
-test('every type goes and comes', () => {
+test('every type of command round-trips', () => {
   assert.equal(Object.keys(EXAMPLES).sort(), [...COMMAND_TYPES].sort());
   for (const example of Object.values(EXAMPLES)) assert.equal(decodeCommand(encodeCommand(example)), example);
 });
@@ -70,7 +70,7 @@ test('the leader stamps the time in place', () => {
   for (const wrong of [-1, 1.5, Number.NaN, 2 ** 60]) assert.throws(() => stampCommand(bytes, wrong));
 });
 
-test('what this build does not know is told apart from what is malformed', () => {
+test('an unknown command or version is distinguished from a malformed entry', () => {
   assert.is(refusedAs(entry(parts({}))), 'accepted');
   assert.is(refusedAs(entry(parts({ 0: 'make_coffee' }))), 'unknown');
   assert.is(refusedAs(entry(parts({ 0: 'toString' }))), 'unknown');

@@ -15,7 +15,7 @@ function setUp() {
   return { world, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
 
-test('a move is told whole on request, and otherwise as a removal and a row for each entry', () => {
+test('a move is reported as one move on request, and otherwise as a removal and a row for each entry', () => {
   const { world, alice, bob } = setUp();
   const { revision: since } = alice.commit([alice.put('p/a'), alice.put('p/sub/b'), alice.mkdir('to')]);
   bob.pull();
@@ -40,7 +40,7 @@ test('a move is told whole on request, and otherwise as a removal and a row for 
   );
 });
 
-test('a removal before a move is told, although its name is used again between two pages', () => {
+test('a removal before a move is reported, although its name is used again between two pages', () => {
   for (let pageCount = 1; pageCount <= 8; pageCount++) {
     const { world, alice } = setUp();
     const { revision: since } = alice.commit(['p/a', 'p/b', 'p/c', 'p/d'].map((path) => alice.put(path)));

@@ -36,7 +36,7 @@ function isKept(world: StateWorld): void {
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
 }
 
-test('a keeper is one until it says otherwise or leaves; logging out changes nothing', () => {
+test('a keeper stays registered after a logout, until unkeep_group or its removal', () => {
   const world = team();
   const keepers = () => world.state.keepers.items().map(({ daemon }) => daemon.user.id);
   assert.equal(told(ok(world.run('kim', 'keep_group', G))), [], 'again');
@@ -72,7 +72,7 @@ test('since rules 5, a single share or a download is no copy that a keeper may r
   }
 });
 
-test('copies at computers that are all away do not stand for one that is there', () => {
+test('a keeper cannot evict a copy while all other holders are offline', () => {
   const world = team();
   ok(world.run('bob', 'keep_group', G));
   for (const user of ['bob', 'ken']) ok(world.run(user, 'logout', {}));
@@ -81,7 +81,7 @@ test('copies at computers that are all away do not stand for one that is there',
   ok(giveUp(world, 'kim', 2));
 });
 
-test('what was replaced or removed is listed with who has it, and may be given up freely', () => {
+test('a replaced or removed version is listed with its holders, and may be evicted without other copies', () => {
   const world = team();
   ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   ok(world.share('alice', 'g', 'a', 'a'));
@@ -109,7 +109,7 @@ test('what was replaced or removed is listed with who has it, and may be given u
   isKept(world);
 });
 
-test('of files that are named, the same is listed, also page by page', () => {
+test('a listing of named files has the same rows as the full listing, also in pages', () => {
   const world = team();
   ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   for (const name of ['e', 'f1', 'g']) ok(world.share('alice', 'g', name, name));
@@ -154,7 +154,7 @@ test('a removed file is fetched by keepers, its publisher and the owner, and by 
   assert.equal(contents(world, 'alice'), ['f v1 retired 3/2/2 here']);
 });
 
-test('whoever keeps groups may have more files than others', () => {
+test('a keeper has a higher limit of files than other users', () => {
   const world = team();
   world.runCluster('set_limits', { groups_per_user: 10, files_per_user: 1 });
   refused(world.share('bob', 'g', 'second'), 'FORBIDDEN');
@@ -162,7 +162,7 @@ test('whoever keeps groups may have more files than others', () => {
   refused(world.share('kim', 'g', 'too many'), 'FORBIDDEN');
 });
 
-test('a user hears what nobody else has, and who waits', () => {
+test("the overview counts a user's only copies and pending requests", () => {
   const world = team();
   ok(world.share('bob', 'g', 'x'));
   ok(world.share('bob', 'g', 'y'));

@@ -32,7 +32,7 @@ function isKept(world: StateWorld): void {
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
 }
 
-test('a replaced file has a new version; who has the old one stays its source', () => {
+test('replacing a file makes a new version, and holders of the old one remain its sources', () => {
   const world = team();
   const applied = ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   assert.equal(applied.reply, { ok: true, result: { new_file: false, version: 2 } });
@@ -53,7 +53,7 @@ test('a replaced file has a new version; who has the old one stays its source', 
   isKept(world);
 });
 
-test('nobody replaces what they have not seen, unless they insist', () => {
+test('a replacement that expects an outdated version is refused, and an unconditional one is accepted', () => {
   const world = team();
   ok(world.replace('alice', 'g', 'f', 'two', 'one'));
   refused(world.replace('bob', 'g', 'f', 'three', 'one'), 'VERSION_CONFLICT');
@@ -65,7 +65,7 @@ test('nobody replaces what they have not seen, unless they insist', () => {
   refused(world.replace('carol', 'g', 'f', 'four', 'three'), 'FORBIDDEN');
 });
 
-test('the same content stays the version that it is, an unlisted name begins with the first', () => {
+test('replacing with the same content keeps the version, and a new name starts at version 1', () => {
   const world = team();
   assert.equal(ok(world.replace('alice', 'g', 'f', 'one', 'one')).reply, {
     ok: true,
@@ -78,7 +78,7 @@ test('the same content stays the version that it is, an unlisted name begins wit
   });
 });
 
-test('content that comes back brings its sharers along', () => {
+test('an earlier content that is published again keeps its sharers', () => {
   const world = team();
   ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   ok(world.replace('bob', 'g', 'f', 'one', 'two'));
@@ -133,7 +133,7 @@ test('removed files are found page by page behind thousands whose names are take
   assert.ok(pages > 1 && pages < 5, `${pages} pages`);
 });
 
-test('what cannot be fetched any more is named in the commands that help', () => {
+test('the error for a missing version or a removed file suggests commands with its quoted name', () => {
   const world = new StateWorld().people('alice').group('g', 'alice');
   world.runCluster('upgrade', { version: RULES_VERSION });
   const file = { group_id: 'g', file_name: 'a plan' };
@@ -169,7 +169,7 @@ test('a removed file comes back as it was, or as an earlier version', () => {
   isKept(world);
 });
 
-test('whoever shares and removes another file of that name does not make an end of what was removed before', () => {
+test('a removed file stays restorable after another file of its name is shared and removed', () => {
   const world = team();
   ok(world.run('alice', 'remove_file', F));
   ok(world.share('carol', 'g', 'f', 'other'));
@@ -188,7 +188,7 @@ test('whoever shares and removes another file of that name does not make an end 
   isKept(world);
 });
 
-test('who keeps earlier versions has them still when a newer one comes, comes again, or is published there', () => {
+test('a holder of earlier versions keeps them when it fetches or publishes a newer one', () => {
   const world = team();
   const versions = () =>
     listVersions(world.state, world.actor('bob'), F)
@@ -216,7 +216,7 @@ test('who keeps earlier versions has them still when a newer one comes, comes ag
   assert.equal(versions(), ['5 1']);
 });
 
-test('of very many versions those make room that were the newest for a moment only', () => {
+test('at the limit of versions, the shortest-lived ones are dropped first', () => {
   const world = team();
   world.at += 3_600_000;
   for (let i = 0; i < RETIRED_PER_FILE_MAX + 50; i++) {
@@ -230,7 +230,7 @@ test('of very many versions those make room that were the newest for a moment on
   assert.ok(known.includes(9), 'the one that stood for a minute');
 });
 
-test('what nobody has is forgotten, and a group takes everything with it', () => {
+test('a version without holders is forgotten, and so are all versions of a group that ends', () => {
   const world = team();
   ok(world.run('bob', 'remove_file', F));
   const drop = { ...F, manifest_hash: contentOf('one').manifest_hash };
@@ -266,7 +266,7 @@ test('a version is removed only while it is the newest', () => {
   isKept(world);
 });
 
-test('another member looks after a file and all of its versions', () => {
+test('change_publisher passes the rights to a file and all of its versions to another member', () => {
   const world = team();
   ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   const toCarol = { ...F, user_id: 'carol' };
@@ -348,7 +348,7 @@ test('under rules 3, beside a full list, what was removed last can still be brou
   );
 });
 
-test('a version that comes back needs room like a new one', () => {
+test('a restored version counts against the metadata limit like a new one', () => {
   const world = limited();
   ok(world.run('bob', 'share_file', { group_id: 'g', file_name: 'big', ...heavy('big', 700) }));
   ok(world.run('bob', 'remove_file', { group_id: 'g', file_name: 'big' }));
@@ -361,7 +361,7 @@ test('a version that comes back needs room like a new one', () => {
   refused(world.run('bob', 'restore_file', { group_id: 'g', file_name: 'big', version: null }), 'FORBIDDEN');
 });
 
-test("operators' removals are a part of the past, and a new group has none", () => {
+test("an operator's removals appear in the history, and a new group of the same name has no history", () => {
   const world = team();
   const past = (user: string) => {
     const page = { group_id: 'g', file_name: null, after: null, limit: 100 };

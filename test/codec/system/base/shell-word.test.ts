@@ -68,7 +68,7 @@ test('PowerShell evaluates nothing in a name, and cmd.exe sees no operator outsi
   );
 });
 
-test('what is safe stays as it is, and what could read as a pattern does not', () => {
+test('a safe word stays unquoted, and one that could be a glob is quoted', () => {
   assert.equal(
     ['--v1.2/a+b@c,d=e:%', '[::1]:5000'].map((word) => shellWord(word)),
     ['--v1.2/a+b@c,d=e:%', "'[::1]:5000'"],

@@ -8,7 +8,7 @@ import { resolveTypedPath } from '../../../../codec/system/base/typed-path.ts';
 const test = suite('typed path');
 const env = { HOME: '/home/ann', USER: 'ann' };
 
-test('the home directory in its spellings, and names that only look like it', () => {
+test('each spelling of the home directory is expanded, and similar names are not', () => {
   const cases: [string, string][] = [
     ['~', '/home/ann'],
     ['~/mt', '/home/ann/mt'],

@@ -20,7 +20,7 @@ function refuses(code: ErrorCode, ...argv: string[]): void {
   assert.unreachable(`${argv.join(' ')} was accepted`);
 }
 
-test('the address in one word or two', () => {
+test('the address is accepted as host:port or as two arguments', () => {
   for (const argv of [
     ['127.0.0.1:18000', 'info.txt'],
     ['127.0.0.1', '18000', 'info.txt'],
@@ -53,7 +53,7 @@ test('defaults follow XDG', () => {
   );
 });
 
-test('options', () => {
+test('each option is parsed into its setting', () => {
   const args = parseArguments(
     ['127.0.0.1:1', 'f', '--data-dir', 'd', '--socket=/s', '--announce', 'host.example:99', '--trust-first-use'].concat(
       ['--log-level', 'debug', '--upload-limit', '20M', '--download-limit', '64k'],
@@ -69,7 +69,7 @@ test('options', () => {
   assert.is(args.downloadLimit, 65_536);
 });
 
-test('what is wrong is said, with the right code', () => {
+test('invalid arguments are refused with USAGE or INVALID_ARGUMENT', () => {
   refuses('USAGE');
   refuses('USAGE', '127.0.0.1:1');
   refuses('USAGE', 'a', '1', 'f', 'more');

@@ -57,7 +57,7 @@ async function read(directory: DirectoryHandle, path: string): Promise<string> {
 
 testOrSkip(
   test,
-  'its names lead to where they led, whatever has its path now',
+  'a handle still reads its own directory after that was moved or replaced',
   noHandles,
   async ({ dir, root, home }) => {
     const held = await DirectoryHandle.open(root);
@@ -77,7 +77,7 @@ testOrSkip(
   },
 );
 
-test('no link below it is followed, at whatever depth; no descriptor is left', async ({ root, home }) => {
+test('no symlink below a handle is followed at any depth, and no descriptor leaks', async ({ root, home }) => {
   const descriptors = () => readdirSync('/dev/fd').length;
   const before = descriptors();
   const held = await DirectoryHandle.open(root);
@@ -101,44 +101,49 @@ test('no link below it is followed, at whatever depth; no descriptor is left', a
   assert.is(descriptors(), before);
 });
 
-testOrSkip(test, 'links are followed when it is named, and never again', noHandles, async ({ dir, root, home }) => {
-  const link = join(dir, 'link');
-  symlinkSync(dir, link);
-  const held = await DirectoryHandle.open(join(link, 'root'));
-  await held.close();
-  assert.is(held.path, root);
-  await DirectoryHandle.reopen(held).then((again) => again.close());
-  renameSync(root, join(dir, 'aside'));
-  for (const target of [home, join(dir, 'aside')]) {
-    symlinkSync(target, root);
-    await refused({ path: root, inode: null });
-    // Its user moved it and left a link, or somebody else did.
+testOrSkip(
+  test,
+  'opening follows symlinks, and reopening refuses one that another user may have made',
+  noHandles,
+  async ({ dir, root, home }) => {
+    const link = join(dir, 'link');
+    symlinkSync(dir, link);
+    const held = await DirectoryHandle.open(join(link, 'root'));
+    await held.close();
+    assert.is(held.path, root);
     await DirectoryHandle.reopen(held).then((again) => again.close());
-    const unproven = await DirectoryHandle.reopen(held, true).then(
-      (again) => again.close().then(() => 'followed'),
-      () => 'refused',
-    );
-    assert.is(unproven, target === home ? 'refused' : 'followed');
-    chmodSync(dir, 0o777);
+    renameSync(root, join(dir, 'aside'));
+    for (const target of [home, join(dir, 'aside')]) {
+      symlinkSync(target, root);
+      await refused({ path: root, inode: null });
+      // Its user moved it and left a link, or somebody else did.
+      await DirectoryHandle.reopen(held).then((again) => again.close());
+      const unproven = await DirectoryHandle.reopen(held, true).then(
+        (again) => again.close().then(() => 'followed'),
+        () => 'refused',
+      );
+      assert.is(unproven, target === home ? 'refused' : 'followed');
+      chmodSync(dir, 0o777);
+      await refused(held);
+      chmodSync(dir, 0o700);
+      unlinkSync(root);
+    }
+    // By way of a place where others may write.
+    const open = join(dir, 'open');
+    const way = join(dir, 'open', 'way');
+    mkdirSync(open);
+    chmodSync(open, 0o777);
+    symlinkSync('open/way', root);
+    symlinkSync(home, way);
     await refused(held);
-    chmodSync(dir, 0o700);
-    unlinkSync(root);
-  }
-  // By way of a place where others may write.
-  const open = join(dir, 'open');
-  const way = join(dir, 'open', 'way');
-  mkdirSync(open);
-  chmodSync(open, 0o777);
-  symlinkSync('open/way', root);
-  symlinkSync(home, way);
-  await refused(held);
-  chmodSync(open, 0o755);
-  await DirectoryHandle.reopen(held).then((again) => again.close());
-});
+    chmodSync(open, 0o755);
+    await DirectoryHandle.reopen(held).then((again) => again.close());
+  },
+);
 
 testOrSkip(
   test,
-  'another directory at its path is taken for it only where nobody else can have put it there',
+  'reopening accepts another directory at the path only if no other user can have put it there',
   noHandles,
   async ({ dir, root }) => {
     const held = await DirectoryHandle.open(root);
@@ -160,7 +165,10 @@ async function refused(held: Parameters<typeof DirectoryHandle.reopen>[0]): Prom
   );
 }
 
-test('who may change names where, and which hard links others may have made', async ({ dir, root }) => {
+test('mode and owner decide whether other users may write to a directory, or may have planted a hard link', async ({
+  dir,
+  root,
+}) => {
   const of = (mode: number, uid = own, gid = own) => ({ mode: BigInt(mode), uid: BigInt(uid), gid: BigInt(gid) });
   const other = own + 1;
   const lab = own + 2;
@@ -191,7 +199,7 @@ test('who may change names where, and which hard links others may have made', as
 
 testOrSkip(
   test as never,
-  'without /proc, a directory that others may lead elsewhere is refused with a sentence, unless they cannot reach it',
+  'without /proc, a directory that others may redirect is refused with a sentence, unless they cannot reach it',
   mountRefusal(),
   () => {
     const dir = mkdtempSync(join(tmpdir(), 'mt-held-'));

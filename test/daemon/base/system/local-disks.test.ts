@@ -8,7 +8,7 @@ const test = suite('local disks');
 
 testOrSkip(
   test,
-  'memory is a disk of this computer; what is unknown may be anybody’s',
+  'tmpfs counts as a local file system, and an unknown type does not',
   onlyOnLinux('/dev/shm and /proc'),
   async () => {
     assert.equal([await isOnLocalFileSystem('/dev/shm'), await isOnLocalFileSystem('/proc')], [true, false]);

@@ -37,7 +37,7 @@ function plan(contents: Content[], options: Partial<KeepOptions> = {}) {
 const NOTHING = { fetch: [], evict: [], cancel: [], short: 0, sourceless: 0 };
 const test = suite('keep plan');
 
-test('without a limit: everything that somebody can send, fewest copies first', () => {
+test('without a limit, every file with a seeder is fetched, fewest copies first', () => {
   const contents = [file('a', { copies: 3 }), file('b'), file('c', { seeders: 0 }), file('d', { copies: 2 })];
   assert.equal(plan(contents), { ...NOTHING, fetch: ['b', 'd', 'a'], sourceless: 1 });
   assert.equal(
@@ -62,7 +62,7 @@ test('two keepers begin with different files', () => {
   assert.equal(orders[0]!.toSorted(), orders[1]!.toSorted());
 });
 
-test('room: what fits, and no more; what is too large leaves it to the next', () => {
+test('with a limit, only files that fit are fetched, and too large a file does not block the others', () => {
   const contents = [file('a'), file('b'), file('c'), file('large', { sizeBytes: 9 * MB })];
   const found = plan(contents, { roomBytes: 2 * MB });
   assert.equal(
@@ -77,7 +77,7 @@ test('when room is short, removed files and earlier versions go first, the oldes
   assert.equal(plan(contents, { roomBytes: 4 * MB }), { ...NOTHING, fetch: ['a 2'], evict: ['y: 0'] });
 });
 
-test('then files that at least two others can send, only for what fewer have, and no more than needed', () => {
+test('a current file is evicted only if two others can send it, only for a rarer file, and only as needed', () => {
   const held = [
     file('one other', { here: 'kept', copies: 1 }),
     file('three', { here: 'kept', copies: 3 }),
@@ -92,7 +92,7 @@ test('then files that at least two others can send, only for what fewer have, an
   assert.equal(plan([...held, file('new', { sizeBytes: 2 * MB })], three), { ...NOTHING, short: 1 }, 'three must stay');
 });
 
-test('a smaller room than what is taken: the last copies stay', () => {
+test('a limit below the used space evicts old versions first, and never a last copy', () => {
   const held = [file('last', { here: 'kept', copies: 0, seeders: 0 }), file('other', { here: 'kept' })];
   const contents = [...held, file('two', { here: 'kept', copies: 2 }), retired('old', 3, { here: 'kept' })];
   assert.equal(plan(contents, { roomBytes: 3 * MB }).evict, ['old: 0']);
@@ -107,7 +107,7 @@ test('copies that cannot be confirmed, such as downloads, make no room', () => {
   assert.equal(plan(held, { roomBytes: 1 }), NOTHING);
 });
 
-test('a smaller room while files come: those that most others have are not fetched any more', () => {
+test('a lowered limit cancels first the downloads that have the most copies', () => {
   const coming = [file('two', { here: 'fetching', copies: 2 }), file('three', { here: 'fetching', copies: 3 })];
   const contents = [file('kept', { here: 'kept' }), ...coming];
   assert.equal(plan(contents, { roomBytes: 3 * MB }), NOTHING);
@@ -115,7 +115,7 @@ test('a smaller room while files come: those that most others have are not fetch
   assert.equal(plan(contents, { roomBytes: MB }), { ...NOTHING, cancel: ['three', 'two'] });
 });
 
-test('a smaller room takes no more than it must', () => {
+test('a lowered limit evicts no more files than necessary', () => {
   const contents = [
     file('small', { here: 'kept', copies: 3 }),
     file('large', { here: 'kept', copies: 2, sizeBytes: 4 * MB }),
@@ -123,14 +123,14 @@ test('a smaller room takes no more than it must', () => {
   assert.equal(plan(contents, { roomBytes: MB }).evict, ['large: 2']);
 });
 
-test('--copies: only what fewer others keep, also when they became enough meanwhile', () => {
+test('with --copies, a file that enough other keepers have is not fetched, or its download is cancelled', () => {
   const contents = [file('kept by two', { keepers: 2 }), file('kept by one', { keepers: 1 })];
   assert.equal(plan(contents, { copies: 2 }), { ...NOTHING, fetch: ['kept by one'] });
   const coming = contents.map((content) => ({ ...content, here: 'fetching' as const }));
   assert.equal(plan(coming, { copies: 2 }), { ...NOTHING, cancel: ['kept by two'] });
 });
 
-test('what others removed or replaced stays for 30 days, and so many earlier versions for good', () => {
+test('removed and replaced versions stay for 30 days, and those within --versions indefinitely', () => {
   const old = [1, 2, 3].map((version) => retired('a', 40 - version, { version, here: 'kept' }));
   const contents = [...old, file('a', { version: 4, here: 'kept' }), retired('gone', 29, { here: 'kept' })];
   assert.equal(plan(contents), { ...NOTHING, evict: ['a: 0', 'a 2: 0', 'a 3: 0'] });
@@ -149,7 +149,7 @@ test('--copies: a download that enough other keepers have made unnecessary frees
   assert.equal(plan(contents, { copies: 2, roomBytes: MB }), { ...NOTHING, fetch: ['thin'], cancel: ['enough'] });
 });
 
-test('small files take whole blocks, a directory its size twice while it comes', () => {
+test('disk usage counts a whole block for a small file, and twice the size for a directory that is being fetched', () => {
   assert.is(diskUsageOf({ sizeBytes: 10, treeBytes: 0 }), 4096);
   assert.is(diskUsageOf({ sizeBytes: 1_000_000, treeBytes: 0 }), 1_000_000);
   const directory = { sizeBytes: 100 * MB, treeBytes: 320 };

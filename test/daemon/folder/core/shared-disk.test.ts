@@ -20,7 +20,7 @@ function keepersWith(disk: SharedDisk, ...archives: number[][]) {
   });
 }
 
-test('the oldest versions of all other groups pay, and each debt is told once', () => {
+test('space is requested from the running keepers with the oldest versions, once from each', () => {
   const disk = new SharedDisk();
   const [needy, a, b, c, stopped] = keepersWith(disk, [], [1, 3], [2, 8], [9], [0]);
   stopped.isRunning = false;
@@ -36,7 +36,7 @@ test('the oldest versions of all other groups pay, and each debt is told once', 
   );
 });
 
-test('a need that was measured during an eviction is not paid twice', () => {
+test('a shortage that was measured during an eviction causes no second eviction', () => {
   const disk = new SharedDisk();
   const [needy, giver] = keepersWith(disk, [], [1, 2]);
   needy.lack(10);
@@ -47,7 +47,7 @@ test('a need that was measured during an eviction is not paid twice', () => {
   assert.is(disk.beginPlan(giver).requestedBytes, 0);
 });
 
-test('a debt ends with its need', () => {
+test('no space is requested from other keepers once the shortage has ended', () => {
   const disk = new SharedDisk();
   const [needy, giver] = keepersWith(disk, [], [1]);
   needy.lack(10);

@@ -13,7 +13,7 @@ function source(path: string, state: InheritanceSource['state'], ...localRules: 
   return { path, inode: path, state, localRules, keptRules: [], records: [], negations: [], localNegations: [] };
 }
 
-test('the local rules that an earlier release left unequal', () => {
+test("local rules that differ between an earlier release's folders are merged without uncovering an ignored file", () => {
   for (const { sources, expect } of [
     { sources: [source('a', 'active'), source('b', 'active', '*.env', '!a.env')], expect: ['*.env', '!a.env'] },
     { sources: [source('a', 'active', 'key'), source('b', 'active', '!key', 'pem')], expect: ['key', 'pem'] },

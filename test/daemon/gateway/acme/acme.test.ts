@@ -98,7 +98,7 @@ test('a name is taken as people type it, or refused with the cause', () => {
   assert.throws(() => parse('--email', 'ann@example.org'), /needs --domain/);
 });
 
-test('the words that start the gateway again keep the agreement', () => {
+test("the gateway's restart arguments keep --agree-tos", () => {
   assert.is(parse(...parse('--domain', DOMAIN, '--agree-tos').restartArgs).acme!.hasAgreed, true);
   assert.is(parse(...parse('--domain', DOMAIN).restartArgs).acme!.hasAgreed, false);
 });

@@ -132,7 +132,7 @@ test("a certificate's identifier has its serial number as DER encodes it", async
     assert.is(await certificateIdOf(new X509Certificate(await sign(serial))), `${KEY_ID.text}.${expected}`);
 });
 
-test('Retry-After is bounded, and a window that is none is refused', async () => {
+test('Retry-After is bounded, and an invalid renewal window is refused', async () => {
   const certificate = new X509Certificate(await sign('01'));
   const ask = () => fetchRenewalInfo(`${origin}/dir`, certificate, new AbortController().signal);
   for (const [retryAfter, minutes] of Object.entries({ 1: 1, 7200: 120, '': 360, 99999999: 1_440 })) {
@@ -145,7 +145,7 @@ test('Retry-After is bounded, and a window that is none is refused', async () =>
   }
 });
 
-test('a revoked certificate is replaced, also if the CA refuses to be told which', async () => {
+test('a revoked certificate is replaced, also if the CA refuses an order that names it', async () => {
   assert.equal(await running(askedAbout(FIRST)), [1]);
   const usual = ca.window;
   ca.window = (id) => (id === FIRST ? PAST : usual(id));

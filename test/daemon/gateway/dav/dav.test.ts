@@ -156,7 +156,7 @@ test('a listing shows a numbered file under the name that was asked for, on whic
   }
 });
 
-test('the If header', () => {
+test('the If header is evaluated against the lock token and ETag, and a malformed one is refused', () => {
   const isMet = (header: string) => parseIf(header).some((list) => isSatisfied(list, { token: 'a:t', etag: '"e"' }));
   for (const header of ['(<a:t>)', '(<a:x>) (["e"])', '</p> (not <a:x> ["e"])']) assert.ok(isMet(header), header);
   for (const header of ['(<a:t> ["x"])', '(Not <a:t>)', '([W/"e"])']) assert.not.ok(isMet(header), header);
@@ -174,7 +174,7 @@ test('the If header', () => {
     assert.throws(() => parseIf(header), /malformed/, header);
 });
 
-test("only an app password's whole shape tells it from an account's", () => {
+test('a text is parsed as an app password only if it has the exact length', () => {
   const secret = Uint8Array.from({ length: 16 }, (_, at) => at * 16);
   const text = formatAppPassword(secret);
   assert.equal([` M${text.slice(1)} `, text.slice(0, -1), `${text}0`].map(parseAppPassword), [secret, null, null]);

@@ -7,7 +7,7 @@ import { DownloadReports } from '../../../../daemon/gateway/http/download-report
 
 const test = suite('download reports');
 
-test('they are merged, outlast an outage, and have no path that the trackers would refuse', async () => {
+test('reports are merged, outlast an outage, and have no path that the trackers would refuse', async () => {
   const sent: ReportedDownload[][] = [];
   const command = async (_method: string, { downloads }: { downloads: ReportedDownload[] }) => {
     if (sent.push(downloads) === 1) throw noQuorum();

@@ -147,7 +147,7 @@ test(
 );
 
 test(
-  'it stays if the proof has aged while the log was asked',
+  'an upload stays if the proof has aged while the log was asked',
   withSpool(async ({ spool, stored, accept }) => {
     await accept('plan');
     mock.timers.enable({ apis: ['Date'], now: Date.now() });

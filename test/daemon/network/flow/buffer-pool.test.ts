@@ -11,13 +11,13 @@ function takeAll(pool: BufferPool, userId: string): Buffer[] {
   return taken;
 }
 
-test('one user holds a part of them at most, and the others get theirs', () => {
+test('one user holds at most a quarter of the buffers', () => {
   const pool = new BufferPool();
   const sizes = ['mallory', 'ann', 'bob', 'cat', 'dan'].map((user) => takeAll(pool, user).length);
   assert.equal(sizes, [48, 48, 48, 48, 0]);
 });
 
-test('a buffer that comes back wakes the first who may have one', () => {
+test('a released buffer wakes the first waiting user who is below the per-user limit', () => {
   const pool = new BufferPool();
   const users = ['mallory', 'ann', 'bob', 'cat'];
   const held = new Map(users.map((user) => [user, takeAll(pool, user)]));

@@ -72,7 +72,7 @@ test(
   }),
 );
 
-test('a new rate holds for those who wait already', async () => {
+test('a new rate applies to requests that are already waiting', async () => {
   const limiter = new Limiter(1);
   limiter.take(10 * KiB, 'a', () => {});
   const granted = new Promise<void>((resolve) => {
@@ -82,7 +82,7 @@ test('a new rate holds for those who wait already', async () => {
   await granted;
 });
 
-test('what was granted beyond the tokens is earned before more is granted', async () => {
+test('a grant that exceeds the available tokens delays the next one', async () => {
   const limiter = new Limiter(1024 * KiB);
   const beganMs = performance.now();
   for (let asked = 0; asked < 2; asked++) {
@@ -94,7 +94,7 @@ test('what was granted beyond the tokens is earned before more is granted', asyn
 });
 
 test(
-  'a debt is time, not bytes: a lowered limit does not pay for what a higher one let through',
+  'lowering the rate does not lengthen the wait for bytes that were granted at the higher rate',
   withClock((elapse) => {
     const limiter = new Limiter(1024 * KiB);
     elapse(100);
@@ -109,7 +109,7 @@ test(
   }),
 );
 
-test('what is given back can be had again', () => {
+test('refunded bytes can be granted again at once', () => {
   const limiter = new Limiter(KiB);
   assert.ok(limiter.take(10 * KiB, 'a', () => {}));
   limiter.refund(10 * KiB);

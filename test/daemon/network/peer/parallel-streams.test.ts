@@ -76,7 +76,7 @@ async function enter(
 
 const nothing = ({ world }: Context) => new Uint8Array(Math.ceil(world.files.get('file')!.manifest.pieceCount / 8));
 
-test('content comes over all connections that joined, and what is said over the first', async (context) => {
+test('blocks use all connections of a link, and control messages only the first', async (context) => {
   const bob = await makeDaemonIdentity(Date.now());
   const others = [await connect(context, bob), await connect(context, bob)];
   const join = () => {
@@ -93,7 +93,7 @@ test('content comes over all connections that joined, and what is said over the 
   await until('all have ended', () => link.socket.destroyed && others[1]!.socket.destroyed);
 });
 
-test('nobody joins the link of another, or one that is not there, or without end', async (context) => {
+test("a connection cannot join another peer's link, an unknown link or a full one", async (context) => {
   const bob = await makeDaemonIdentity(Date.now());
   const eve = await makeDaemonIdentity(Date.now());
   const { number, socket } = await enter(context, bob, 'bob');
@@ -114,12 +114,12 @@ test('nobody joins the link of another, or one that is not there, or without end
   assert.not(socket.destroyed);
 });
 
-test('who says in the hello what it has gets content at once', async (context) => {
+test('a peer whose hello includes its bitfield gets blocks at once', async (context) => {
   const { count } = await enter(context, await makeDaemonIdentity(Date.now()), 'bob', { have: nothing(context) });
   await until('content came', () => count('block') > 0);
 });
 
-test('who says in the hello that it has what cannot be is not served', async (context) => {
+test('a peer whose hello has a bitfield of the wrong size is disconnected without a block', async (context) => {
   const have = new Uint8Array(nothing(context).length + 1);
   const { socket, count } = await enter(context, await makeDaemonIdentity(Date.now()), 'eve', { have });
   await until('the link ends', () => socket.destroyed);

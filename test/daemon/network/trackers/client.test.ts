@@ -112,7 +112,7 @@ test('sequences count up, and what was answered is acknowledged', async () => {
   );
 });
 
-test('nobody there: TRACKER_UNREACHABLE at the deadline', async () => {
+test('without a reachable tracker, a command fails with TRACKER_UNREACHABLE at its deadline', async () => {
   const gone = await tracker(1);
   const { address } = gone;
   await gone.stop();
@@ -134,7 +134,7 @@ test('no quorum anywhere: NO_QUORUM, after asking all', async () => {
   assert.ok(two.requests.length > 0);
 });
 
-test('a tracker that can decide nothing is not asked without a pause', async () => {
+test('retries at a tracker without a quorum are spaced by a backoff', async () => {
   let asked = 0;
   const refuse = () => {
     asked++;
@@ -174,14 +174,14 @@ test('sent and never answered: OUTCOME_UNKNOWN', async () => {
   await failsWith('OUTCOME_UNKNOWN', daemon.command('create_group', { group_id: 'g' }, { timeoutMs: 2_000 }));
 });
 
-test('a read that is never answered is NO_QUORUM: nothing can be unknown about it', async () => {
+test('an unanswered read fails with NO_QUORUM, not OUTCOME_UNKNOWN', async () => {
   const one = await tracker(1, { list_groups: never });
   const { client: daemon } = client([one.address]);
   await until('connected', () => daemon.tracker !== null);
   await failsWith('NO_QUORUM', daemon.listAll('list_groups', {}, { timeoutMs: 300 }));
 });
 
-test('sent, then refused for want of a quorum elsewhere: still unknown', async () => {
+test('a command that was sent once fails with OUTCOME_UNKNOWN, even if its retries fail', async () => {
   const one = await tracker(1, { create_group: () => one.dropAll() as never });
   const { client: daemon } = client([one.address]);
   await until('connected', () => daemon.tracker !== null);
@@ -235,7 +235,7 @@ test('a password whose hash outlasts an attempt is hashed by one of three tracke
   assert.is(hashCount, 1);
 });
 
-test('a command whose patience ends takes no other one along', async () => {
+test("one command's timeout does not fail another that waits for the same registration", async () => {
   let registrations = 0;
   const one = await tracker(1, {
     register_client: () => (++registrations === 1 ? never() : { client_id: 'c'.repeat(32) }),
@@ -264,7 +264,7 @@ test('the event stream of a file continues under another session, and ends with 
   assert.equal({ asked, removed: events[0]!.removed }, { asked: 2, removed: true });
 });
 
-test('what the trackers decide is passed on at once', async () => {
+test("a tracker's refusal reaches the caller with its code and suggestion", async () => {
   const one = await tracker(1, {
     create_group: () => {
       throw new MtError('GROUP_EXISTS', 'there is one', 'take another name');
@@ -443,7 +443,7 @@ test('on loopback the key is learned once, and remembered against another one', 
   await failsWith('UNTRUSTED_CLUSTER', second.client.command('create_group', { group_id: 'g' }));
 });
 
-test('members that trackers told are remembered and tried', async () => {
+test('cluster members that the trackers reported are remembered, and dialled after a restart', async () => {
   const directory = temporary();
   const one = await tracker(1, { create_group: () => ({}) });
   const first = client([one.address], { directory });
@@ -496,7 +496,7 @@ test('a stream leaves a tracker that cannot serve it', async () => {
   assert.is(await until('the other one serves it', () => servedBy), 3 - first);
 });
 
-test('a listing without a quorum does not speak of changes', async () => {
+test("a listing's NO_QUORUM error does not say that anything may have changed", async () => {
   const { address } = await tracker(1, { list_groups: () => Promise.reject(noQuorum()) });
   const { client: daemon } = client([address]);
   const error = await failsWith('NO_QUORUM', daemon.listAll('list_groups', {}, { timeoutMs: 3_000 }));

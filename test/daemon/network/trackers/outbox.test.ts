@@ -20,7 +20,7 @@ test.after.each(cleanUp);
 
 const never = () => new Promise<never>(() => {});
 
-test('new files are told together, and none waits for the answer to another one', async () => {
+test('new files are sent together, and none waits for the answer to another one', async () => {
   const directory = temporary();
   const waiting = new Map<string, (answer: { new_file: boolean }) => void>();
   const one = await tracker({
@@ -40,7 +40,7 @@ test('new files are told together, and none waits for the answer to another one'
   await Promise.all(others);
 });
 
-test('large manifests are told one after the other: a thin uplink takes each in time', async () => {
+test('large manifests are sent one at a time, so that none times out on a slow uplink', async () => {
   const directory = temporary();
   const waiting = new Map<string, (answer: { new_file: boolean }) => void>();
   const one = await tracker({
@@ -60,7 +60,7 @@ test('large manifests are told one after the other: a thin uplink takes each in 
   assert.is(outbox.size, 0);
 });
 
-test('its number leaves when the disk has it: else another command could get that after a power loss', async () => {
+test('a command is sent only after its row is flushed, so that a power loss cannot reuse its request id', async () => {
   const directory = temporary();
   const handle = await open(join(directory, 'any'), 'w');
   const prototype = Object.getPrototypeOf(handle) as FileHandle;
@@ -90,7 +90,7 @@ test('its number leaves when the disk has it: else another command could get tha
   assert.equal(events, ['1 on the disk', 'told', '1 on the disk', 'told']);
 });
 
-test('a disk that cannot sync is no answer: nobody is told, and the command goes out when it can', async () => {
+test('a command stays queued while its flush fails, and is sent once that succeeds', async () => {
   const directory = temporary();
   const handle = await open(join(directory, 'any'), 'w');
   const prototype = Object.getPrototypeOf(handle) as FileHandle;
@@ -122,7 +122,7 @@ test('a disk that cannot sync is no answer: nobody is told, and the command goes
   assert.is(told, 1);
 });
 
-test('sent and unanswered: OUTCOME_UNKNOWN, and the daemon goes on until it is so', async () => {
+test('an unanswered command fails with OUTCOME_UNKNOWN, and is repeated until it is delivered', async () => {
   const directory = temporary();
   let isAnswering = false;
   const one = await tracker({ share_file: () => (isAnswering ? { new_file: true } : never()) });
@@ -152,7 +152,7 @@ test('killed between sending and the answer: the next process delivers it under 
   assert.is((await listShares(after.shares))[0]!.state, 'shared');
 });
 
-test('what no tracker heard before a restart is not told to another group of the same name', async () => {
+test('a share that is unconfirmed at a restart is not sent to a new group of the same name', async () => {
   const directory = temporary();
   let created_at = 1;
   let told = 0;
@@ -178,7 +178,7 @@ test('what no tracker heard before a restart is not told to another group of the
   assert.equal({ notifications: told, shares: another.shares.records().length }, { notifications: 1, shares: 0 });
 });
 
-test('nor is it announced there after the next login', async () => {
+test('an unconfirmed share is not announced to a new group of the same name after the next login', async () => {
   const directory = temporary();
   let created_at = 1;
   let told = 0;
@@ -204,7 +204,7 @@ test('nor is it announced there after the next login', async () => {
   assert.equal({ notifications: told, shares: shares.records().length }, { notifications: 2, shares: 0 });
 });
 
-test('trackers without room hear of an ended share when they have some; a new share is refused and taken back', async () => {
+test("when the trackers' disk is full, stop_share is retried, and a new share is refused and rolled back", async () => {
   const directory = temporary();
   let isFull = true;
   let asked = 0;
@@ -225,7 +225,7 @@ test('trackers without room hear of an ended share when they have some; a new sh
   await until('they know', () => outbox.size === 0);
 });
 
-test('what ended while no tracker heard of it is told in the next session, unless it is shared again', async () => {
+test('an undelivered stop_share is sent in the next session, unless the file is shared again', async () => {
   const directory = temporary();
   let isOver = true;
   const told: string[] = [];

@@ -260,7 +260,7 @@ test('the tunnel names its program, and answers pings', async () => {
   }
 });
 
-test('proxies and web addresses, as people write them', () => {
+test('proxy variables and gateway addresses are parsed in their usual spellings, and unsupported proxies are named', () => {
   const HTTPS_PROXY = 'proxy:3128';
   const cases: [NodeJS.ProcessEnv, string | undefined][] = [
     [{}, undefined],

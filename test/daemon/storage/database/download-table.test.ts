@@ -68,7 +68,7 @@ test('no source is needed while the basis is searched', ({ dir }) => {
   db.close();
 });
 
-test('one download of a file and user', ({ dir }) => {
+test('a user cannot have two downloads of one file', ({ dir }) => {
   const db = openDaemonDatabase(join(dir, 'peer.sqlite'));
   const store = new DownloadTable(db);
   store.add(SOME);

@@ -95,7 +95,7 @@ for (const size of [
   });
 }
 
-test('a piece that is what it was costs one hash less', async () => {
+test('an unchanged piece reuses the SHA-1 of the earlier manifest', async () => {
   const path = newFile(3 * CHUNK + 5);
   const first = await hashFile(path, 3 * CHUNK + 5);
   const content = readFileSync(path);

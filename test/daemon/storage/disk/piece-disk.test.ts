@@ -137,7 +137,7 @@ test('a file whose disk does not answer has no attributes, and that ends nothing
   rmSync(dir, { recursive: true });
 });
 
-test('what is read back comes in parts of the size that suits who reads, however little each read brings', async () => {
+test('reading back for the whole-file hash uses the configured read size, and continues after short reads', async () => {
   const bytes = randomBytes(1_000);
   const asked: number[] = [];
   const read = async (_fd: number, into: Uint8Array, size: number, position: number) => {

@@ -72,7 +72,7 @@ test('after a power loss only what was synced counts', async ({ dir }) => {
   await map.close();
 });
 
-test('in another file than its own every piece is in doubt; in its own, written to by us before a kill, the latest are', () => {
+test('all pieces are verified again in a replaced or edited file, and only the unflushed ones after a kill', () => {
   const owner = Buffer.alloc(16);
   owner.writeBigUInt64BE(OWNER.inode);
   owner.writeBigInt64BE(OWNER.mtimeNs, 8);
@@ -86,7 +86,7 @@ test('in another file than its own every piece is in doubt; in its own, written 
   assert.equal(doubtful(encodeResumeMap(content, [1, 2], bootId()), [1, 2], OWNER), [1, 2], 'a map of release 0.1.0');
 });
 
-test('a failed sync promises nothing', async ({ dir }) => {
+test('a failed flush does not mark its pieces as durable', async ({ dir }) => {
   const path = join(dir, 'map');
   const { map } = await begun(path);
   mark(path, 4);
@@ -97,7 +97,7 @@ test('a failed sync promises nothing', async ({ dir }) => {
   await map.close();
 });
 
-test('pieces can be taken back', async ({ dir }) => {
+test('a cleared piece no longer counts as verified', async ({ dir }) => {
   const path = join(dir, 'map');
   const { map } = await begun(path);
   mark(path, 4);
@@ -122,7 +122,7 @@ test('a map of other content, or no map at all, makes every piece a candidate', 
   );
 });
 
-test('a changed byte of the marks never makes a piece out of nothing certain', () => {
+test('a corrupt mark makes its piece a candidate, never verified', () => {
   // 0, 1 and 2 are the only marks; any other byte is a candidate at most.
   const bytes = encodeResumeMap(content, [], bootId());
   bytes[MAP_HEADER_SIZE + 6] = 77;

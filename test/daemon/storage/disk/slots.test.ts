@@ -34,7 +34,7 @@ test('no two slots overlap, and all memory comes back', () => {
   );
 });
 
-test('who waits is woken in turn', () => {
+test('a released slot wakes the waiters in order, except a cancelled one', () => {
   const pool = new SlotPool(SLOT_SIZE_MAX);
   const slot = pool.take(SLOT_SIZE_MAX)!;
   const woken: string[] = [];

@@ -80,13 +80,13 @@ async function isComplete({ bob, content }: Context): Promise<void> {
   assert.equal(readdirSync(bob.path('')), ['file']);
 }
 
-test('killed after the rename, before anybody was told', async (context) => {
+test('a download that was killed after its rename completes at the next start', async (context) => {
   setBack(context, 'finishing', null);
   await context.bob.start();
   await isComplete(context);
 });
 
-test('killed between the two halves of the rename', async (context) => {
+test('a download that was killed between link and unlink completes at the next start', async (context) => {
   const { bob } = context;
   setBack(context, 'finishing', null);
   linkSync(bob.path('file'), bob.path('file.part'));
@@ -137,7 +137,7 @@ test('power lost before the sync, and the disk not mounted at the next start: th
   await isComplete(context);
 });
 
-test('power lost, and with it the word that the file had its name: nothing is fetched again', async (context) => {
+test('nothing is fetched again after a power loss that lost the record of the rename', async (context) => {
   const { bob, alice } = context;
   const map = setBack(context, 'downloading', 'ab'.repeat(16));
   writeFileSync(map, mapOf(context, Buffer.alloc(16, 7), [0, 1], [2, 3, 4, 5, 6]));
@@ -147,7 +147,7 @@ test('power lost, and with it the word that the file had its name: nothing is fe
   await until('it is settled', () => !existsSync(map));
 });
 
-test("another file of that name is the user's, whatever its inode", async (context) => {
+test("after a crash, other content at the destination is left alone, even with the download's inode", async (context) => {
   const { bob, content } = context;
   setBack(context, 'downloading', 'ab'.repeat(16));
   // The same inode, as file systems give it out again.
@@ -160,7 +160,7 @@ test("another file of that name is the user's, whatever its inode", async (conte
   assert.is(statSync(bob.path('file.part')).size, content.length);
 });
 
-test('power lost before the sync, but nothing with it', async (context) => {
+test('a download stays complete after a power loss before the flush that damaged nothing', async (context) => {
   const { bob, alice } = context;
   const map = setBack(context, 'complete', 'ab'.repeat(16));
   writeFileSync(map, mapOf(context, Buffer.alloc(16, 7), [], [0, 1, 2, 3, 4, 5, 6]));
@@ -173,7 +173,7 @@ test('power lost before the sync, but nothing with it', async (context) => {
 
 testOrSkip(
   test,
-  'what its user wrote since it was finished is no damage, whether or not the power was lost',
+  "a user's edit of a finished download is kept, with or without a power loss",
   mayBeRemote(tmpdir()) ? 'a daemon locks its database exclusively here' : null,
   async (context) => {
     const { bob, world } = context;

@@ -82,7 +82,7 @@ const inTheWay: Record<string, { put(context: Context, kept: string): void; says
   },
 };
 for (const [what, { put, says }] of Object.entries(inTheWay)) {
-  test(`at the start there is ${what}: it pauses, says so, changes nothing, and goes on when the right one is back`, async (context) => {
+  test(`a download that finds ${what} at the start pauses, changes nothing, and continues when its part file returns`, async (context) => {
     const { alice, bob, part, world } = context;
     const before = await halfDone(context);
     await bob.stop();
@@ -103,7 +103,7 @@ for (const [what, { put, says }] of Object.entries(inTheWay)) {
   });
 }
 
-test('the same content under another inode, as after a move or on a disk without any, is taken for what it is', async (context) => {
+test('a part file with the same content under another inode keeps its progress', async (context) => {
   const { alice, bob, part } = context;
   const before = await halfDone(context);
   await bob.stop();
@@ -116,7 +116,7 @@ test('the same content under another inode, as after a move or on a disk without
   await isComplete(context);
 });
 
-test('an older copy is gone on with when the user says so, and only what is right in it counts', async (context) => {
+test('an older copy of the part file is used after a resume, and only its correct pieces count', async (context) => {
   const { alice, bob, part, content } = context;
   await halfDone(context);
   await bob.stop();
@@ -130,7 +130,7 @@ test('an older copy is gone on with when the user says so, and only what is righ
   await isComplete(context);
 });
 
-test('given up while another file is in its place: that file stays', async (context) => {
+test('cancelling does not delete another file that has replaced the part file', async (context) => {
   const { bob, part } = context;
   await bob.stop();
   writeFileSync(part, 'mine');
@@ -140,7 +140,7 @@ test('given up while another file is in its place: that file stays', async (cont
   assert.is(readFileSync(part, 'utf8'), 'mine');
 });
 
-test('deleted while it runs, with its directory, which is made again: nothing that came is lost', async (context) => {
+test('a download keeps its progress when its directory is deleted and made again', async (context) => {
   const { bob } = context;
   const before = await halfDone(context);
   rmSync(bob.path(''), { recursive: true });
@@ -185,7 +185,7 @@ test('deleted while it runs, with a link in the place of its directory: nothing 
   assert.equal(readdirSync(other), []);
 });
 
-test('moved away while it runs: waited for', async (context) => {
+test('a download whose part file is moved away waits, and completes when the file returns', async (context) => {
   const { bob, part, world } = context;
   renameSync(part, `${world.dir}/kept`);
   await until('it is missed', () => bob.row('file')?.reason_code === 'PATH_NOT_FOUND');
@@ -194,7 +194,7 @@ test('moved away while it runs: waited for', async (context) => {
 });
 
 for (const isAway of [false, true]) {
-  test(`one that a keeper of 0.2.0 left is deleted at the start${isAway ? ' at which its disk is back' : ''}`, async (t) => {
+  test(`a part file that a keeper of 0.2.0 left is deleted at the start${isAway ? ' at which its disk is back' : ''}`, async (t) => {
     const { bob, world } = t;
     writeFileSync(bob.path('mine'), 'stays');
     await bob.stop();
@@ -214,7 +214,7 @@ for (const isAway of [false, true]) {
   });
 }
 
-test('what is in the way at the end may be moved away', async (context) => {
+test('a download whose destination is taken waits, and completes once that file is gone', async (context) => {
   const { alice, bob } = context;
   writeFileSync(bob.path('file'), 'mine');
   alice.plane.limits({ up: 0, down: null });

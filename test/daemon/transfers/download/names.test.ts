@@ -12,7 +12,7 @@ import { requireSupportedNames, trialsFor } from '../../../../daemon/transfers/f
 
 const test = suite('names at a destination');
 
-test('plain names are not tried; of others one of each kind, and basisFiles side by side', () => {
+test('plain names are not probed, unusual ones once per kind, and names that differ only in case together', () => {
   assert.equal(trialsFor(['a', 'src', 'src/main.c', 'src/x_1-2.tar.gz', 'other/Main.c', 'other']), []);
   assert.equal(trialsFor(['what?', 'a/why?', 'a', 'a/b?*', 'name.', 'x y', 'con', 'Con.txt', 'contact']), [
     ['what?'],
@@ -26,7 +26,7 @@ test('plain names are not tried; of others one of each kind, and basisFiles side
   assert.equal(trialsFor(['a/README', 'a/Readme', 'b/x', 'b/X', 'readme']), [['README', 'Readme']]);
 });
 
-test('a disk that takes them all is left as it was; a path that is too long is told', async () => {
+test('probing names leaves nothing on the disk, and too long a path is refused', async () => {
   const path = mkdtempSync(join(tmpdir(), 'mt-names-'));
   const directory = await DirectoryHandle.open(path);
   try {

@@ -78,7 +78,7 @@ async function refusal(work: Promise<unknown>, ...codes: [ErrorCode, ...ErrorCod
   );
 }
 
-test('a sub-directory that is a link while it is listed, and itself again afterwards', async ({ shared, home }) => {
+test('an upload is refused if a subdirectory becomes a symlink during the listing', async ({ shared, home }) => {
   const root = join(shared, 'tree');
   makeTree(root, { 'sub/report': 'for all', top: 'for all' });
   let turn = 0;
@@ -101,7 +101,7 @@ test('a sub-directory that is a link while it is listed, and itself again afterw
 
 testOrSkip(
   test,
-  'a directory that is replaced after it was listed is read on, and no other one',
+  'an upload keeps reading the listed directory after another one takes its path',
   noHandles,
   async ({ shared, home }) => {
     const root = join(shared, 'tree');
@@ -135,31 +135,39 @@ async function failure(work: () => Promise<unknown>): Promise<string> {
   );
 }
 
-testOrSkip(test, 'a file in a folder that is another one by now', noHandles, async ({ shared, home }) => {
-  const path = join(shared, 'report');
-  const aside = join(shared, 'aside');
-  writeFileSync(path, 'for all');
-  chmodSync(shared, 0o777);
-  chmodSync(join(home, 'secret'), 0o600);
-  const disk = await diskOf(shared);
-  for (const read of readsOf(disk, 'report')) await read();
-  renameSync(path, aside);
-  const replacements = [
-    ['ELOOP', () => symlinkSync(join(home, 'secret'), path)],
-    ['ELOOP', () => symlinkSync(aside, path)],
-    ['PERMISSION', () => linkSync(join(home, 'secret'), path)],
-    ['ENOENT', () => execFileSync('mkfifo', [path])],
-    ['ENOENT', () => mkdirSync(path)],
-    ['ENOENT', () => {}],
-  ] as const;
-  for (const [code, replace] of replacements) {
-    replace();
-    for (const read of readsOf(disk, 'report')) assert.is(await failure(read), code);
-    rmSync(path, { recursive: true, force: true });
-  }
-});
+testOrSkip(
+  test,
+  'a folder does not read a file that was replaced by a symlink, a planted hard link, a FIFO or a directory',
+  noHandles,
+  async ({ shared, home }) => {
+    const path = join(shared, 'report');
+    const aside = join(shared, 'aside');
+    writeFileSync(path, 'for all');
+    chmodSync(shared, 0o777);
+    chmodSync(join(home, 'secret'), 0o600);
+    const disk = await diskOf(shared);
+    for (const read of readsOf(disk, 'report')) await read();
+    renameSync(path, aside);
+    const replacements = [
+      ['ELOOP', () => symlinkSync(join(home, 'secret'), path)],
+      ['ELOOP', () => symlinkSync(aside, path)],
+      ['PERMISSION', () => linkSync(join(home, 'secret'), path)],
+      ['ENOENT', () => execFileSync('mkfifo', [path])],
+      ['ENOENT', () => mkdirSync(path)],
+      ['ENOENT', () => {}],
+    ] as const;
+    for (const [code, replace] of replacements) {
+      replace();
+      for (const read of readsOf(disk, 'report')) assert.is(await failure(read), code);
+      rmSync(path, { recursive: true, force: true });
+    }
+  },
+);
 
-test('a directory in a folder that is a link by now is neither read nor written', async ({ shared, home }) => {
+test('a folder neither reads nor writes through a directory that was replaced by a symlink', async ({
+  shared,
+  home,
+}) => {
   makeTree(join(shared, 'sub'), { secret: 'for all' });
   writeFileSync(join(shared, 'staged'), 'theirs');
   const before = pictureOf(home);
@@ -230,34 +238,39 @@ testOrSkip(
   },
 );
 
-testOrSkip(test, 'a file that is a link every other moment leads nowhere else', noHandles, async ({ home }) => {
-  const colleague = new Colleague();
-  try {
-    const secret = join(home, 'secret');
-    const report = join(colleague.place, 'report');
-    chmodSync(secret, 0o600);
-    writeFileSync(report, 'for all, and longer than any secret');
-    const { size } = statSync(report);
-    const stop = await colleague.keepsDoing(
-      'for (const [path, to] of [args.slice(0, 2), args.slice(2)]) if (tryTo(() => swap(path, to))) putBack(path);',
-      ...[report, secret],
-      ...[join(colleague.place, 'out'), home],
-    );
-    const out = join(colleague.place, 'out');
-    mkdirSync(out);
-    for (let count = 0; count < 100; count++) {
-      const source = await openUpload(report, signal).catch(() => null);
-      if (source) assert.is(source.identity.sizeBytes, size);
-      await source?.close();
-      const held = await DirectoryHandle.openUserPath(out).catch(() => null);
-      if (held) assert.is(held.path, out);
-      await held?.close();
+testOrSkip(
+  test,
+  "a path that another user keeps swapping with a symlink never opens the symlink's target",
+  noHandles,
+  async ({ home }) => {
+    const colleague = new Colleague();
+    try {
+      const secret = join(home, 'secret');
+      const report = join(colleague.place, 'report');
+      chmodSync(secret, 0o600);
+      writeFileSync(report, 'for all, and longer than any secret');
+      const { size } = statSync(report);
+      const stop = await colleague.keepsDoing(
+        'for (const [path, to] of [args.slice(0, 2), args.slice(2)]) if (tryTo(() => swap(path, to))) putBack(path);',
+        ...[report, secret],
+        ...[join(colleague.place, 'out'), home],
+      );
+      const out = join(colleague.place, 'out');
+      mkdirSync(out);
+      for (let count = 0; count < 100; count++) {
+        const source = await openUpload(report, signal).catch(() => null);
+        if (source) assert.is(source.identity.sizeBytes, size);
+        await source?.close();
+        const held = await DirectoryHandle.openUserPath(out).catch(() => null);
+        if (held) assert.is(held.path, out);
+        await held?.close();
+      }
+      await stop();
+    } finally {
+      colleague.close();
     }
-    await stop();
-  } finally {
-    colleague.close();
-  }
-});
+  },
+);
 
 test('a link that others made before the command is typed leads no watch, keep or download elsewhere', async (scene) => {
   const { shared, home, dir } = scene;
@@ -372,7 +385,7 @@ async function replaceBy(record: DownloadRecord, name: string): Promise<void> {
 
 testOrSkip(
   test,
-  'an old version that made room: it goes, and never a directory that others gave its name to',
+  'a replaced directory is deleted, but not another directory that was moved to its name',
   noHandles,
   async (scene) => {
     const { shared, home } = scene;
@@ -416,7 +429,7 @@ test('what somebody writes into the old directory once the new one is there is k
   assert.equal(readdirSync(record.destination).sort(), ['new', 'same']);
 });
 
-test('an old directory that its user has moved away is to share no files with the new one', async (scene) => {
+test('an update that reuses files of the old directory fails if its user has moved that away', async (scene) => {
   const record = await packed(scene);
   for (const earlier of [null, 'edited'] as const) {
     const error = await giveFinalName(record, earlier, true).catch((caught: unknown) => caught);
@@ -425,7 +438,7 @@ test('an old directory that its user has moved away is to share no files with th
   assert.not(existsSync(record.destination));
 });
 
-test('a finished file whose unfinished name has another file by now becomes neither its share nor its name', async (scene) => {
+test('a file that was swapped in for a download neither gets the final name nor is shared', async (scene) => {
   const { shared, home } = scene;
   const record = downloaded(shared, Buffer.from('for all'));
   renameSync(record.partPath, join(shared, 'aside'));

@@ -55,14 +55,14 @@ async function goesOn({ alice, bob }: Context, content: Buffer, kept: number): P
   assert.ok(bob.plane.rates().bytesDownloaded - before <= content.length - kept + MiB, 'nothing is fetched twice');
 }
 
-test('removed and shared again: it goes on', async (context) => {
+test('a download continues when its removed file is shared again', async (context) => {
   remove(context);
   const kept = await waits(context, 'NO_SUCH_FILE');
   context.alice.share('file', context.content);
   await goesOn(context, context.content, kept);
 });
 
-test('removed, the daemon restarted, and shared again: it goes on', async (context) => {
+test('a download continues when its removed file is shared again after a restart of the daemon', async (context) => {
   const { bob } = context;
   remove(context);
   const kept = await waits(context, 'NO_SUCH_FILE');
@@ -74,7 +74,7 @@ test('removed, the daemon restarted, and shared again: it goes on', async (conte
   await goesOn(context, context.content, kept);
 });
 
-test('no longer a member, and a member again: it goes on', async (context) => {
+test('a download continues when its removed user becomes a member again', async (context) => {
   const { world, bob, content } = context;
   world.removed.add('bob');
   bob.plane.onGroupLeft(GROUP);
@@ -83,7 +83,7 @@ test('no longer a member, and a member again: it goes on', async (context) => {
   await goesOn(context, content, kept);
 });
 
-test('another file under its name: it waits for its own, and gives way when the user asks for the new one', async (context) => {
+test('a download waits when another file takes its name, and is replaced when the user requests that file', async (context) => {
   const { alice, bob } = context;
   remove(context);
   const other = randomBytes(MiB);

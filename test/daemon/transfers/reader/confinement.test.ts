@@ -87,7 +87,7 @@ testOrSkip(test, 'a decoder that cannot start confined runs as before, and the d
   assert.equal(checkDecoder({ unconfined: null }), []);
 });
 
-testOrSkip(test, 'without koffi the program does not run, and the reason is told', onlyOnLinux('Landlock'), () => {
+testOrSkip(test, 'without koffi the program does not run, and the reason is printed', onlyOnLinux('Landlock'), () => {
   const [node, ...words] = confinedCommand([systemProgram('touch'), 'ran']);
   const { status, stderr } = spawnSync(node, ['--no-addons', ...words], { cwd: directory, encoding: 'utf8' });
   assert.equal([status, stderr], [125, 'the optional package koffi cannot be loaded']);

@@ -266,7 +266,7 @@ test(
 );
 
 test(
-  'so does a long read of large pieces, which pass through the cache',
+  'a long read of large pieces leaves only its first 16 MiB in the cache',
   inScene(async (scene) => {
     scene.publish(MIB);
     await scene.cost();

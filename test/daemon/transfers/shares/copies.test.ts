@@ -7,7 +7,7 @@ import { OnlyHereCache } from '../../../../daemon/transfers/shares/copies.ts';
 const test = suite('copies');
 const PATIENCE = { timeoutMs: 100, signal: new AbortController().signal };
 
-test('without a tracker the last answer holds, and before there is one, nobody is known to have anything', async () => {
+test('without trackers, the count of only copies is the last answer, or all shares if there was none', async () => {
   let answer: number | null = null;
   const read = async () => {
     if (answer === null) throw new MtError('NO_QUORUM', 'nobody answers');

@@ -10,7 +10,7 @@ import { log, withShares } from '../../test-shares.ts';
 const test = suite('lost versions');
 
 test(
-  'a failure does not let their lists count; of a file that a colleague published sooner, the own text is its user’s again',
+  'after a recovery a failed listing is retried, and a share ends if a colleague has published another version',
   withShares(async ({ home, shares, put, record }) => {
     const mine = { ...put(join(home, 'plan'), 'plan', 'mine'), groupMadeAt: 1 }; // as of what is published from here
     shares.becomeVersion(mine, 'b'.repeat(32));

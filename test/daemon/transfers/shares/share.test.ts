@@ -30,7 +30,7 @@ test.after.each(cleanUp);
 
 const never = () => new Promise<never>(() => {});
 
-test('published: the trackers know, and it can be found', async () => {
+test('a published file is recorded by the trackers and listed as shared', async () => {
   const directory = temporary();
   const one = await tracker({ share_file: () => ({ new_file: true }) });
   const { shares, outbox } = daemon(directory, [one.address]);
@@ -58,7 +58,7 @@ test('registered with the trackers while the download still runs', async () => {
   assert.is(registered, 1);
 });
 
-test('refused by the trackers: no share', async () => {
+test('a share that the trackers refuse is removed', async () => {
   const directory = temporary();
   const one = await tracker({
     share_file: () => {
@@ -72,7 +72,7 @@ test('refused by the trackers: no share', async () => {
   assert.equal(stopped, ['file.bin']);
 });
 
-test('no tracker in time: taken back, nothing remembered', async () => {
+test('a share is rolled back if no tracker is reached in time', async () => {
   const directory = temporary();
   const { shares, outbox } = daemon(directory, [{ host: '127.0.0.1', port: 1 }]);
   await failsWith('TRACKER_UNREACHABLE', shares.publish(share(directory), 200));
@@ -80,7 +80,7 @@ test('no tracker in time: taken back, nothing remembered', async () => {
   assert.is(outbox.size, 0);
 });
 
-test('stop_share ends it here at once, and for the trackers when they listen', async () => {
+test('stop_share applies locally at once, and reaches the trackers when they answer again', async () => {
   const directory = temporary();
   let isAnswering = false;
   const unreachable = new MtError('NO_QUORUM', 'not now');
@@ -207,7 +207,7 @@ test('a share whose file left the group meanwhile is forgotten when it is announ
   assert.equal(await listShares(shares), []);
 });
 
-test('what is shared while a listing is on its way is not taken for removed; what the group no longer lists is forgotten', async () => {
+test('a share that the listing lacks is forgotten, unless it was published during the listing', async () => {
   const directory = temporary();
   let answer: (files: string[]) => void = () => {};
   const file = { size: 7, sha1: hash('sha1', 'content', 'buffer'), piece_count: 1, seeders: 1 };
@@ -432,7 +432,7 @@ test('a new version that the trackers took before a crash is served after it; a 
   assert.equal([shares.find(FILE)?.manifestHash, shares.newerVersion(FILE)], [next.manifestHash, null]);
 });
 
-test('trackers of an earlier release need not hear of a lost copy: what comes after it is delivered', async () => {
+test('a drop_copy that older trackers refuse does not block later commands', async () => {
   const drop_copy = () => {
     throw new MtError('PROTOCOL_VERSION', 'The trackers run an older version');
   };

@@ -18,7 +18,7 @@ import {
 
 const test = suite('cluster/state accounts');
 
-test('a user exists once', () => {
+test('a user name cannot be registered twice, and is case-sensitive', () => {
   const world = new StateWorld();
   assert.equal(told(ok(world.createUser('alice'))), ['user_created alice']);
   refused(world.run('other', 'create_user', { user_id: 'alice', password: passwordOf('x') }), 'USER_EXISTS');
@@ -102,7 +102,7 @@ test('every command of a session needs one', () => {
   for (const attempt of attempts) refused(attempt(new StateWorld()), 'NOT_LOGGED_IN');
 });
 
-test('resume: online again with a newer epoch; news only when something changed', () => {
+test('resume gives a newer epoch, and emits an event only if something changed', () => {
   const world = new StateWorld().people('alice');
   const { epoch } = sessionInfo(world.state, world.actor('alice'))!;
   const same = ok(world.run('alice', 'resume', { address: { host: '127.0.0.1', port: 18_000 } }));
@@ -188,7 +188,7 @@ test('sessions of a user can be listed and revoked, those of others not', () => 
   refused(world.run('laptop', 'create_group', { group_id: 'g' }), 'NOT_LOGGED_IN');
 });
 
-test('at the limit of sessions the longest-offline one makes room, and none that is online', () => {
+test('at the limit of sessions, a login evicts the one that was offline longest, and never an online one', () => {
   const world = new StateWorld().people('alice');
   for (let i = 1; i < 256; i++) ok(world.login('alice', `d${i}`));
   refused(world.login('alice', 'one more'), 'FORBIDDEN');

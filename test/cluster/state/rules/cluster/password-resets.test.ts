@@ -59,7 +59,7 @@ test("it ends the account's invitations, and suspends its links that are not fix
   assert.equal(openLinksOf(world, 'ann'), ['fixed', 'newest']);
 });
 
-test('under rules 6 it does what release 0.6.0 did', () => {
+test('under rules 6, a password reset leaves links and invitations open, as in release 0.6.0', () => {
   const world = team(6);
   assert.equal(reset(world).reply, { ok: true, result: {} });
   assert.equal(openLinksOf(world, 'ann'), MODES);

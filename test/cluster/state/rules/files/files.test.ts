@@ -92,7 +92,7 @@ test('sharing, downloading and stopping need a group and a membership', () => {
   assert.equal(namesIn(world), ['f 1']);
 });
 
-test('a download: a source in part, then a seeder; each step may be repeated', () => {
+test('a downloader is a partial source and then a seeder, and each step is idempotent', () => {
   const world = team();
   ok(world.share('bob', 'g', 'f'));
   assert.equal(told(ok(world.beginDownload('carol', 'g', 'f'))), ['share_started g f carol']);
@@ -119,7 +119,7 @@ test('uploading what one is downloading completes the share', () => {
   assert.equal(told(applied), ['share_completed g f carol']);
 });
 
-test('the file leaves the group with its last complete sharer, sources in part or not', () => {
+test('a file leaves the group with its last complete sharer, even if partial sources remain', () => {
   const world = team();
   ok(world.share('bob', 'g', 'f'));
   ok(world.share('carol', 'g', 'f'));
@@ -134,7 +134,7 @@ test('the file leaves the group with its last complete sharer, sources in part o
   ok(world.share('alice', 'g', 'f', 'other content now'));
 });
 
-test('giving up a download takes the source in part away', () => {
+test('cancelling a download removes its partial source', () => {
   const world = team();
   ok(world.share('bob', 'g', 'f'));
   ok(world.beginDownload('carol', 'g', 'f'));
@@ -151,7 +151,7 @@ test('logout keeps the file listed with no seeder', () => {
   refused(world.share('carol', 'g', 'f', 'another'), 'FILE_EXISTS');
 });
 
-test('owner and publisher may take a file out for everyone', () => {
+test('owner and publisher may remove a file for everyone', () => {
   for (const by of ['alice', 'bob']) {
     const world = team();
     ok(world.share('bob', 'g', 'f'));
@@ -164,7 +164,7 @@ test('owner and publisher may take a file out for everyone', () => {
   }
 });
 
-test('a publisher who left and came back may still take the file out', () => {
+test('a publisher who left and came back may still remove the file', () => {
   const world = team();
   ok(world.share('bob', 'g', 'f'));
   ok(world.share('carol', 'g', 'f'));
@@ -187,7 +187,7 @@ test('a manifest is in use while any file of any group has it', () => {
   assert.not(contentsOf(world.state).includes(Buffer.from(manifest_hash).toString('hex')));
 });
 
-test('a sharer whose file is gone is no seeder, one whose file is damaged is a source in part', () => {
+test('a sharer whose file is gone is no seeder, one whose file is damaged is a partial source', () => {
   const world = team();
   ok(world.share('bob', 'g', 'f'));
   ok(world.share('carol', 'g', 'f'));
@@ -211,7 +211,7 @@ test('a sharer whose file is gone is no seeder, one whose file is damaged is a s
   assert.equal(view(), [1, ['bob 5 false', 'carol 1 true'], ['bob false', 'carol true']]);
 });
 
-test('of a crowd, each downloader hears of as many as a frame holds: the whole copies first, and not all of the same ones', () => {
+test('in a large swarm, each downloader gets a bounded list with seeders first, and every peer is in some list', () => {
   const users = Array.from({ length: PEERS_REPORTED_MAX + 50 }, (_, i) => `user-${1000 + i}`);
   const world = new StateWorld().people(...users).group('g', users[0]!, ...users.slice(1));
   const seeder = users[500]!;
@@ -231,7 +231,7 @@ test('of a crowd, each downloader hears of as many as a frame holds: the whole c
     );
 });
 
-test('peerOf tells of one sharer, online only', () => {
+test('peerOf returns a sharer only while it is online', () => {
   const world = team();
   ok(world.share('bob', 'g', 'f'));
   const key = { ...F, user_id: 'bob', fingerprint: fingerprintOf('bob') };

@@ -278,7 +278,7 @@ test('it has no more rights than its user, or than it was made with', () => {
   }
 });
 
-test('a reader makes only one that reads, for a directory that exists, and not too many', () => {
+test("an app password needs an existing directory, a reader's is read-only, and their number is limited", () => {
   const { world } = team();
   refused(make(world, 'file', { path: 'top/public' }), 'INVALID_ARGUMENT');
   refused(make(world, 'none', { path: 'top/none' }), 'NO_SUCH_FILE');
@@ -317,7 +317,7 @@ function send(world: StateWorld, name: string, text: string, secret = 'app'): un
   return (reply.result as { name?: string }).name;
 }
 
-test('one that only adds changes no entry, not even its own, except to fill or date its new file', () => {
+test('an add-only password changes no entry, not even its own, except to fill or date its new file', () => {
   const { world, ann } = team(ADDS);
   ok(make(world, 'other', ADDS));
   for (const name of ['own', 'late']) send(world, name, '');
@@ -344,7 +344,7 @@ test('one that only adds changes no entry, not even its own, except to fill or d
   assert.equal([send(world, 'late', 'x'), ann.at('top/pub/a')!.version], ['late (2)', 1]);
 });
 
-test('one that only adds numbers other content, and a repeated file adds only a holder', () => {
+test('an add-only password gives other content a numbered name, and a repeated file adds only a holder', () => {
   const { world, ann } = team(ADDS);
   const sendAll = () => [
     ...['a', 'A', 'sub'].map((name) => send(world, name, `other ${name}`)),

@@ -47,7 +47,7 @@ const WAYS = {
   'the owner': (world: StateWorld) => world.run('ann', 'retire_computer', { ...G, ...LAPTOP }),
 };
 for (const [name, retire] of Object.entries(WAYS)) {
-  test(`retired by ${name}: no file changes, its copies no longer count, and a new login is told so`, () => {
+  test(`retired by ${name}: no file changes, its copies no longer count, and a new login counts as a new join`, () => {
     const { world, ann } = team();
     const joined = joinedOf(world, 'laptop');
     const picture = ann.picture();

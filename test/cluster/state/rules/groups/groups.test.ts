@@ -90,7 +90,7 @@ test('a rejected user may ask again', () => {
   assert.equal(told(ok(world.run('dave', 'join_group', G))), ['join_requested g dave']);
 });
 
-test('leaving withdraws a pending request and bumps nothing', () => {
+test('leaving withdraws a pending request without raising the epoch', () => {
   const world = team();
   const epoch = world.state.groups.get('g')!.epoch;
   assert.equal(told(ok(world.run('dave', 'leave_group', G))), ['request_withdrawn g dave']);
@@ -175,7 +175,7 @@ test('list_groups shows everyone their standing, in pages', () => {
   );
 });
 
-test('reads check who asks', () => {
+test('listings are refused to callers without the session, membership or role that they need', () => {
   const world = team();
   const codeOf = (read: () => unknown): string => {
     try {
@@ -218,7 +218,7 @@ test('reads check who asks', () => {
   );
 });
 
-test('limits of groups a user may own', () => {
+test('the limit of owned groups applies to creation and to a transfer of ownership', () => {
   const world = new StateWorld().people('alice', 'bob').group('g', 'alice', 'bob');
   assert.equal(told(world.runCluster('set_limits', { groups_per_user: 1, files_per_user: 5 })), ['limits_changed']);
   refused(world.run('alice', 'create_group', { group_id: 'h' }), 'FORBIDDEN');

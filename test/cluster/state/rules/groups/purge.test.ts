@@ -42,7 +42,7 @@ function team(rules?: number) {
   };
 }
 
-test('no way leads back to a purged version, and the history keeps its name', () => {
+test('a purged version cannot be listed or restored, and the history keeps its name', () => {
   const { world, ann, purge } = team();
   const file = { ...G, file_name: fileNameOfPath('a/keys') };
   ann.commit([ann.put('a/keys', 'one'), ann.put('a/other')]);

@@ -75,11 +75,11 @@ function agreesWithNewTrees(ask: (trees: Trees) => unknown): void {
   });
 }
 
-test('which states have a row', () => {
+test('the cached set of states that have a row agrees with the database', () => {
   agreesWithNewTrees((trees) => STATES.filter((state) => trees.has(state)));
 });
 
-test('whether a row has a problem, or is behind', () => {
+test('cached answers about problems and pending rows agree with the database', () => {
   agreesWithNewTrees((trees) => [
     trees.isBlocked(),
     trees.isBehind(),
@@ -89,7 +89,7 @@ test('whether a row has a problem, or is behind', () => {
   ]);
 });
 
-test('the totals, also after the statements were dropped', () => {
+test('cached totals agree with the database, also after the statements were dropped', () => {
   afterRandomChanges((trees, db, message) => {
     db.releaseMemory();
     assert.equal(trees.totals(), new Trees(db, new Contents(db)).totals(), message);
@@ -130,7 +130,7 @@ test('a rollback brings claims back', () => {
   assert.equal(contents.claims(9), ['a', 'b']);
 });
 
-test('the oldest claims are told first, each once', () => {
+test('the oldest claims are returned first, each once', () => {
   const contents = new Contents(new FolderDb(new Database(':memory:')));
   for (const hash of ['d', 'c', 'd', 'a', 'b']) contents.claim(hash);
   assert.equal(contents.claims(2), ['c', 'd']);
@@ -138,7 +138,7 @@ test('the oldest claims are told first, each once', () => {
   assert.equal(contents.claims(9), ['a', 'b']);
 });
 
-test('the first and the last rows in a state', () => {
+test('the first and last rows in a state are in path order, before and after a flush', () => {
   const pathsIn = (trees: Trees, limit: number, order: 'ASC' | 'DESC'): string[] =>
     trees.inState('dirty', limit, order).map(({ path }) => path);
   agreesWithNewTrees((trees) => [pathsIn(trees, 1, 'ASC'), pathsIn(trees, 2, 'DESC')]);
@@ -201,7 +201,7 @@ test('a stored stamp matches no file that differs in one field', () => {
     assert.not(hasStoredStamp(stamps.get('a]"')!, { ...stat, ...change }), JSON.stringify(change));
 });
 
-test('which rows have an inode or an id', () => {
+test('cached lookups by inode and by id agree with the database', () => {
   agreesWithNewTrees((trees) => {
     const found = KEYS.flatMap((key) => [trees.withInode(String(key)), trees.withBaseId(key)]);
     return found.map((rows) => rows.map(({ path, state, local }) => [path, state, local]));

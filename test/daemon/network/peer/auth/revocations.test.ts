@@ -5,7 +5,7 @@ import { Revocations } from '../../../../../daemon/network/peer/auth/revocations
 const test = suite('revocations');
 const NOW = 1_700_000_000_000;
 
-test('a new epoch leaves the others 10 s to renew, whether or not an older one was known', () => {
+test('a new epoch leaves peers 10 s to renew their tickets, whether or not an older one was known', () => {
   for (const first of [null, 1]) {
     const revocations = new Revocations();
     if (first !== null) revocations.noteEpoch('g', first, NOW - 60_000, true);
@@ -16,7 +16,7 @@ test('a new epoch leaves the others 10 s to renew, whether or not an older one w
   }
 });
 
-test('one that grew while no tracker was heard ends old tickets within 5 s; at a start, at once', () => {
+test('an epoch that rose while disconnected ends old tickets within 5 s, and at once after a start', () => {
   const revocations = new Revocations();
   revocations.noteEpoch('g', 2, NOW, true);
   assert.ok(revocations.isOutdated('g', 1, NOW));
@@ -26,7 +26,7 @@ test('one that grew while no tracker was heard ends old tickets within 5 s; at a
   assert.ok(revocations.isOutdated('g', 2, NOW + 4_001));
 });
 
-test('a revocation holds for whom it names, and for tickets from before it', () => {
+test('a revocation applies only to the named holder, and only to earlier tickets', () => {
   const revocations = new Revocations();
   const holder = { userId: 'u', fingerprint: 'f', groupId: 'g' };
   const before = { epoch: 1, madeAtMs: NOW - 1 };

@@ -47,7 +47,7 @@ test('a ticket from before the event stream began waits for the trackers', async
   }
 });
 
-test('a younger one does not, and if the clocks were wrong its holder is cut off', async () => {
+test('a ticket from after the stream began is admitted at once, and cut off if its holder turns out to have left', async () => {
   const peer = connectingPeer(GAP_ENDED + 1);
   assert.is(await peer.enter(), 'in');
   assert.equal(peer.cuts, []);

@@ -90,7 +90,7 @@ const item = fc.record<Item>({
 
 const test = suite('frame reader');
 
-test('every byte finds its place, however it is split and whenever there is room (property)', () => {
+test('every byte reaches its buffer, however reads are split and buffers are delayed (property)', () => {
   fc.assert(
     fc.property(
       fc.array(item, { minLength: 1, maxLength: 12 }),
@@ -108,7 +108,7 @@ test('every byte finds its place, however it is split and whenever there is room
   );
 });
 
-test('a place found after the socket was given its next buffer gets the bytes of that buffer', () => {
+test("a block whose buffer becomes available during a read still receives that read's bytes", () => {
   const items: Item[] = [{ type: 'block', size: 2_000, wish: 'wait' }];
   assert.is(drive(items, [700], 1).get(0), bytesOf(0, 2_000).toString('hex'));
 });

@@ -61,7 +61,7 @@ function block(piece: number): Buffer {
 /** What an answer to an echo carries. */
 const pong = (id: number) => Buffer.from(encodeCbor([id]));
 
-test('what is said goes before the block that waits, and after the one that is being written', async () => {
+test('control messages overtake queued blocks, but not the block that is being written', async () => {
   await withLink(async (link, dialler) => {
     const came: string[] = [];
     const parser = new FrameParser(
@@ -98,7 +98,7 @@ test('a peer whose welcome does not name `load` is never sent one', async () => 
   });
 });
 
-test('memory comes back from a link that ended, also what was given to it after that', async () => {
+test("a closed connection releases every block's buffer, also of blocks queued after the close", async () => {
   await withLink(async (link, dialler) => {
     dialler.pause();
     let doneCount = 0;
@@ -111,7 +111,7 @@ test('memory comes back from a link that ended, also what was given to it after 
   });
 });
 
-test('a reader that does not read what is said loses its link', async () => {
+test('a peer that does not read control messages is disconnected', async () => {
   await withLink(async (link, dialler) => {
     dialler.pause();
     let why = '';
@@ -125,7 +125,7 @@ test('a reader that does not read what is said loses its link', async () => {
   });
 });
 
-test('who was dialled measures the round trip before content is in the way, and believes the shortest one', async () => {
+test('the acceptor measures the round trip before it sends content, and keeps the shortest', async () => {
   await withLink(async (link, dialler) => {
     const told: number[] = [];
     link.owner = {

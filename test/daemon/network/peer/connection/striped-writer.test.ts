@@ -25,14 +25,14 @@ function scene() {
   return { stripedWriter, given, taken, send };
 }
 
-test('in turn while nothing has arrived; the rest of a block follows its beginning', () => {
+test('blocks go round-robin until one has arrived, and the rest of a block uses the same connection', () => {
   const { given, send } = scene();
   for (const piece of [1, 2, 3, 4]) send(piece);
   send(4, { isRest: true });
   assert.equal(given, [[1, 4, 4], [2], [3]]);
 });
 
-test('the faster a connection, the more it is given: all end at the same time', () => {
+test('a faster connection gets more blocks, so that all finish together', () => {
   const { stripedWriter, given, send } = scene();
   const FAST = 4;
   const SLOW = 1; // blocks that arrive in a step
@@ -59,7 +59,7 @@ test('the faster a connection, the more it is given: all end at the same time', 
   assert.ok(Math.max(...stepsLeft) - Math.min(...stepsLeft) <= 2, `steps until each is done: ${stepsLeft}`);
 });
 
-test('with other receivers only the first is used, unless several are in use', () => {
+test('useSingleStream limits the writer to its first connection, unless several are already in use', () => {
   const early = scene();
   const late = scene();
   early.stripedWriter.useSingleStream();
@@ -73,7 +73,7 @@ test('with other receivers only the first is used, unless several are in use', (
   assert.equal(late.given, [[1, 4, 5], [2, 6], [3]]);
 });
 
-test('what nobody will confirm counts until it was taken, and what is cancelled no more', () => {
+test('a block that expects no acknowledgement counts as load until it is written, and a cancelled one stops counting', () => {
   const { stripedWriter, given, taken, send } = scene();
   send(1, { isTold: false });
   send(2);

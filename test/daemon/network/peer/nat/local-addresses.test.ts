@@ -47,7 +47,7 @@ function localAddresses(listen: Address | null, machine: Partial<Machine> = {}, 
   return { where, now, told };
 }
 
-test('every address of the machine is told, the one towards the trackers first', () => {
+test('every address of the machine is announced, the one towards the trackers first', () => {
   const { where, now, told } = localAddresses(null, { hosts: ['172.17.0.1', '192.0.2.5', '2001:db8::5'] });
   now.facing = '192.0.2.5';
   where.refresh();
@@ -65,7 +65,7 @@ test('every address of the machine is told, the one towards the trackers first',
   where.close();
 });
 
-test('behind a router, its address is told as well; what is the machine’s own is no router', () => {
+test('the address that the trackers observe is announced too, unless it is a local one', () => {
   const { where, told } = localAddresses(null, { hosts: ['10.0.0.5'] });
   where.setObservedAddress(at('10.0.0.5', 50_000));
   assert.equal(told(), ['10.0.0.5:7']);
@@ -74,7 +74,7 @@ test('behind a router, its address is told as well; what is the machine’s own 
   where.close();
 });
 
-test('a port that the router passes on is told instead of the one that it might', () => {
+test("a mapped port is announced instead of the router's address with the listening port", () => {
   const { where, now, told } = localAddresses(null, { hosts: ['10.0.0.5', 'fd00::5'] });
   where.setObservedAddress(at('203.0.113.9', 50_000));
   const { moves } = now;
@@ -86,7 +86,7 @@ test('a port that the router passes on is told instead of the one that it might'
   where.close();
 });
 
-test('an address that was chosen is all that is told, while the machine has it', () => {
+test('a configured listen address is the only one announced, while the machine has it', () => {
   const { where, now, told } = localAddresses(at('192.0.2.5'), { hosts: ['192.0.2.5', '10.0.0.5'] });
   assert.equal(told(), ['192.0.2.5:7']);
   now.hosts = ['10.0.0.5'];
@@ -100,7 +100,7 @@ test('an address that was chosen is all that is told, while the machine has it',
   loopback.where.close();
 });
 
-test('what only its owner knows comes first, and nothing takes its place', () => {
+test('an address from --announce stays first when the local addresses change', () => {
   const { where, now, told } = localAddresses(null, { hosts: ['10.0.0.5'] }, at('home.example', 99));
   now.hosts = ['10.0.0.6'];
   where.refresh();
@@ -108,7 +108,7 @@ test('what only its owner knows comes first, and nothing takes its place', () =>
   where.close();
 });
 
-test('the usual port, or a free one that is kept', async () => {
+test('a taken default port is replaced by a free one that is remembered, and a taken chosen port is an error', async () => {
   let kept: number | null = null;
   const taken = new Set([PORT_DEFAULT]);
   const listener = {

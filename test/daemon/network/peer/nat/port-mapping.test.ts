@@ -33,7 +33,7 @@ async function withRouter(options: Partial<RouterOptions>, body: (scene: Scene) 
   }
 }
 
-test('the router passes the port on, again before the time is over, and gets it back at the end', async () => {
+test('a mapping is requested, renewed before it expires, and released on close', async () => {
   await withRouter({ lifeMax: 2 }, async ({ mapping, asked }) => {
     await until('it is granted', () => mapping.address !== null);
     assert.equal([mapping.address, mapping.problem], [{ host: OUTSIDE, port: 18_000 }, null]);
@@ -44,7 +44,7 @@ test('the router passes the port on, again before the time is over, and gets it 
   });
 });
 
-test('another port outside is what peers are told', async () => {
+test('the external port that the router assigns is the one announced', async () => {
   const elsewhere = (question: Buffer, right: Buffer) => {
     if (question[1] === 2) right.writeUInt16BE(40_007, 10);
     return [right];
@@ -55,7 +55,7 @@ test('another port outside is what peers are told', async () => {
   });
 });
 
-test('answers that do not fit are passed over', async () => {
+test('malformed or unrelated answers from the router are ignored', async () => {
   const noisy = (question: Buffer, right: Buffer) => {
     const version = Buffer.from(right);
     const operation = Buffer.from(right);
@@ -76,7 +76,7 @@ for (const [what, options, why] of [
   ['an address that nobody can dial', { outside: '127.0.0.1' }, /127\.0\.0\.1/],
   ['no time at all', { lifeMax: 0 }, /granted nothing/],
 ] as const) {
-  test(`${what} is said, and nobody is told an address`, () =>
+  test(`${what} is reported as a problem, and no address is announced`, () =>
     withRouter(options, async ({ mapping }) => {
       await until('there is a problem', () => mapping.problem !== null);
       assert.match(mapping.problem!, why);

@@ -7,7 +7,7 @@ import { DataPlaneWorld } from '../../../data-plane-world.ts';
 
 const test = suite('connection reversal');
 
-test('a sharer that nobody can dial is called, and serves on what it dials, whatever its own clock says', async () => {
+test('an unreachable sharer dials back on request and serves the file, even with a wrong clock', async () => {
   const world = new DataPlaneWorld();
   world.aheadMs = 3_600_000;
   try {
@@ -24,7 +24,7 @@ test('a sharer that nobody can dial is called, and serves on what it dials, what
   }
 });
 
-test('of many small files each is called for once', async () => {
+test('each of 80 parallel downloads needs only one dial-back request', async () => {
   const world = new DataPlaneWorld();
   try {
     const alice = await world.daemon('alice');

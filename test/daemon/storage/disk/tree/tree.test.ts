@@ -209,7 +209,10 @@ test('a changed, replaced or linked file is never read', async ({ dir, root }) =
   assert.is(await compareShare(share), 'missing');
 });
 
-test('a content becomes the directory, is a share of its own, and goes when that is safe', async ({ dir, root }) => {
+test('a downloaded bundle is unpacked into a shareable directory, and deleted after the flush', async ({
+  dir,
+  root,
+}) => {
   const { content, treeSize } = await contentOf(root);
   const cancelled = await unpack(downloaded(dir, content, treeSize), () => true);
   const record = await unpack(cancelled);
@@ -263,7 +266,7 @@ test('many small files with large ones among them arrive as they were; one that 
   await source.close();
 });
 
-test('nothing is ever replaced', async ({ dir, root }) => {
+test('an unpacked directory never replaces an existing file or directory', async ({ dir, root }) => {
   const { content, treeSize } = await contentOf(root);
   let record = downloaded(dir, content, treeSize);
   for (const make of [() => mkdirSync(record.destination), () => writeFileSync(record.destination, 'mine')]) {
@@ -307,7 +310,7 @@ test('what a crash left of an earlier attempt is no part of the next', async ({ 
   assert.equal(pictureOf(record.destination), pictureOf(root));
 });
 
-test('a publisher who shares something else as a directory is named, and nothing is made', async ({ dir, root }) => {
+test('a malformed bundle is not unpacked, and the error names its publisher', async ({ dir, root }) => {
   const { content, treeSize } = await contentOf(root);
   const entry = (path: string, size: number): TreeEntry => ({ path, kind: 'file', size });
   const large = encodeTree([entry('x', 2 ** 50)]);

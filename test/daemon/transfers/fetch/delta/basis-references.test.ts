@@ -65,7 +65,7 @@ interface Scene {
   gained: readonly number[];
   record: DownloadRecord;
 }
-const test = suite<Context>('lending');
+const test = suite<Context>('basis references');
 test.before.each((context) => {
   context.dir = mkdtempSync(join(tmpdir(), 'mt-lending-'));
   context.files = [];

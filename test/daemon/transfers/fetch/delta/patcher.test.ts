@@ -20,14 +20,14 @@ const test = suite('patcher');
 
 /** What is said of the first piece, from its new and its old bytes, and which pieces count then. */
 const CASES: { what: string; told: (now: Buffer, old: Buffer) => Buffer; right: number[] }[] = [
-  { what: 'one edited in its middle, one moved, and the last one shorter', told: (now) => now, right: [0, 1, 2] },
-  { what: 'signatures that hide the edit make no piece', told: (_now, old) => old, right: [1, 2] },
+  { what: 'an edited, a moved and a shortened piece are all patched', told: (now) => now, right: [0, 1, 2] },
+  { what: 'signatures that hide an edit yield no verified piece', told: (_now, old) => old, right: [1, 2] },
   {
-    what: 'nor one with chunks in a false order',
+    what: 'signatures in the wrong order yield no verified piece',
     told: (now) => Buffer.concat([now.subarray(4 * KIB), now.subarray(0, 4 * KIB)]),
     right: [1, 2],
   },
-  { what: 'nor one that is too short', told: (now) => now.subarray(now.length / 2), right: [1, 2] },
+  { what: 'truncated signatures yield no verified piece', told: (now) => now.subarray(now.length / 2), right: [1, 2] },
 ];
 
 for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {

@@ -19,7 +19,7 @@ import { openUpdate } from './updates.ts';
 
 const PIECE = 64 * 1024;
 
-test('what changed is asked for while the rest is copied', async () => {
+test('changed pieces are requested while unchanged ones are still being copied', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'mt-reuse-'));
   const pool = new SlotPool(SLOT_SIZE_MAX);
   const disk = new PieceDisk(pool, (error) => {
@@ -74,7 +74,7 @@ test('what changed is asked for while the rest is copied', async () => {
   }
 });
 
-test('whoever hashes the whole is waited for, so that nothing is read twice', async () => {
+test('copying waits for the whole-file hasher, and holds a bounded number of pieces', async () => {
   const pool = new SlotPool(8 * SLOT_SIZE_MAX);
   const guesses = Array.from({ length: 100 }, (_, piece) => ({ piece, runs: [] }));
   const held: (() => void)[] = [];
@@ -103,7 +103,7 @@ test('whoever hashes the whole is waited for, so that nothing is read twice', as
   assert.is(pool.usedBytes, 0);
 });
 
-test('whether the copy here is an earlier version is asked together with what the newest is', async () => {
+test('the trackers are asked in parallel for the newest version and about the local copy', async () => {
   const encoded = encodeManifest(manifestOf(Buffer.alloc(10), PIECE));
   const next = encodeManifest(manifestOf(Buffer.alloc(11), PIECE));
   const copy = {

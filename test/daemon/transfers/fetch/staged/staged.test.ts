@@ -100,7 +100,7 @@ test('after an abort and a restart it waits to be asked, and then fetches only t
   assert.ok(bob.plane.rates().bytesDownloaded <= SIZE - 200_000);
 });
 
-test('a piece of an earlier run that rotted unnoticed is fetched again', async ({ alice, bob }) => {
+test('a piece of an earlier run that was silently corrupted is fetched again', async ({ alice, bob }) => {
   const content = randomBytes(SIZE);
   const item = alice.sync('big', content);
   const first = await stageSlowly(alice, bob, item);

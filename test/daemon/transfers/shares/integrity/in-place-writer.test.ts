@@ -86,9 +86,7 @@ function writer(record: ShareRecord) {
   return { now, write };
 }
 
-test('whatever rots, and however the content is cut: it is whole again, and the rest is as it was', async ({
-  root,
-}) => {
+test('any corruption is repaired at any piece size, and intact files are not touched', async ({ root }) => {
   const { record, content } = await shared(root);
   const { files } = readTreeIndex(record.tree!);
   const place = fc.nat(content.length - 1).map((position) => {
@@ -125,7 +123,10 @@ test('whatever rots, and however the content is cut: it is whole again, and the 
   );
 });
 
-test('what somebody else wrote, replaced or led elsewhere is left as it is', async ({ dir, root }) => {
+test('a repair does not write to a file that was edited, replaced or redirected by a symlink', async ({
+  dir,
+  root,
+}) => {
   const elsewhere = join(dir, 'elsewhere');
   const spoilers: Record<string, (path: string) => void> = {
     'edited in place': (path) => writeFileSync(path, 'edited'.padEnd(500)),

@@ -95,7 +95,7 @@ const isShared =
     return now.state === 'pending' && now.path === path;
   };
 
-test('restored from a backup at its old place, beside something new: found to be the same', async (context) => {
+test('a directory that is restored from a backup is shared again, even with a new .DS_Store', async (context) => {
   const { home, root } = context;
   cpSync(root, join(home, 'backup'), { recursive: true });
   rmSync(root, { recursive: true });
@@ -109,7 +109,7 @@ test('restored from a backup at its old place, beside something new: found to be
   await until('it is shared again', isShared(context, root));
 });
 
-test('every file written anew in place, as after a remount with other inode numbers', async (context) => {
+test('a directory whose files all have new inodes is shared again', async (context) => {
   const { root } = context;
   cpSync(root, `${root}.new`, { recursive: true });
   renameSync(root, `${root}.old`);
@@ -118,7 +118,7 @@ test('every file written anew in place, as after a remount with other inode numb
   await until('it is shared again', isShared(context, root));
 });
 
-test('copied elsewhere under another name, and deleted at its old place', async (context) => {
+test('a directory that was copied elsewhere and then deleted is found under its new name', async (context) => {
   const { home, root } = context;
   makeTree(join(home, 'decoy'), { text: 'a texT', empty: '' });
   cpSync(root, join(home, 'moved', 'here'), { recursive: true });
@@ -126,7 +126,7 @@ test('copied elsewhere under another name, and deleted at its old place', async 
   await until('it is found', isShared(context, join(home, 'moved', 'here')));
 });
 
-test('the same names and sizes, and one other letter: changed, and what to do is said', async (context) => {
+test('an edit of the same size marks a directory as changed, until it is undone', async (context) => {
   const { root, state } = context;
   writeFileSync(join(root, 'text'), 'a texT');
   await until(

@@ -16,7 +16,7 @@ const settings = { bytesPerS: 8 * MiB, intervalMs: 1_000 };
 const share = (name: string, scrubbedAtMs: number, scrubNext = 0) => ({ name, scrubbedAtMs, scrubNext });
 const nobody = () => false;
 
-test('next is what was asked for, then what was begun, then what is longest unread; and only what is due', () => {
+test('requested shares are scrubbed first, then due ones: a partly scrubbed one before the longest unread', () => {
   const a = share('a', 100);
   const b = share('b', 50);
   const c = share('c', 400, 3);
@@ -43,7 +43,7 @@ test('next is what was asked for, then what was begun, then what is longest unre
   assert.equal(nextToScrub([a, b, c, d], nobody, settings, { nowMs: 1_400, countMax: 2 }), [c, b], 'so many at once');
 });
 
-test('it keeps its rate, steps aside for transfers, and never stops for good', () => {
+test('the scrub slows down during transfers, but never to zero, and never exceeds its rate', () => {
   assert.is(currentScrubRate(settings, 0), 8 * MiB);
   assert.is(currentScrubRate(settings, 100 * MiB), MiB / 2);
   assert.is(currentScrubRate({ ...settings, bytesPerS: 128 * 1024 }, 100 * MiB), 64 * 1024);
@@ -84,7 +84,7 @@ test('a lost file is looked for at once, then less and less often', () => {
   assert.ok(isSearchDue({ attempts: 1_000, lastAtMs: 0 }, 15 * 60_000), 'but it never ends');
 });
 
-test('the likeliest candidates come first, and only so many', () => {
+test('candidates for a lost file are ranked by name and mtime, and their number is bounded', () => {
   const lost = { name: 'f', inode: 1n, sizeBytes: 10, mtimeNs: 5n };
   const file = (name: string, mtimeNs: bigint, sizeBytes = 10, isDirectory = false) => ({
     path: `/${name}/${mtimeNs}`,

@@ -141,7 +141,7 @@ function rot(shares: Shares, path: string, piece: number): void {
   shares.change(shares.record(FILE)!, identityOf(lstatSync(path, { bigint: true })));
 }
 
-test('rot is remembered over a restart, and only what is right is served', async () => {
+test('corrupt pieces are remembered over a restart, and only intact ones are served', async () => {
   const directory = temporary();
   const path = join(directory, 'home', 'files', 'f');
   const first = daemon(directory);
@@ -161,7 +161,7 @@ test('rot is remembered over a restart, and only what is right is served', async
   await until('it says why', async () => (await state()).note!.includes('nobody is online'));
 });
 
-test('many shares are chosen, looked at and noted together, not each by itself', async () => {
+test('a scrub of many shares lists them in batches, and waits for no flush', async () => {
   const directory = temporary();
   const path = (i: number) => join(directory, 'home', 'files', String(i));
   const { db, shares, keeper, scrubber } = daemon(directory);
@@ -294,7 +294,7 @@ test('an edit between a look at the file and the write is seen, and ends the rep
   assert.ok(bytes.toString().endsWith(' and an edit'));
 });
 
-test('renamed: found by its inode, with its corrupt pieces; touched or replaced by a copy: read again', async () => {
+test('a renamed share is found by its inode and keeps its corrupt pieces; a touched or copied one is hashed again', async () => {
   const directory = temporary();
   const files = join(directory, 'home', 'files');
   const path = join(files, 'f');
@@ -336,7 +336,7 @@ test('an edited file is not found again in a copy that its user kept', async () 
   assert.is(shares.record(FILE)!.path, path);
 });
 
-test('the neighbourhood is near: not through links, not in hidden directories, nearest first', async () => {
+test('the search for a lost file goes nearest first, and skips symlinks and hidden directories', async () => {
   const directory = temporary();
   const home = join(directory, 'home');
   for (const name of ['files/sub', 'files/.cache', 'other', 'far/1/2/3'])
