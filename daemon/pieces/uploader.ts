@@ -212,7 +212,7 @@ export class Uploader {
       room--;
     }
 
-    // The endgame begins only once no ordinary offer is outstanding.
+    // An endgame offer waits until nothing is outstanding, except at clogged receivers.
     if (isHoldingBack || room <= 0 || this.window.outstandingCount > 0 || (isComplete && this.window.isPassedOn))
       return;
     const eligible = this.window.eligible().filter(({ endgameFromMs }) => endgameFromMs <= this.core.nowMs);

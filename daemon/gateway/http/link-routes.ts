@@ -86,7 +86,7 @@ export class LinkRoutes {
       try {
         guard.requireOwnOrigin(exchange, { mayBeAbsent: true });
       } catch (error) {
-        // Only a PublicError keeps its message for a visitor.
+        // A visitor sees the message of a FORBIDDEN error only if it is a PublicError.
         throw new PublicError('FORBIDDEN', toMtError(error).message);
       }
     }
