@@ -69,6 +69,24 @@ export function privateWordsInMessages(source: string): string[] {
   return adviceFor(messages.join('\n').toLowerCase());
 }
 
+/**
+ * Returns the titles in a file of tests, without their placeholders. A title is the first string that is passed to a
+ * test, a suite or a function of the file that takes a `name` or `title`. So is the name of a case in a table.
+ */
+export function titlesIn(source: string): string[] {
+  const wrappers = source.match(/(?<=\b(function|const) )\w+(?=( = )?\(\s*(\w+: \w+, )?(name|title)\b)/g) ?? [];
+  const callees = [String.raw`\w*(?:[tT]est|[sS]uite)\w*`, 'runSideBySide', ...wrappers].join('|');
+  const call = String.raw`(?<![.\w])(?:${callees})(?:<.*>)?\(\s*(?:[\w ]+,\s*)?`;
+  const caseName = String.raw`\b(?:name|title|what)(?::| =)\s*`;
+  const title = new RegExp(String.raw`(?:${call}|${caseName})(['"\x60])((?:\\.|(?!\1)[^\\\n])*)\1`, 'g');
+  return [...source.matchAll(title)].map((match) => match[2]!.replace(/\$\{[^'}]*\}/g, ''));
+}
+
+/** Returns the private words in a test's title, each with its replacement. */
+export function privateWordsInTitle(title: string): string[] {
+  return adviceFor(title.toLowerCase());
+}
+
 function adviceFor(words: string): string[] {
   return Object.entries(PRIVATE_WORDS).flatMap(([pattern, term]) => {
     const found = new RegExp(`\\b(${pattern})\\b`).exec(words);

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findCycle, hasLayer, importsIn, importsUpward, isExempt } from './layers.ts';
-import { privateWordsIn, privateWordsInMessages, STYLE_RULES } from './style.ts';
+import { privateWordsIn, privateWordsInMessages, privateWordsInTitle, STYLE_RULES, titlesIn } from './style.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -232,6 +232,27 @@ test("help texts and messages use the field's terms", () => {
   assert.equal(privateWordsInMessages(sample), ['"told": write notified, reported', '"so many": write this many']);
   assert.equal(
     layered.flatMap((file) => privateWordsInMessages(read(file)).map((advice) => `${file}: ${advice}`)),
+    [],
+  );
+});
+
+test("test titles use the field's terms", () => {
+  const sample =
+    "function play(name) {} play('a'); testOrSkip(\ntest,\n`b`); suite<T>('c'); [{ name: 'd' }]; put('e');";
+  assert.equal(titlesIn(sample), ['a', 'b', 'c', 'd']);
+  assert.equal(privateWordsInTitle('News arrives'), ['"news": write event, notification']);
+
+  const titlesOf = (file: string): string[] => {
+    if (file.endsWith('.ts')) return titlesIn(read(file));
+    // Each pinned scenario is a paragraph that starts with its title.
+    return file.includes('/pinned/') ? read(file).match(/(?<=^|\n\r?\n).+/g)! : [];
+  };
+  const titles = all
+    .filter((file) => file.startsWith('test/'))
+    .flatMap((file) => titlesOf(file).map((title) => ({ file, title })));
+  assert.ok(titles.length > 3_000);
+  assert.equal(
+    titles.flatMap(({ file, title }) => privateWordsInTitle(title).map((advice) => `${file}: ${title}: ${advice}`)),
     [],
   );
 });

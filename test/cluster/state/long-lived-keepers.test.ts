@@ -48,7 +48,7 @@ test('500 jobs from wiped disks all keep the group, and leave a bounded number o
   assert.is(hashHex(world.state), hash);
 });
 
-test('no only copy is dropped, and a dropped keeper is told to declare its copies again', () => {
+test('no only copy is dropped, and a dropped keeper is asked to declare its copies again', () => {
   const { world, ann } = team();
   ann.commit([ann.put('rare'), ann.put('plan', 'first')]);
   runJob(world, 'vault', ['rare']);

@@ -18,8 +18,8 @@ test('a new link gets the bitfield first, and then `getting`', () => {
 });
 
 for (const [where, rttMs, peers, batchMs] of [
-  ['next door', 0, ['....#', '....#'], 30],
-  ['in a crowd next door', 0, Array.from({ length: 9 }, () => '....#'), 60],
+  ['on a LAN', 0, ['....#', '....#'], 30],
+  ['with many peers on a LAN', 0, Array.from({ length: 9 }, () => '....#'), 60],
   ['far away', 100, ['....#', '....#'], 4],
   ['among seeders', 0, ['#####', '#####'], 4],
 ] as const) {

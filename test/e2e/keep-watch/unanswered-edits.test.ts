@@ -23,8 +23,8 @@ const namesOf = (one: Daemon) =>
 for (const lost of ['request', 'answer'] as const) {
   test(
     lost === 'request'
-      ? 'an edit that the trackers never heard of gets a name of its own beside the newer version'
-      : 'an edit that they took is an earlier version after that',
+      ? 'an edit that never reached the trackers becomes a conflict copy beside the newer version'
+      : 'an edit that the trackers committed without an answer becomes an earlier version',
     inWorld(async (world) => {
       const { relay } = await trackerBehindWire(world);
       const { alice, bob } = await world.people('alice', 'bob');
