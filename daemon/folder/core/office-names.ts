@@ -70,6 +70,6 @@ function shortened(name: string): string {
  */
 export function isLockOf(name: string, text: string, { account, host }: Record<'account' | 'host', string>): boolean {
   const [, writer, writerHost = ''] = text.split(/(?<!\\),/);
-  const short = (fileName: string): string => fileName.split('.')[0]!.toLowerCase();
+  const short = (hostName: string): string => hostName.split('.')[0]!.toLowerCase();
   return LOCK_FILE.exec(name)?.[1] !== undefined && writer === account && short(writerHost) === short(host);
 }
