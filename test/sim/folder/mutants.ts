@@ -178,7 +178,7 @@ const MUTANTS: readonly Mutant[] = [
     also: {
       file: `${FOLDER}/engine/status.ts`,
       find: "if (own === 'paused' || own === 'held') return own;",
-      replace: "if (record.isPaused) return 'paused';\nif (own === 'held') return own;",
+      replace: "if (workspace.record.isPaused) return 'paused';\nif (own === 'held') return own;",
     },
   },
   {
