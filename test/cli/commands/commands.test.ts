@@ -555,6 +555,7 @@ test('every command that asks the daemon has a case here', () => {
     'shell',
     'completion',
     'app_password',
+    'changes',
     'doctor',
     'daemon',
     'web',

@@ -239,7 +239,7 @@ test('scenario 8: a leader without replies from a majority steps down, and its p
     outputs.flatMap((o) => o.reads),
     [{ ref: 99, index: null, reason: 'read_lost' }],
   );
-  assert.match(outputs.find((o) => o.roleChange !== null)!.roleChange!.reason!, /no majority/);
+  assert.match(outputs.find((o) => o.roleChange !== null)!.roleChange!.reason!, /no response from a majority/);
 });
 
 test('scenario 10: a leader that slept through an election answers no read', () => {

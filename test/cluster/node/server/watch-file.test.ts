@@ -24,7 +24,7 @@ async function watch(world: StateWorld, user: string) {
   const context = {
     state: () => world.state,
     engine: { readBarrier: async () => {} },
-    budgets: { streams: { enter: () => () => {} } },
+    budgets: { streams: { take: () => () => {} } },
     leases: { servablePiecesOf: () => null },
     reaches: { of: () => null },
     watches: { addFile },

@@ -12,11 +12,11 @@ test('a stream that is cancelled at the read barrier never opens, and frees its 
   let pass = () => {};
   let taken = 0;
   const engine = { readBarrier: () => new Promise<void>((resolve) => (pass = resolve)) };
-  const enter = () => {
+  const take = () => {
     taken++;
     return () => void taken--;
   };
-  const context = { engine, budgets: { streams: { enter } } } as unknown as ServerContext;
+  const context = { engine, budgets: { streams: { take } } } as unknown as ServerContext;
   const stop = new AbortController();
   const call = { signal: stop.signal, timeoutMs: 1_000 } as unknown as CallContext<never>;
   let isOpened = false;
