@@ -61,8 +61,10 @@ async function huntIn(copy: string, mutants: readonly Mutant[], simulator: Simul
     const [, catcher, violation = ''] =
       /^(seed \d+|pinned actions) FAILED: (.*)$/m.exec(await hunt(mutant, copy, simulator)) ?? [];
     const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-    if (catcher === undefined) survivors++;
-    const verdict = catcher === undefined ? 'SURVIVED' : `caught by ${catcher}`;
+    // After a rename, a replacement may throw a ReferenceError, which shows nothing about the simulator.
+    const isCaught = catcher !== undefined && !/\w is not defined/.test(violation);
+    if (!isCaught) survivors++;
+    const verdict = isCaught ? `caught by ${catcher}` : 'SURVIVED';
     console.log(
       `${verdict.padEnd(24)} ${seconds.padStart(6)} s  ${mutant.name}\n${' '.repeat(35)}${violation.slice(0, 110)}`,
     );
