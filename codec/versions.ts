@@ -156,6 +156,8 @@ export const PROTOCOL_SINCE = {
   connectionRequests: 2,
   /** A port check names its address. Release 0.1.0 dials only the address in the log. */
   portCheckAddress: 2,
+  /** `in_pages` of `list_files`. */
+  pagedFiles: 2,
   /** Packed columns (codec/wire/columns.ts), `manifest_hashes` and `brief`. */
   packedColumns: 3,
   /** An earlier program would drop `team` and create an ordinary group. */

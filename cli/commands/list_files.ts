@@ -73,7 +73,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
     const client = await this.client();
     const { protocolVersion } = client;
     const pages = {
-      ...(protocolVersion > 1 && { in_pages: true }),
+      ...(protocolVersion >= PROTOCOL_SINCE.pagedFiles && { in_pages: true }),
       ...(protocolVersion >= PROTOCOL_SINCE.packedColumns && { brief: isBrief }),
     };
     const params = { ...which, ...pages };

@@ -62,7 +62,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: 'Try again. If you have no account yet, create one with `mt create_user <user_id>`. If you forgot your password, the person who runs the trackers can give you a new one with `mt trackerd users reset_password <user_id>`.',
   },
   SECOND_FACTOR_NEEDED: {
-    means: 'The password is right, but the account needs a second proof too.',
+    means: 'The password is right, but the account needs a second factor too.',
     why: 'You have set up an authenticator app, or the server requires a second factor. The code was missing, wrong or used already. A right code is refused if the clock of the phone or of the server is wrong by more than 30 seconds.',
     todo: "Give the app's code or a recovery code with `--otp CODE`. Or run `mt login_code` where you are logged in, and `mt join <code>` here. If you have none of these, the person who runs the server helps with `mt trackerd users reset_second_factor <user_id>`.",
   },

@@ -1,6 +1,7 @@
 // Formats the audit trail as sentences and as CSV, for `mt operator audit` and the pages.
 import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 import { plural } from './numbers.ts';
 import { listOfNames } from './people.ts';
 
@@ -41,7 +42,8 @@ function computerOf(user: string, { computer_name, computer_id }: AuditEvent['de
 
 /** For each event type, the part of the sentence that follows the actor. */
 const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
-  upgraded: ({ detail }) => (detail.version === 7 ? 'began the audit trail' : 'enabled the features of its release'),
+  upgraded: ({ detail }) =>
+    detail.version === RULES_SINCE.audit ? 'began the audit trail' : 'enabled the features of its release',
   restored: ({ detail }) =>
     `restored the server to its state of ${new Date(Number(detail.restored_to)).toISOString()}, which undid all later changes of access and their rows`,
   user_created: ({ user, detail }) =>
