@@ -118,7 +118,9 @@ export function describeBurst(burst: Burst, isCut = false, verbs: typeof VERBS =
 
   const verb = verbs[type] ?? VERBS[type] ?? type;
   const isAboutLink = type === 'linked' || type === 'unlinked';
+  // The trackers' activity queries leave out the path of a purge.
   if (path === null && type === 'purged') return 'deleted something for good';
+  // A link without a path shows the group's root. Other events without one, such as joining, need no object.
   if (path === null) return isAboutLink ? `${verb} the whole group` : verb;
   if (count === 1 && from !== null) return `${verb} ${from} to ${path}`;
   if (count === 1) return `${verb} ${path}${version === null || version === 1 ? '' : ` (version ${version})`}`;

@@ -206,6 +206,7 @@ function remainingSteps(
   if (!here?.user_id) steps.push(`mt login ${server?.user_id ?? '<user_id>'}`);
   if (server?.folders.length || server?.has_store) steps.push(...server.folders.flatMap(stepsOf));
   else steps.push('mt sync <group_id> <directory>, for each group whose files this computer should have');
+  // Without restored files, say where else they may be: in folders that the backup could not list, or off-site.
   if (server && !files) steps.push(...unknownFolderSteps(server), ...offsiteSteps(server));
 
   // The old server, and what has happened since the backup.

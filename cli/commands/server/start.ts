@@ -99,6 +99,8 @@ It returns when they are ready. The store keeps every team group. The first star
     const typed = typedOptions({ ...flags });
     const stored = storedOptions();
     const running = await currentStatus();
+    // The stored options may be lost or outdated, and a shorter period than the store's would delete versions.
+    // For a running server they stay as stored, since they are only compared.
     const before = running ? (stored ?? {}) : withStorePeriod(stored ?? {});
     const merged = mergeOptions(before, typed, unset);
     if (running) return await this.#changeRunning(running, merged, flags);
@@ -135,6 +137,7 @@ It returns when they are ready. The store keeps every team group. The first star
     if (waitsForNetwork(options)) this.note(WAITING_FOR_NETWORK);
     const { status: launched, text } = await launchInBackground(launch, this.signal);
     const status = await this.#withStoreWarnings(launched);
+    // A program that is being restarted only causes a warning, except the tracker, which all the others need.
     const isBroken = ({ name, state }: ProgramStatus): boolean =>
       state === 'failed' || (name === 'tracker' && state !== 'running');
     if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
@@ -247,6 +250,7 @@ It returns when they are ready. The store keeps every team group. The first star
 
   async #warnOfDaemon(): Promise<void> {
     const [daemon, cluster] = await Promise.all([this.rpc('status', {}).catch(nullOnFailure), ownCluster(process.env)]);
+    // With `can_move` inverted, this finds a daemon of another cluster that cannot switch without losing something.
     if (!daemon || !cluster || !shouldSwitchCluster({ ...daemon, can_move: !daemon.can_move }, cluster)) return;
     this.warning(
       "Your daemon belongs to other trackers than this server's, so mt's commands do not reach this server. Run the server as another user, or invite from another computer.",

@@ -58,6 +58,7 @@ export function policyOf(
     for (const row of below(parentOf(path))) if (row.path !== path && staysUnselected(row)) return true;
     return false;
   };
+  // `stays`: the user has changed the entry at an unselected path, so it syncs like a selected one.
   const isWanted = (row: Row): boolean =>
     row.marks.deselected === 'stays' || selects(row.path) || coversLocalEntry(row);
 
@@ -68,6 +69,7 @@ export function policyOf(
     want: (row) => (isWanted(row) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
     isReader,
     isArchived: group.archived === true,
+    // A restore of the trackers may have lost such a file, and the store may have its only copy.
     reportsUnlisted: (path) => settings.isStore === true && !isJunkName(leafName(path), false),
     lockedBy,
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),

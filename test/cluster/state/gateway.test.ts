@@ -178,7 +178,7 @@ test('browsers and computers have separate limits, and never log each other out'
   assert.ok(sessionInfo(world.state, world.actor('bob')));
 });
 
-test("naming another computer's key takes nothing from it", () => {
+test("a browser login or an upload that names another computer's key cannot end or block its session", () => {
   const { world } = team();
   refused(logIn(world, 'bob', 'ann').applied, 'FORBIDDEN');
   const put = { ...G, path: 'x', expect: 0, mtime_ms: 1, ...realContentOf('x') };

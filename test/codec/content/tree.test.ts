@@ -106,7 +106,7 @@ test('a document that was read before is known by its bytes, not by the memory t
   assert.is(decodeTree(one), tree);
 });
 
-test('an empty directory is a document of its own', () => {
+test('an empty directory encodes to a tree of the minimum size, which decodes to no entries', () => {
   assert.equal(decodeTree(encodeTree([])), { entries: [], filesSize: 0 });
   assert.is(encodeTree([]).length, TREE_BYTES_MIN);
 });

@@ -17,7 +17,7 @@ const plain = (rows: readonly ByteRow[]) =>
 
 const test = suite('codec byte-rows');
 
-test('rows come back as they were', () => {
+test('decodeRows returns the rows that encodeRows was given', () => {
   fc.assert(
     fc.property(fc.array(row, { maxLength: ROWS_MAX }), (rows) => {
       assert.equal(plain(decodeRows(encodeRows(rows), ROWS_MAX, 'rows')), plain(rows));

@@ -14,7 +14,7 @@ import { inWorld } from '../../harness/world.ts';
 const test = suite('a gateway after a restore');
 
 test(
-  'uploads from after the backup are kept and reported, and can be rescued; those that have left the spool no longer count',
+  'after a restore, newer uploads are reported and can be rescued, and the spool counts as no copy of delivered ones',
   inWorld(async (world) => {
     const trackerd = async (...args: string[]) => {
       const program = world.spawn(`mt-trackerd ${args[0]}`, BINS.trackerd, args);

@@ -189,6 +189,7 @@ function originOf({ state, events }: Transaction, command: Command, retiredName:
 function rowOf({ state, causes }: Transaction, origin: Origin, event: StateEvent): Fields | null {
   const { command, by, fingerprint, login, invitation, retiredName } = origin;
   const names = DETAILS[event.type] as readonly string[] | undefined;
+  // A renewal ends no access: the same user continues with the same key in a new session.
   if (!names || (event.type === 'session_ended' && event.reason === 'renewed')) return null;
 
   // Access is given by the invitation's maker, and not by whoever uses it.

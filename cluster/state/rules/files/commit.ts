@@ -187,6 +187,7 @@ function removeIfPresent(tx: Transaction, entry: Entry | undefined): void {
 function putSymlink(tx: Transaction, group: Group, daemon: Daemon, step: StepOf<'link'>, entry?: Entry): void {
   const { state } = tx;
   if (entry?.kind === 'link') {
+    // Record that it had another target, or a reinstalled folder would make its outdated symlink a conflict copy.
     const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
     return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
   }

@@ -132,6 +132,7 @@ function adoptSettings({ db: { progress } }: Workspace, settings: GroupSettings)
     progress.keptRules = keepLostRules(progress.keptRules ?? [], progress.settings.rules, settings.rules);
   delete progress.hasOlderLogSettings;
   const { rules } = progress.settings ?? settings;
+  // Keep the replaced rules for the next full scan, which may find files that a .gitignore kept private under them.
   const isKnown = [settings.rules, ...(progress.formerRules ?? [])].some(
     (list) => list.join('\n') === rules.join('\n'),
   );

@@ -219,6 +219,7 @@ export class Maintenance {
     const { foundCount, count, bytes, hasOdd } = archive.growth;
     const limitBytes = this.#workspace.db.progress.archiveLimitBytes ?? Number.POSITIVE_INFINITY;
     const isLarge = bytes >= Math.min(GROWTH.bytes, limitBytes * GROWTH.shareOfLimit);
+    // `hasOdd`: the trackers may not know one of the newly archived files.
     return hasOdd || isLarge || budget.isShort || count >= foundCount * GROWTH.shareOfFiles;
   }
 
@@ -267,6 +268,7 @@ export class Maintenance {
     const ageMs = recent[0] && archive.returned.size === 0 ? workspace.clock.wallMs() - recent[0].archivedAtMs : 0;
     this.#pollAtMs = nowMs + Math.max(SECOND_MS, ageMs * POLL_BACKOFF);
     archive.check(recent);
+    // Archived files have returned to these paths in the folder.
     for (const path of archive.returned.rkeys()) scanner.request(path);
     this.#isPolling = recent.length + archive.returned.size > 0;
   }

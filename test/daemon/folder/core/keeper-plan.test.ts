@@ -194,7 +194,7 @@ test('the store evicts neither a current file nor a snapshot, and asks other gro
   assert.equal(planInStore(contents, 2 * MB, {}), { fetch: ['new'], evict: ['own'], needs: 0, spares: 0 });
 });
 
-test('the store asks for nothing on behalf of a file that would not fit anyway', () => {
+test('the store requests no space from other groups for a file that would not fit even with it', () => {
   const contents = [file('small', { sizeBytes: 2 * MB }), file('huge', { sizeBytes: 9 * MB })];
   assert.is(planInStore(contents, 0, { spareBytes: 5 * MB }).needs, 2);
   assert.is(planInStore(contents, 0, { spareBytes: 5 * MB }, 3 * MB).needs, 5);

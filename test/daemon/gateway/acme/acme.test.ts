@@ -58,7 +58,7 @@ function untilOrder(onOrder: (response: ServerResponse) => unknown): typeof answ
   return (response, path) => (path === '/order' ? onOrder(response) : response.end(JSON.stringify(directory)));
 }
 
-test('a name is taken as people type it, or refused with the cause', () => {
+test('--domain normalises a host name as people type it, and refuses an unusable one with the cause', () => {
   for (const typed of [
     ' Files.Example.ORG. ',
     'https://files.example.org/',

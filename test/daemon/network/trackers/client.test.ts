@@ -408,7 +408,7 @@ test('a cluster that is not the pinned one is refused at once, with the fingerpr
   assert.is(one.requests.length, 0);
 });
 
-test('a new cluster key counts while the file names the old one, which vouched for it', async () => {
+test('a new cluster key is trusted while the tracker info file names the old key that vouched for it', async () => {
   const keys = [1, 2, 3].map(() => createPublicKey(makeClusterKeyPem()));
   const [old, next, third] = keys.map(fingerprintOf) as [string, string, string];
   const trusting = (settings: SettingsTable, ...named: string[]) => new ClusterTrust(settings, named, false);

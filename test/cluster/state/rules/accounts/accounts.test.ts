@@ -114,7 +114,7 @@ test('resume gives a newer epoch, and emits an event only if something changed',
   ]);
 });
 
-test('an expiry of an older epoch changes nothing', () => {
+test('a session stays online if it has resumed since the epoch that an expire command names', () => {
   const world = new StateWorld().people('alice');
   const session = world.session('alice');
   const { epoch } = sessionInfo(world.state, world.actor('alice'))!;

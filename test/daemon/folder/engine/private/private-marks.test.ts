@@ -48,7 +48,7 @@ test('marks are written in chunks, and only on change', () => {
   );
 });
 
-test('a directory that is made anew again and again leaves a bounded number of marks', () => {
+test('pruning bounds the private-file marks of a directory that is recreated often, and keeps the newest', () => {
   const { table, rowsWritten } = newTable();
   for (let birth = 1; birth <= 20; birth++) table.set('d/a.o', markOf('d/a.o'), { inode: '7', birth: String(birth) });
   rowsWritten(() => table.prune());
