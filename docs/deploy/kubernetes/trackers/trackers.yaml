@@ -30,7 +30,8 @@ spec:
   ordinals: { start: 1 }
   # The first tracker is not ready until the others run.
   podManagementPolicy: Parallel
-  # Time for a replaced tracker to catch up, before an update stops the next one.
+  # Time for a replaced tracker to catch up, before an update stops the next one. Some versions of Kubernetes ignore
+  # this under Parallel. Writes then pause until that tracker has caught up.
   minReadySeconds: 10
   serviceName: tracker
   selector:
