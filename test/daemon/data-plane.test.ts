@@ -67,7 +67,7 @@ test('a third daemon downloads a file that its publisher and an earlier download
   assert.ok(carol.read('file').equals(content));
 });
 
-test('two daemons that download at once serve each other', async ({ world }) => {
+test('two concurrent downloads from a rate-limited seeder both arrive intact', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: 4 * MiB, down: 0 } });
   const bob = await world.daemon('bob');
   const carol = await world.daemon('carol');
