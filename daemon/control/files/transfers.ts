@@ -1,10 +1,12 @@
 // Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for
 // the next start, where flags and the configuration file take precedence.
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
+import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
+import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { downloadSingle } from '../../folder/subtree/download-single.ts';
 import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
-import type { TransferLimits } from '../../network/flow/ports.ts';
+import type { DownloadRequest, DownloadResult, TransferLimits } from '../../network/flow/ports.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
@@ -24,6 +26,12 @@ interface LimitChange {
   readonly down: number | null;
 }
 
+/** A `download_file` that has not responded yet. */
+interface DownloadCall extends FileRef {
+  readonly signal: AbortSignal;
+  readonly result: Promise<DownloadResult>;
+}
+
 /** Returns the limits for a start or reload: the configured limits, else the last that a user set, else none. */
 export function limitsAtStart(settings: SettingsTable, configured: LimitChange): TransferLimits {
   const set = settings.get('limits');
@@ -38,20 +46,12 @@ function remember(settings: SettingsTable, { up, down }: LimitChange): void {
 
 export function transferHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { dataPlane, settings } = context;
+  const calls = new Set<DownloadCall>();
   return {
     download_file: async (params, { signal, emit }) => {
-      const ports = await downloadPortsOf(context, params, signal);
-      // The command itself warns about a copy in the group's own folder.
-      const warnAbout = await publicationWarner(context, { ...params, emit }, (groupId) => groupId === params.group_id);
-
-      let hasBegun = false;
-      const onProgress = (row: DownloadRow): void => {
-        if (!hasBegun) warnAbout(row.destination);
-        hasBegun = true;
-        emit(row);
-      };
-      const result = await downloadSingle(params, { ...ports, onProgress });
-      return { ...result, warning: joinWarnings(warnAbout(result.destination), result.warning) };
+      const call = { ...fileRefOf(params), signal, result: downloadFile(context, params, { signal, emit }) };
+      calls.add(call);
+      return await call.result.finally(() => calls.delete(call));
     },
 
     show_downloads: () => ({ downloads: dataPlane.list() }),
@@ -65,7 +65,13 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       return {};
     },
     cancel_download: async (params) => {
-      await dataPlane.cancel(fileRefOf(params));
+      const file = fileRefOf(params);
+      // A cancelled call still starts its download, as `mt` promises at Ctrl-C, and ends as soon as it has done so.
+      const starting = [...calls].filter(
+        ({ groupId, fileName, signal }) => signal.aborted && groupId === file.groupId && fileName === file.fileName,
+      );
+      await Promise.allSettled(starting.map(({ result }) => result));
+      await dataPlane.cancel(file);
       return {};
     },
     limits: ({ up, down }) => {
@@ -73,4 +79,23 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       return dataPlane.limits({ up, down });
     },
   };
+}
+
+async function downloadFile(
+  context: ControlContext,
+  params: DownloadRequest,
+  { signal, emit }: { signal: AbortSignal; emit(event: DownloadRow | PublicationEvent): void },
+): Promise<DownloadResult> {
+  const ports = await downloadPortsOf(context, params, signal);
+  // The command itself warns about a copy in the group's own folder.
+  const warnAbout = await publicationWarner(context, { ...params, emit }, (groupId) => groupId === params.group_id);
+
+  let hasBegun = false;
+  const onProgress = (row: DownloadRow): void => {
+    if (!hasBegun) warnAbout(row.destination);
+    hasBegun = true;
+    emit(row);
+  };
+  const result = await downloadSingle(params, { ...ports, onProgress });
+  return { ...result, warning: joinWarnings(warnAbout(result.destination), result.warning) };
 }
