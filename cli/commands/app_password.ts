@@ -85,7 +85,7 @@ It opens one group, or one directory of it, through the gateway (mt gateway), an
     this.note(`The password is not shown again. It can ${describeAppRights({ add, write })} ${what}${until}.`);
     if (snapshots_url) {
       this.note('It also reads every snapshot, including files that were deleted since. With the password in MT_KEY:');
-      this.note(`  curl -fu ":$MT_KEY" ${snapshots_url}NAME/ -o NAME.zip`);
+      this.noteVerbatim(`  curl -fu ":$MT_KEY" ${snapshots_url}NAME/ -o NAME.zip`);
     }
     if (urlReachability(url) === 'private') this.note('The address works only in the local network or a VPN.');
     this.note(`To end it: mt computers --forget ${computer_id}`);

@@ -49,7 +49,7 @@ Each row is a path's present state, so several edits may be one row. Without a c
     try {
       let answer = await joinChanges(await readPage(flags.after ?? null), readPage);
       this.#print(answer);
-      if (!flags.follow) return this.note(`Continue with: mt changes ${group_id} --after ${answer.cursor}`);
+      if (!flags.follow) return this.noteVerbatim(`Continue with: mt changes ${group_id} --after ${answer.cursor}`);
 
       for (;;) {
         // For a slow reader, changes merge at the trackers instead of queueing here. The next call reports an abort.

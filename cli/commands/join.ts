@@ -188,8 +188,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     );
     if (url === null || this.globals.json || this.globals.quiet) return;
     this.note('Or open this within a day, and set it up under Account:');
-    // A note would be wrapped at the terminal's width.
-    process.stderr.write(`${url}\n`);
+    this.noteVerbatim(url);
   }
 
   /** Returns the suggested next command. Somebody who logs in again, as after a restore, already has groups. */

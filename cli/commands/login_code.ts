@@ -25,7 +25,6 @@ There you type mt join <code> or open its web address, and give your password. I
     this.note(`It works once, until ${formatTime(expires_at)}. On the other computer, type: mt join <code>`);
     if (url === null || flags.json || flags.quiet) return;
     this.note('Or open this in a browser:');
-    // A note would be wrapped at the terminal's width.
-    process.stderr.write(`${url}\n`);
+    this.noteVerbatim(url);
   }
 }

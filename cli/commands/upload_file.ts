@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi, ShareCopyCounts } from '../../codec/control/control-api.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, nullOn } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
 import { parseCount } from '../../codec/text/typed-size.ts';
@@ -12,6 +12,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, requirePathBeforeGroup } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { describeOtherCopies, formatSize, shortHash } from '../render/units.ts';
+import { querySupervisor } from '../server/socket.ts';
 
 type Shared = Result<ControlApi, 'upload_file'>;
 
@@ -93,7 +94,7 @@ It then says how many others have a complete copy, so you know when you can turn
       return this.printResult({ ...shared, ...found }, () => '');
     }
     this.done(shared, sentenceOf(shared, isNewer));
-    if (copies !== null) this.done(shared, describeOtherCopies(await this.#wait(shared, copies, this.timeoutMs)));
+    if (copies !== null) this.done(shared, await describeCopies(await this.#wait(shared, copies, this.timeoutMs)));
     else if (!this.globals.quiet) await this.#printCopies(shared);
   }
 
@@ -103,12 +104,18 @@ It then says how many others have a complete copy, so you know when you can turn
       if (isMtError(error, 'INTERRUPTED')) throw error;
       return null;
     });
-    if (found) this.done(shared, describeOtherCopies(found));
+    if (found) this.done(shared, await describeCopies(found));
   }
 
   #wait({ group_id, file_name }: Shared, copies: number | null, timeout_ms: number): Promise<ShareCopyCounts> {
     return this.rpc('wait_for_copies', { group_id, file_name, copies, timeout_ms }, { unbounded: true });
   }
+}
+
+/** Describes the other copies. The trackers count a server's store as another computer, even for that server. */
+async function describeCopies(counts: ShareCopyCounts): Promise<string> {
+  const isServer = counts.kept > 0 && (await querySupervisor().catch(nullOn())) !== null;
+  return describeOtherCopies(counts, { isServer });
 }
 
 function sentenceOf(shared: Shared, isNewer: boolean): string {

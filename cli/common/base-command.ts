@@ -306,6 +306,11 @@ export abstract class BaseCommand<N extends CommandName> extends Command {
     if (!this.globals.json && !this.globals.quiet) print(process.stderr, sentence);
   }
 
+  /** Prints a remark that users copy, so it is neither wrapped nor truncated. */
+  protected noteVerbatim(text: string): void {
+    if (!this.globals.json && !this.globals.quiet) process.stderr.write(`${text}\n`);
+  }
+
   /** Prints a warning on stderr, with --json too. */
   protected warning(sentence: string): void {
     if (!this.globals.quiet) this.urgentWarning(sentence);

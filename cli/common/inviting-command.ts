@@ -83,8 +83,7 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
     );
     if (url !== null && !json && !quiet) {
       this.note(`Or they open this in a browser${urlReachability(url) === 'private' ? ', on your network' : ''}:`);
-      // A note would be wrapped at the terminal's width.
-      process.stderr.write(`${url}\n`);
+      this.noteVerbatim(url);
     }
 
     if (flags.guest) {

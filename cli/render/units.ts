@@ -57,8 +57,13 @@ export function describeOnlyHere({ only_here = 0, only_here_files = [] }: Result
 }
 
 /** Describes who else has a newly shared file, and so whether this computer may be switched off. */
-export function describeOtherCopies({ copies, keepers, kept }: ShareCopyCounts): string {
+export function describeOtherCopies(
+  { copies, keepers, kept }: ShareCopyCounts,
+  { isServer }: { isServer: boolean },
+): string {
   const others = plural(copies, 'other has', 'others have');
+  if (kept > 0 && isServer)
+    return `${others} it now, counting any copy in this server's own store. Leave this computer on.`;
   if (kept > 0) return `${others} it now, so you can close this computer.`;
   if (copies > 0) return `${others} it now. Members can fetch it from every computer that has it and is on.`;
   return keepers > 0

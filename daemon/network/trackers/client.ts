@@ -328,7 +328,7 @@ export class TrackerClient {
       } catch (error) {
         if (either.aborted) return;
         if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
-          throw withLocalSuggestion(error);
+          throw withLocalSuggestion(error, method);
         // The next heartbeat would move on too, but in a large cluster only after half a minute.
         if (connection && isMtError(error, 'NO_QUORUM')) this.#connector.leave(connection, error);
       }
@@ -441,7 +441,7 @@ export class TrackerClient {
         return await this.#connector.awaitResponse(connection, answer);
       } catch (error) {
         if (attempts.signal.aborted || !isRetryable(error))
-          throw withLocalSuggestion(explainUnsupportedMethod(error, connection, attempts.method));
+          throw withLocalSuggestion(explainUnsupportedMethod(error, connection, attempts.method), attempts.method);
         attempts.lastError = error;
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(connection, error);

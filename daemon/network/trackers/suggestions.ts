@@ -7,11 +7,13 @@ import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { fileArgument } from '../../../codec/system/base/shell-word.ts';
 
 const FORGOTTEN = 'If you forgot the password, ask an operator of the server for a new one.';
+/** No operator can replace the password that these methods take. */
+const APP_PASSWORD_METHODS = new Set(['open_app', 'open_snapshot', 'app_stat', 'app_edit', 'app_upload']);
 
-export function withLocalSuggestion(error: unknown, system = SYSTEM): unknown {
+export function withLocalSuggestion(error: unknown, method: string, system = SYSTEM): unknown {
   if (!isMtError(error) || error.suggestion === undefined) return error;
   const { code, reason, suggestion, command } = error;
-  if (code === 'BAD_CREDENTIALS') {
+  if (code === 'BAD_CREDENTIALS' && !APP_PASSWORD_METHODS.has(method)) {
     const text = `${FORGOTTEN} ${suggestion}`;
     return new MtError(code, reason, command === undefined ? text : { text, command });
   }

@@ -301,4 +301,18 @@ testOrSkip(
   }),
 );
 
+test(
+  'upload_file on the server does not advise closing it when its own store has the file',
+  withComputers(async (add, world) => {
+    const server = add('server');
+    await server.ok(...START!, ...onLoopback(server, world).options);
+    const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'ann', '--json'));
+    await server.ok('login', 'ann', password);
+    await server.ok(...CREATE!);
+    writeFileSync(server.path('plan.txt'), 'plan');
+    const text = await server.text('upload_file', 'plan.txt', 'lab', '--copies', '1', '--timeout', '60');
+    assert.match(text, 'own store. Leave this computer on.');
+  }),
+);
+
 test.run();

@@ -27,14 +27,14 @@ test('names are quoted for this system, and flags come before --', () => {
       withCause('gone', 'file_removed', { group: 'lab', file: name, version: '2' }),
     );
     const sent = MtError.fromWire(refusal.toWire());
-    assert.is((withLocalSuggestion(sent, system) as MtError).suggestion, sentence(first, second));
+    assert.is((withLocalSuggestion(sent, 'locate_file', system) as MtError).suggestion, sentence(first, second));
   }
 });
 
 test('on Windows, a name that trackers of 0.6.0 have quoted is not offered for pasting', () => {
   const sent = new MtError('NO_SUCH_FILE', 'gone', "Bring it back with: mt restore_file lab 'a $(b)'");
-  assert.is((withLocalSuggestion(sent, 'windows') as MtError).suggestion, undefined);
-  assert.is(withLocalSuggestion(sent, 'linux'), sent);
+  assert.is((withLocalSuggestion(sent, 'locate_file', 'windows') as MtError).suggestion, undefined);
+  assert.is(withLocalSuggestion(sent, 'locate_file', 'linux'), sent);
 });
 
 test.run();
