@@ -1,5 +1,6 @@
 // What the public methods do, and what those of their fields mean that no command prints.
 import type { PublicMethod } from '../../codec/control/public-api.ts';
+import { LINK_DAYS_DEFAULT, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../../codec/limits.ts';
 
 export const PARTS = ['params', 'event', 'result'] as const;
 
@@ -24,7 +25,8 @@ export const METHOD_SUMMARIES: Readonly<Record<PublicMethod, string>> = {
   list_members: "Lists a group's members.",
   upload_file: 'Shares a file or a directory from where it is, so it must stay there. Events report the hashing.',
   list_files: "Lists a group's files in one response. For a large group, use `changes`, which is paged.",
-  download_file: 'Downloads a file. If the call is cancelled, the download continues until `cancel_download`.',
+  download_file:
+    'Downloads a file, or a directory that was shared as one item. If the call is cancelled, the download continues until `cancel_download`.\n\nIt cannot download a directory of a synced folder. For that, call it for each file that `changes` lists there, or run `mt download_file lab data/ out --json`.',
   show_downloads: "Lists this computer's downloads.",
   cancel_download: 'Stops a download, and deletes its partial file.',
   stop_share: 'Stops sharing a file from this computer. It stays on the disk.',
@@ -111,13 +113,14 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'download_snapshot.params.exclude': 'Patterns to leave out, in the syntax of `.gitignore`',
   'event.state': '',
 
-  'create_link.params.path': 'The path in the group; empty for the whole group',
-  'create_link.params.mode': '`fixed` shows the present content, `newest` later changes too, and `upload` takes files',
+  'create_link.params.path': "The path in the group, or a result's `file_name`; empty or `/` for the whole group",
+  'create_link.params.mode':
+    '`fixed` (the default) shows the present content, `newest` later changes too, and `upload` takes files',
   'create_link.params.live': 'The link follows its entry through moves. Not with `fixed`',
-  'create_link.params.life_ms': 'The time until the link expires',
-  'create_link.params.files_max': 'The most files that an upload link takes; otherwise 0',
-  'create_link.params.bytes_max': 'The most bytes that an upload link takes; otherwise 0',
-  'create_link.params.password': 'What visitors must type',
+  'create_link.params.life_ms': `The time until the link expires. Default: ${LINK_DAYS_DEFAULT} days`,
+  'create_link.params.files_max': `The most files that an upload link takes. Default: ${LINK_UPLOAD_FILES_DEFAULT}`,
+  'create_link.params.bytes_max': `The most bytes that an upload link takes. Default: ${LINK_UPLOAD_BYTES_DEFAULT / 2 ** 30} GiB`,
+  'create_link.params.password': 'What visitors must type. Default: none',
   'list_links.may_link': 'This user may make links',
   'list_links.may_live': 'The trackers can make live links',
   'list_links.params.check':

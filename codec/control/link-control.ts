@@ -2,6 +2,8 @@
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema } from '../ids.ts';
+import { LINK_DAYS_DEFAULT, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../limits.ts';
+import { DAY_MS } from '../time.ts';
 import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } from '../tracker/link-api.ts';
 import { change, read } from './control-method.ts';
 
@@ -58,7 +60,17 @@ export const linkControl = {
    * Creates a link. The daemon generates the secret, which appears only in this response. It may publish and copy files
    * first, so the call has no deadline.
    */
-  create_link: change({ ...newLinkEntries, password: linkPasswordSchema }, createdLinkSchema),
+  create_link: change(
+    {
+      ...newLinkEntries,
+      mode: v.optional(newLinkEntries.mode, 'fixed'),
+      life_ms: v.optional(newLinkEntries.life_ms, LINK_DAYS_DEFAULT * DAY_MS),
+      files_max: v.optional(newLinkEntries.files_max, LINK_UPLOAD_FILES_DEFAULT),
+      bytes_max: v.optional(newLinkEntries.bytes_max, LINK_UPLOAD_BYTES_DEFAULT),
+      password: v.optional(linkPasswordSchema, null),
+    },
+    createdLinkSchema,
+  ),
   /**
    * Lists a group's links. `check` also finds the files of fixed links that no computer has; `thorough` checks beyond a
    * link's first entries, which takes longer.

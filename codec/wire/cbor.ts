@@ -55,7 +55,8 @@ function problemOf(issue: v.BaseIssue<unknown>): string {
   return `malformed: it should be ${expectationOf(issue)}`;
 }
 
-function expectationOf({ type, message, expected }: v.BaseIssue<unknown>): string {
+function expectationOf({ type, message, expected, input }: v.BaseIssue<unknown>): string {
+  if (type === 'number' && typeof input === 'bigint') return 'a float, because 64-bit CBOR integers are not accepted';
   if (type === 'check' || type === 'custom') return message;
   if (type === 'safe_integer') return 'an integer';
   if (type === 'regex') return `a match for ${expected}`;

@@ -13,7 +13,7 @@ import type { SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { CreatedLink, linkControl } from '../../../codec/control/link-control.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
-import { leafName } from '../../../codec/group-path.ts';
+import { leafName, pathOfFileName } from '../../../codec/group-path.ts';
 import { versionUrlOf } from '../../../codec/http/version-address.ts';
 import type { SuspendedLinks } from '../../../codec/tracker/link-api.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
@@ -27,14 +27,20 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
   const { client, folders } = deps;
   return {
     create_link: async ({ timeout_ms, ...terms }, { signal }) => {
-      const { group_id, path, mode } = terms;
+      const { group_id, mode } = terms;
+      const path = pathOfFileName(terms.path.replace(/\/$/, ''));
+      if (mode === 'upload' && (terms.files_max === 0 || terms.bytes_max === 0)) {
+        const message = 'With a files_max or bytes_max of 0, the link would take nothing';
+        throw new MtError('INVALID_ARGUMENT', message, 'Leave them out to get the defaults.');
+      }
+
       const engines = folders?.of(group_id).map(({ engine }) => engine) ?? [];
       const unpublished = await publishChangesAt(engines, path, signal);
       if (signal.aborted) throw new MtError('CANCELLED', 'No link was made');
 
       const secret = generateLinkSecret();
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
-      const request = { ...terms, ...derived };
+      const request = { ...terms, path, ...derived };
       const { link_id, expires_at, gateway_url } = await client.command(
         'create_link',
         request,

@@ -1,14 +1,18 @@
 // What other people's programs use, against real daemons: `mini-torrent/client`, the Python client and `mt changes`.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../cli/client/library.ts';
 import type { ChangeRow, Changes } from '../../../codec/control/changes-api.ts';
+import type { CreatedLink } from '../../../codec/control/link-control.ts';
 import { publicApi } from '../../../codec/control/public-api.ts';
+import type { LinkRow } from '../../../codec/tracker/link-api.ts';
+import { mt, whyNoTerminal } from '../../cli/run-mt.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { Folder, startFrom } from '../../harness/folders.ts';
+import { Gateway } from '../../harness/gateway.ts';
 import { checkClientExamples, exampleOf } from '../../harness/manual-examples.ts';
 import { resultOf } from '../../harness/mt.ts';
 import { PROJECT } from '../../harness/program.ts';
@@ -78,6 +82,11 @@ test('a refused parameter is called missing, unknown or malformed, and its value
     ['login', { user_id: 'bob', password: 123456 }, 'password is malformed: it should be string'],
     ['login', { user_id: 'bob', password: '' }, 'password is malformed: it should be of length >=1'],
     ['whoami', { timeout_ms: 0.5 }, 'timeout_ms is malformed: it should be an integer'],
+    [
+      'whoami',
+      { timeout_ms: 2n ** 33n },
+      'timeout_ms is malformed: it should be a float, because 64-bit CBOR integers are not accepted',
+    ],
     ['sync', { ...LAB, path: null, selection: { only: [] } }, 'selection.skip is missing'],
   ] as const;
   for (const [method, params, problem] of refusals)
@@ -100,6 +109,31 @@ test('a change that is cancelled before it is sent has no effect', async () => {
   stop.abort();
   await failsWith('INTERRUPTED', call);
   assert.equal(await client.call('create_group', { group_id: 'late' }), {});
+});
+
+test('cancel_download stops the download of a call that was cancelled before the download existed', async () => {
+  await ann.ok('upload_file', ann.file('unwanted', 3_000_000).path, 'lab');
+  const file = { ...LAB, file_name: 'unwanted' };
+  const destination = bob.path('cancelled');
+  mkdirSync(destination);
+  const stop = new AbortController();
+
+  // No download can begin while the trackers are frozen. `show_downloads` confirms that earlier calls have arrived.
+  let cancelling: Promise<unknown>;
+  for (const tracker of world.trackers.values()) tracker.freeze();
+  try {
+    const call = client.call('download_file', { ...file, destination }, { signal: stop.signal });
+    await client.call('show_downloads');
+    stop.abort();
+    await failsWith('INTERRUPTED', call);
+    cancelling = client.call('cancel_download', file).catch(String);
+    await client.call('show_downloads');
+  } finally {
+    for (const tracker of world.trackers.values()) tracker.thaw();
+  }
+
+  assert.equal(await cancelling, {});
+  assert.equal(readdirSync(destination), []);
 });
 
 test("a listener's exception fails its own call, and a waiting call on that connection continues", async () => {
@@ -153,6 +187,33 @@ test('the methods that name a file take the path of a row of changes', async () 
   await client.call('remove_file', file);
   assert.equal(await client.call('list_files', { group_id: 'paths' }), { files: [] });
 });
+
+test('create_link has the defaults of mt link, takes each form of a path, and refuses an upload limit of 0', async () => {
+  await Gateway.of(world);
+  const create = (params: object) => client.call('create_link', { group_id: 'own', ...params }) as Promise<CreatedLink>;
+  for (const path of ['data/', 'data\u2215a.txt']) assert.is((await create({ path })).files, 1, path);
+
+  const upload = { path: 'data', mode: 'upload' };
+  for (const limit of ['files_max', 'bytes_max'])
+    await failsWith('INVALID_ARGUMENT', create({ ...upload, [limit]: 0 }));
+  await create(upload);
+  await bob.ok('link', 'own', 'data', '--upload');
+  const { links } = await bob.ok<{ links: LinkRow[] }>('link', 'own');
+  const [ofMethod, ofCommand] = links.filter((link) => link.upload);
+  assert.equal(ofMethod!.received, ofCommand!.received);
+});
+
+testOrSkip(
+  test,
+  'a narrow terminal gets the cursor and the curl command whole, each on one line',
+  whyNoTerminal,
+  async () => {
+    await Gateway.of(world);
+    const terminal = { socket: bob.socket, terminal: true, columns: 60 };
+    assert.match((await mt(['changes', 'own'], terminal)).stdout, /mt changes own --after [\w-]{60,}\r?\n/);
+    assert.match((await mt(['app_password', 'own', '--snapshots'], terminal)).stdout, /curl -fu .* -o NAME\.zip/);
+  },
+);
 
 test('mt changes refuses a bad cursor, a stranger and an older daemon', async () => {
   await world.group('closed', ann);
