@@ -54,6 +54,14 @@ export async function checkClientExamples(world: World, project: string, owner: 
     await example.kill();
   }
 
+  await owner.ok('restore_file', 'lab', 'model.bin');
+  for (const run of ['after an edit', 'without an edit']) {
+    if (run === 'after an edit') writeFileSync(join(project, 'results.csv'), 'a,b\n1,2\n');
+    const again = new Program({ name: run, bin: join(project, 'index.mts'), args: [], env, cwd: project });
+    await until(run, () => !again.isRunning || again.stdout.includes('results.csv')).finally(() => again.kill());
+    assert.match(again.stdout, 'file results.csv', again.log());
+  }
+
   const readme = await resultOf(spawn(process.execPath, ['readme.mts'], { env, cwd: project }), '');
   assert.match(readme.stdout, 'results.csv', readme.stderr);
 }

@@ -81,7 +81,7 @@ runSideBySide('snapshots for jobs', [
     skip: whyNo('rclone'),
     async run(scene) {
       const gateway = await Gateway.of(scene.world);
-      const [a, b] = await scene.pair({ 'd/same': 'same', edited: 'one', gone: 'gone' });
+      const [a, b] = await scene.pair({ 'd/same': 'same', edited: 'one', gone: 'gone', empty: null });
       await a.ok('snapshot', 'run-1');
       const job = await jobOf(gateway, b);
       const { directory, code, stderr } = await job.run(WITH_RCLONE);
@@ -99,7 +99,7 @@ runSideBySide('snapshots for jobs', [
       const second = await job.run(`${WITH_RCLONE.replaceAll('run-1', 'run-2')} -v`, directory);
       assert.equal(second.stderr.match(/\S+(?=: Copied)/g), ['edited']);
       safety.is.not((await job.run(WITH_RCLONE.replaceAll('run-1', 'run-3'), directory)).code, 0);
-      safety.equal(copy.content(), { 'd/same': 'same', edited: 'two' });
+      safety.equal(copy.content(), { 'd/same': 'same', edited: 'two', empty: null });
     },
   },
   {
@@ -137,6 +137,8 @@ runSideBySide('snapshots for jobs', [
       await b.member.ok('computers', '--forget', job.computer_id);
       const ended = await job.visitor.send(`/snapshots/${a.group}/s/`, { headers: basic('', job.password) });
       safety.is(ended.status, 401);
+      assert.match(ended.text, 'Make a new one');
+      assert.not.match(ended.text, 'operator');
       assert.match(ended.headers['www-authenticate']!, /^Basic/);
     },
   },
