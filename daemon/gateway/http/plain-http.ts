@@ -2,8 +2,12 @@
 // of the request, whose path may be a link's secret and whose Host is untrusted. Only the TLS port's front page is
 // redirected: `curl -f` would take a redirect for the file, and a client that followed a redirect would keep sending
 // its password in clear text.
+import type { Logger } from 'pino';
 import { plainHost } from '../../../codec/ids.ts';
 import type { Exchange } from './exchange.ts';
+
+/** A refused address is logged once in each window, so that strangers cannot fill the log. */
+export const REFUSAL_LOG = { windowMs: 600_000, addressesMax: 10 } as const;
 
 const PROXY_ADVICE =
   'The proxy sends http:// to a port that needs https://. Start the server or gateway with --plain-http, --trust-proxy and --url, or let the proxy use https://.\n';
@@ -36,9 +40,31 @@ export function plainHttpResponse(first: Buffer, url: string): string {
   ].join('\r\n');
 }
 
-/** Refuses a request that has bypassed the proxy. It names the caller's address, which `--trust-proxy` may lack. */
-export function refuseNonProxy({ request, response }: Exchange, url: string): void {
-  const address = plainHost(request.socket.remoteAddress ?? '');
-  response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' });
-  response.end(`This port serves only the proxies of --trust-proxy, and ${address} is not one. Open ${url}\n`);
+/** Refuses requests that have bypassed the proxy. It names the caller's address, which `--trust-proxy` may lack. */
+export class NonProxyRefuser {
+  readonly #log: Logger;
+  readonly #logged = new Set<string>();
+  #windowEndMs = 0;
+
+  constructor(log: Logger) {
+    this.#log = log;
+  }
+
+  refuse({ request, response }: Exchange, url: string): void {
+    const address = plainHost(request.socket.remoteAddress ?? '');
+    this.#logOnce(address, performance.now());
+    response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' });
+    response.end(`This port serves only the proxies of --trust-proxy, and ${address} is not one. Open ${url}\n`);
+  }
+
+  #logOnce(address: string, nowMs: number): void {
+    if (nowMs >= this.#windowEndMs) {
+      this.#logged.clear();
+      this.#windowEndMs = nowMs + REFUSAL_LOG.windowMs;
+    }
+    if (this.#logged.has(address) || this.#logged.size >= REFUSAL_LOG.addressesMax) return;
+
+    this.#logged.add(address);
+    this.#log.warn({ address }, 'a request was refused. If this address is your proxy, add it to --trust-proxy');
+  }
 }

@@ -23,7 +23,7 @@ import {
   TIMEOUTS,
   UPLOAD_BYTES_PER_WINDOW_MIN,
 } from './limits.ts';
-import { isPlainHttp, plainHttpResponse, refuseNonProxy } from './plain-http.ts';
+import { isPlainHttp, NonProxyRefuser, plainHttpResponse } from './plain-http.ts';
 import { isForTunnel, type Tunnel } from './tunnel.ts';
 
 /** The ALPN protocol with which a certificate authority validates a name (RFC 8737 §6.2). */
@@ -116,13 +116,14 @@ export class HttpServer {
   /** Passes each request to the handler, which must never throw. @param url the gateway's URL. */
   serve(url: string, handler: (exchange: Exchange) => Promise<void>): void {
     this.#url = url;
+    const refuser = new NonProxyRefuser(this.#log);
     const onRequest = (expectsContinue: boolean) => (request: IncomingMessage, response: ServerResponse) => {
       const connection = this.#connections.get(nameOf(request.socket));
       // A client may send its next request a moment before the last response is over. Nobody needs a longer pipeline.
       if (!connection || ++connection.requestCount > 2) return void request.socket.destroy();
       // RFC 9112 §3.2.2: the request target may be an absolute URL.
       request.url = request.url!.replace(/^https?:\/\/[^/?]*\/?/i, '/');
-      const respond = this.#mayServe(request) ? handler : (exchange: Exchange) => refuseNonProxy(exchange, url);
+      const respond = this.#mayServe(request) ? handler : (exchange: Exchange) => refuser.refuse(exchange, url);
       const begin = () => void respond(this.#exchangeOf(request, response, connection, expectsContinue));
       if (response.socket) begin();
       else response.once('socket', () => process.nextTick(begin));

@@ -131,7 +131,10 @@ function plainHttpOf(settings: Settings<Name>): boolean {
   if (!settings.isOn('plain-http')) return false;
 
   const conflicting = (['domain', 'cert'] as const).find((name) => settings.get(name) !== undefined);
-  if (conflicting) throw usage(`--plain-http and --${conflicting} do not go together`);
+  if (conflicting) {
+    const advice = 'To serve HTTPS, use --no-plain-http, and change the proxy to HTTPS too.';
+    throw new MtError('USAGE', `--plain-http and --${conflicting} do not go together`, advice);
+  }
   if (settings.get('trust-proxy') === undefined)
     throw usage("--plain-http needs --trust-proxy, with the proxy's address or network");
   if (!settings.read('url', parseGatewayUrl)?.startsWith('https:'))

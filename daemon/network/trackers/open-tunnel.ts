@@ -120,6 +120,11 @@ async function upgrade(socket: Duplex, gateway: URL, signal: AbortSignal): Promi
 function refusal({ origin }: URL, status: number): TunnelRefused {
   const message = `${origin} answers, but not with a tunnel to the tracker (HTTP ${status})`;
   if (status === 429) return new TunnelRefused(message, 'The server is busy. The daemon keeps trying.');
+  if (status === 403)
+    return new TunnelRefused(
+      message,
+      "The server's --trust-proxy may lack its proxy's address, or a proxy or firewall denies access. Check with a browser, or in the gateway's log.",
+    );
   // A captive portal redirects, or responds with 511 (RFC 6585 §6).
   if (status === 511 || (status >= 300 && status < 400))
     return new TunnelRefused(

@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import type { Exchange } from '../../../../daemon/gateway/http/exchange.ts';
 import { TIMEOUTS } from '../../../../daemon/gateway/http/limits.ts';
+import { REFUSAL_LOG } from '../../../../daemon/gateway/http/plain-http.ts';
 import { HttpServer } from '../../../../daemon/gateway/http/server.ts';
 import { parseCertificate } from '../../../../daemon/gateway/process/certificate.ts';
 import { parseProxies } from '../../../../daemon/gateway/process/proxies.ts';
@@ -130,6 +131,37 @@ testOrSkip(
     for (const typed of ['', 'proxy', '10.0.0.0/33', '10.0.0.0/', '::/129', '10.0.0.0/255.0.0.0'])
       assert.throws(() => parseProxies('--trust-proxy', typed), /addresses or networks/, typed);
     assert.throws(() => parseProxies('--trust-proxy', '0.0.0.0/0'), /every visitor/);
+  },
+);
+
+testOrSkip(
+  test,
+  'callers outside --trust-proxy are logged once in each window, up to a limit and without their paths',
+  HAS_LOOPBACK_NET ? null : 'this system has only one loopback address',
+  async () => {
+    let nowMs = 0;
+    mock.method(performance, 'now', () => nowMs);
+    const lines: string[] = [];
+    const log = pino({}, { write: (line) => lines.push(line) });
+    const server = new HttpServer({ certificate: null, proxies: [], isForProxiesOnly: true, log });
+    server.serve('http://x', async ({ response }) => void response.end());
+    const port = await server.listen('127.0.0.1', 0);
+    const requestFrom = (localAddress: string) =>
+      text(connect({ port, host: '127.0.0.1', localAddress }).end('GET /s/secret HTTP/1.0\r\n\r\n'));
+
+    const addresses = Array.from({ length: REFUSAL_LOG.addressesMax + 1 }, (_, at) => `127.0.9.${at + 1}`);
+    try {
+      for (const address of ['127.0.9.1', ...addresses]) assert.match(await requestFrom(address), '403');
+      nowMs += REFUSAL_LOG.windowMs;
+      await requestFrom('127.0.9.1');
+    } finally {
+      server.close();
+    }
+
+    const logged = lines.map((line) => JSON.parse(line).address);
+    assert.equal(logged, [...addresses.slice(0, -1), '127.0.9.1']);
+    assert.match(lines[0]!, '--trust-proxy');
+    assert.not.match(lines.join(), 'secret');
   },
 );
 

@@ -144,6 +144,18 @@ test("the visitor's address comes only from a configured proxy; pages and other 
   }
 });
 
+test('a gateway that does not trust its proxy refuses the tunnel, and the advice names --trust-proxy', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const log = pino({ level: 'silent' });
+  const server = new HttpServer({ certificate: null, proxies: [], isForProxiesOnly: true, log });
+  cleanup.defer(() => server.close());
+  const url = `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`;
+  server.serve(url, async ({ response }) => void response.end());
+
+  const error = await openTunnel({ url, proxy: null, setting: noProxy() }, signal).catch((cause: unknown) => cause);
+  assert.match((error as MtError).suggestion!, '--trust-proxy');
+});
+
 test('one address has a bounded number of tunnels, and a closed one makes room', async () => {
   await using cleanup = new AsyncDisposableStack();
   const { url, directory } = await startGateway(cleanup);
