@@ -126,7 +126,8 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     unlock();
   };
   const stop = stopOnSignal(log, close, fatal);
-  stopOnQuit('mt-trackerd', stop);
+  // Under `mt server`, stdin carries the supervisor's responses.
+  if (!IS_SUPERVISED) stopOnQuit('mt-trackerd', stop);
   onReloadSignal(() => tryReload(log, () => reload(log)));
 
   const tracker = await supervisor.start();
