@@ -75,7 +75,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     const trackers = await cluster.catch(nullOnFailure);
     const gateway = quorum.level === 'broken' ? null : await this.rpc('gateway_address', {}).catch(nullOnFailure);
     const ofTracker = status.tracker.connected ? await this.#checkWithTracker(status) : [];
-    const hasTunnel = ofTracker.some(({ check, ok }) => check === 'tunnel' && ok);
+    const hasTunnel = ofTracker.find(({ check }) => check === 'tunnel')?.ok;
     const listeners = {
       hasTunnel,
       daemon: status.address,

@@ -11,8 +11,8 @@ export interface Listeners {
   readonly daemon: string;
   readonly trackers: readonly string[];
   readonly gatewayUrl: string | null;
-  /** Whether the tracker has just responded through the gateway. */
-  readonly hasTunnel?: boolean;
+  /** Whether the tracker has just responded through the gateway. undefined if that could not be tested. */
+  readonly hasTunnel?: boolean | undefined;
   /** null unless `mt server` runs on this computer. */
   readonly server: (Pick<ServerStatus, 'url' | 'gateway_port'> & Partial<Pick<ServerStatus, 'store'>>) | null;
 }
@@ -23,7 +23,10 @@ export function listPorts({ daemon, trackers, gatewayUrl, hasTunnel, server }: L
   // The trackers name the address that the cluster was founded with, which members outside do not use.
   const where = isOwn && trackers.length === 1 ? `port ${trackers[0]!.split(':').at(-1)} here` : trackers.join(', ');
   const isOptional = hasTunnel && trackers.length === 1;
-  const needed = isOptional ? [] : [`${where} (tracker) for ${whom}`];
+  // A server often cannot reach its own public address, as in a container.
+  const isUntested = isOwn && hasTunnel === undefined && trackers.length === 1;
+  const unless = isUntested ? ", unless the tunnel works (mt doctor on a member's computer tests it)" : '';
+  const needed = isOptional ? [] : [`${where} (tracker) for ${whom}${unless}`];
   const optional = [...(isOptional ? [`${where} (tracker)`] : []), `${daemon} (this daemon)`];
   if (server?.store) optional.push(`the store's port (usually ${STORE_PORT_DEFAULT})`);
   if (gatewayUrl !== null) {

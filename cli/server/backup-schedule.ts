@@ -1,5 +1,6 @@
-// Runs `mt server backup` daily, and soon after each change of access.
+// Runs `mt server backup` daily, soon after each change of access, and when all backups were deleted.
 import { readdirSync, rmSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../codec/backoff.ts';
@@ -7,8 +8,8 @@ import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { DAY_MS } from '../../codec/time.ts';
-import { markerError, upgradeMarker } from './backup-marker.ts';
-import { type BackupKind, backupName, lastDailyAt, outdatedBackups } from './backup-names.ts';
+import { BACKUP_MARKER, markerError, upgradeMarker } from './backup-marker.ts';
+import { type BackupKind, backupName, hasOwnBackup, lastDailyAt, outdatedBackups } from './backup-names.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
 import { runMt } from './run-mt.ts';
@@ -24,8 +25,8 @@ const COLLECT_MS = 1_500;
 const PAUSE_FACTOR = 4;
 const RETRY = { minMs: 10_000, maxMs: 900_000 };
 /**
- * How often the schedule checks the clock (which may be set), a missing marker, and the file that `mt server mark`
- * writes.
+ * How often the schedule checks the clock (which may be set), the backup directory, and the file that
+ * `mt server mark` writes.
  */
 const CHECK_MS = 3_000;
 
@@ -74,6 +75,10 @@ export class BackupSchedule {
       if (dueInMs > 0 && !this.#isChanged) {
         await this.#idle(Math.min(dueInMs, CHECK_MS));
         this.#isChanged ||= hasDocument('backup-due');
+        if (!signal.aborted && (await this.#isEmptied(id))) {
+          log('warn', `the backups in ${this.#directory} are gone, so a new one is made`);
+          dailyAtMs = 0;
+        }
         continue;
       }
       if (await this.#waitedForMarker()) {
@@ -106,6 +111,17 @@ export class BackupSchedule {
     }
     upgradeMarker(this.#directory);
     return error !== null;
+  }
+
+  /** Reports whether the directory has its marker, but no backup. `#wake` ends the wait for a hung disk. */
+  #isEmptied(id: string): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#wake = () => resolve(false);
+      readdir(this.#directory).then(
+        (names) => resolve(names.includes(BACKUP_MARKER) && !hasOwnBackup(names, id)),
+        () => resolve(false),
+      );
+    });
   }
 
   #idle(ms: number): Promise<void> {

@@ -3,6 +3,7 @@ import type { ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
+import { asSentence } from '../../codec/text/sentence.ts';
 import { seriesOf } from './backup-names.ts';
 import type { LastStart, ServerOptions } from './documents.ts';
 import { programOf } from './files.ts';
@@ -102,8 +103,10 @@ export function explainStartFailure(error: unknown, name: keyof typeof PROGRAMS,
   const own =
     name === 'tracker' && error.command === '--listen IP:PORT' ? `Choose another: ${listen}.` : error.suggestion;
   const flags = flagsOf(stored).filter(({ option }) => programOf(option) === name);
+  if (flags.length === 0) return new MtError(error.code, message, own);
+
   const ofStored = `Its stored options are ${flags.map(({ text }) => text).join(' ')}. Give one again to change it, or drop it with --unset OPTION.`;
-  return new MtError(error.code, message, [own, flags.length > 0 && ofStored].filter(Boolean).join(' ') || undefined);
+  return new MtError(error.code, message, own ? `${asSentence(own)} ${ofStored}` : ofStored);
 }
 
 /** Formats options as command-line flags. */

@@ -1,6 +1,8 @@
-// Decides whether a server must wait for the network. At boot, its service may run before the computer has an address.
+// Decides whether a server is public, and whether it must wait for the network. At boot, its service may run before
+// the computer has an address.
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { urlReachability } from '../../codec/auth/link-secret.ts';
 import { orNull } from '../../codec/or-null.ts';
 import type { ServerOptions } from './documents.ts';
 import { matchesStoredOptions, readDocument } from './files.ts';
@@ -28,6 +30,16 @@ export function ownAddresses(): string[] {
 /** Returns a URL's host name, without the brackets of an IPv6 address. */
 export function hostOf(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
+}
+
+/** Reports whether the operator has given the server an address on the internet. @param url the gateway's URL. */
+export function isPublic(options: ServerOptions, url: string | null): boolean {
+  if (options.domain !== undefined) return true;
+  if (url === null) return false;
+
+  // A name may come from the configuration file. An address that the gateway has found may be a campus network's.
+  const isChosen = options.url !== undefined || isIP(hostOf(url)) === 0;
+  return isChosen && urlReachability(url) === 'public';
 }
 
 /**

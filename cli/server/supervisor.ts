@@ -27,7 +27,14 @@ import { GatewayWatch } from './gateway-watch.ts';
 import { HealthReader } from './health.ts';
 import { log, rotateLog } from './log.ts';
 import { explainStartFailure, readyText } from './messages.ts';
-import { lacksListenAddress, NETWORK_MS_MAX, ownAddresses, WAITING_FOR_NETWORK, waitsForNetwork } from './network.ts';
+import {
+  isPublic,
+  lacksListenAddress,
+  NETWORK_MS_MAX,
+  ownAddresses,
+  WAITING_FOR_NETWORK,
+  waitsForNetwork,
+} from './network.ts';
 import { OffsiteSchedule } from './offsite-schedule.ts';
 import { Program, type ProgramSpec, STOP_MS_MAX } from './program.ts';
 import { reachVariables } from './reach-options.ts';
@@ -214,8 +221,9 @@ export class Supervisor {
 
   status(): ServerStatus {
     const programs = PROGRAM_NAMES.map((name) => this.#programs[name].status);
+    const url = this.#watch.known?.url ?? null;
     return {
-      url: this.#watch.known?.url ?? null,
+      url,
       gateway_port: this.#reported.port ?? null,
       certificate_until: this.#reported.certificate_until ?? null,
       pid: process.pid,
@@ -231,8 +239,7 @@ export class Supervisor {
       warnings: [
         ...this.#watch.warnings(this.#certificateMessage() !== null),
         ...PROGRAM_NAMES.flatMap((name) => this.#programs[name].warnings).filter(
-          // Only --domain shows that the server is on the internet.
-          ({ code }) => code !== 'PASSWORD_ONLY' || this.#options.domain !== undefined,
+          ({ code }) => code !== 'PASSWORD_ONLY' || isPublic(this.#options, url),
         ),
         ...(this.#store?.warnings ?? []),
       ],

@@ -91,8 +91,8 @@ testOrSkip(
     await second.container.untilLogged('a backup was made and verified');
     const { warnings } = await second.container.mt<{ warnings: { code: string }[] }>('server', 'status');
     assert.equal(
-      warnings.filter(({ code }) => code !== 'NO_OPERATOR' && code !== 'LOW_DISK'),
-      [],
+      warnings.map(({ code }) => code).filter((code) => code !== 'NO_OPERATOR' && code !== 'LOW_DISK'),
+      ['PASSWORD_ONLY'],
     );
   }),
 );

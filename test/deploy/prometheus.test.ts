@@ -65,6 +65,7 @@ testOrSkip(
     await compose.run('up', '-d');
     await foundTeam(server);
     await server.exec('mt-trackerd', 'users', 'operator', 'ann');
+    await server.exec('mt-trackerd', 'limits', '--second-factor=required');
     await server.untilLogged('a backup was made and verified');
 
     await compose.run('--profile=monitoring', 'up', '-d');

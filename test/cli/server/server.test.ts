@@ -12,7 +12,7 @@ import type { ServerOptions } from '../../../cli/server/documents.ts';
 import { logFile, serverDir } from '../../../cli/server/files.ts';
 import { LOG_BYTES_MAX, openLog, rotateLog } from '../../../cli/server/log.ts';
 import { explainStartFailure } from '../../../cli/server/messages.ts';
-import { hasAddressChanged, lacksNetwork } from '../../../cli/server/network.ts';
+import { hasAddressChanged, isPublic, lacksNetwork } from '../../../cli/server/network.ts';
 import { mergeOptions, typedOptions } from '../../../cli/server/options.ts';
 import { storeWarnings } from '../../../cli/server/store-warnings.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -95,6 +95,7 @@ test("a failed start names the server's options, also those that were not typed 
     adviceFor('gateway', new MtError('PATH_NOT_FOUND', '/old/c.pem cannot be read')),
     /^Its stored options are --cert \/old\/c\.pem\. .*--unset/,
   );
+  assert.match(adviceFor('gateway', new MtError('USAGE', 'Bad', 'See: mt gateway --help')), '--help. Its stored');
   const lacking = new MtError(
     'INVALID_ARGUMENT',
     'No such address',
@@ -110,6 +111,28 @@ test("the doctor names the server's own ports, and the one to which 443 is forwa
   assert.match(detailWith('https://a.test', 8443), /port 5353 here .*a\.test:443, forwarded to port 8443 here/);
   assert.match(detailWith('https://a.test', 443), 'a.test:443 (gateway)');
   assert.not.match(detailWith('https://other.test', 8443), ' here');
+});
+
+test("the doctor demands the tracker's port outright only if the server's tunnel has failed", () => {
+  const server = { url: 'https://a.test', gateway_port: null };
+  const listeners = { daemon: '192.0.2.1:18000', trackers: ['127.0.0.1:5353'], gatewayUrl: server.url, server };
+  assert.match(listPorts(listeners).detail, 'for every member, unless the tunnel works');
+  assert.match(listPorts({ ...listeners, hasTunnel: false }).detail, 'for every member;');
+  assert.match(listPorts({ ...listeners, hasTunnel: true }).detail, /Optional.*port 5353/);
+});
+
+test('a server is public with --domain, or with a public address that its operator has chosen', () => {
+  const cases: [ServerOptions, string | null, boolean][] = [
+    [{ domain: 'a.test' }, null, true],
+    [{ url: 'a.test' }, 'https://a.test', true],
+    [{ url: '192.0.2.1' }, 'https://192.0.2.1', true],
+    [{ config: '/gateway.toml' }, 'https://a.test', true],
+    [{ url: 'nas.lan' }, 'https://nas.lan', false],
+    [{ url: '10.9.0.1' }, 'https://10.9.0.1', false],
+    [{}, 'https://192.0.2.1:8443', false],
+    [{}, null, false],
+  ];
+  for (const [options, url, expected] of cases) assert.is(isPublic(options, url), expected, JSON.stringify(options));
 });
 
 test('a command for root can be copied from a narrow terminal', () => {

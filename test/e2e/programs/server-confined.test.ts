@@ -2,7 +2,17 @@
 // account, and read-only home, runtime and temporary directories.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -204,6 +214,24 @@ inContainer('a read-only server serves its proxy, survives fsGroup, and reports 
   safety.match((await container.run(...START, '--log-level=info')).output, 'can read the cluster key');
 });
 
+inContainer('a proxied server warns of PASSWORD_ONLY, and replaces deleted backups', async (container) => {
+  const directory = join(container.data, 'backups');
+  const backups = (): string[] => readdirSync(directory).filter((name) => name.endsWith('-daily.backup'));
+  const server = await container.run(...START, '--plain-http', TRUST, PUBLIC_URL, `--backup=${directory}`);
+  const patient = { timeoutMs: 120_000 };
+
+  const scrape = () => container.curl('http://127.0.0.1:9464/metrics');
+  await until('it warns', async () => (await scrape()).includes('{code="PASSWORD_ONLY"} 1'));
+  await until('there is a backup', () => server.output.includes('a backup was made'), patient);
+
+  for (const name of readdirSync(directory)) if (name.endsWith('.backup')) rmSync(join(directory, name));
+  await until('there is a new backup', () => backups()[0], patient);
+  assert.match(server.output, `the backups in ${directory} are gone`);
+
+  // For the scrape, the supervisor has written the server's health to the tracker's stdin.
+  assert.not.match(server.output, 'takes only "quit"');
+});
+
 inContainer("another user's volume is refused with the user id and the chown", async (container) => {
   chownSync(container.data, 1000, 1000);
   for (const mode of [0o755, 0o700]) {
@@ -248,7 +276,7 @@ inContainer('--plain-http is refused without a proxy that serves HTTPS', async (
   safety.match(await start(PUBLIC_URL), 'needs --trust-proxy');
   safety.match(await start(TRUST), 'needs --url');
   safety.match(await start(TRUST, '--url=http://localhost'), 'needs --url');
-  assert.match(await start(TRUST, PUBLIC_URL, '--cert=a', '--key=b'), 'do not go together');
+  assert.match(await start(TRUST, PUBLIC_URL, '--cert=a', '--key=b'), /do not go together.*--no-plain-http/s);
 });
 
 test.run();
