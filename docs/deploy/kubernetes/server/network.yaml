@@ -7,12 +7,27 @@ spec:
   ports:
     - { name: http, port: 80, targetPort: http }
 ---
+# For Prometheus. Unlike a discovered pod, this target remains while the pod is gone, so that MtDown fires.
+apiVersion: v1
+kind: Service
+metadata:
+  name: metrics
+spec:
+  selector: { app.kubernetes.io/name: mini-torrent-server }
+  publishNotReadyAddresses: true
+  ports:
+    - { name: tracker, port: 9464, targetPort: metrics }
+    - { name: gateway, port: 9465, targetPort: gateway-metrics }
+    - { name: store, port: 9466, targetPort: store-metrics }
+    - { name: daemon, port: 9467, targetPort: daemon-metrics }
+---
 # kustomization.yaml replaces DOMAIN.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: server
 spec:
+  # ingressClassName: traefik
   tls:
     - hosts: [DOMAIN]
       secretName: server-tls
