@@ -8,6 +8,7 @@ import { openArchive } from '../../../../cluster/persistence/archive.ts';
 import { STATE_FILE } from '../../../../cluster/persistence/state-file.ts';
 import { encodeCommand } from '../../../../cluster/state/log/commands.ts';
 import { encodeManifest } from '../../../../codec/content/manifest.ts';
+import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../harness.ts';
 import { LocalCluster, manifestsIn } from '../../in-process.ts';
@@ -42,6 +43,12 @@ function writeUntilCut(owner, group_id: string, dataDirs: string[]): Promise<unk
   });
 }
 
+/** Stops tracker 3 once the newest log rules are in force, which needs every tracker. `allow_edits` relies on them. */
+async function stopThird(cluster: LocalCluster): Promise<void> {
+  await until('the rules are current', async () => cluster.trackers.get(1)!.engine!.state.version === RULES_VERSION);
+  await cluster.stopOne(3);
+}
+
 function manifest(fill: number): Uint8Array {
   const rows = Buffer.alloc(52, fill);
   return encodeManifest({ size: 60_000, pieceSize: 65_536, pieceCount: 1, sha1: Buffer.alloc(20, fill), rows });
@@ -53,7 +60,7 @@ test('a follower that was away too long gets a snapshot, with the manifests that
   try {
     const ann = await (await cluster.client(1)).signUp('ann');
     await ann.command('create_group', { group_id: 'team' });
-    await cluster.stopOne(3);
+    await stopThird(cluster);
     for (let i = 0; i < 40; i++) {
       await ann.command('share_file', { group_id: 'team', file_name: `file ${i}`, manifest: manifest(i) });
       for (let k = 0; k < 4; k++) await ann.command('create_group', { group_id: `g-${i}-${k}` });
@@ -91,7 +98,7 @@ test('a follower refuses a corrupt checkpoint, and its leader then finds its own
   const cluster = await LocalCluster.start(3, settings, { log, onFatal: (error) => fatal.push(error) });
   try {
     const ann = await (await cluster.client(1)).signUp('ann');
-    await cluster.stopOne(3);
+    await stopThird(cluster);
     for (let i = 0; i < 140; i++) await ann.command('create_group', { group_id: `g-${i}` });
     await writeUntilCut(ann, 'g-0', [cluster.dataDir(1), cluster.dataDir(2)]);
     for (const number of [1, 2]) {
