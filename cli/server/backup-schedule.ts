@@ -25,8 +25,8 @@ const COLLECT_MS = 1_500;
 const PAUSE_FACTOR = 4;
 const RETRY = { minMs: 10_000, maxMs: 900_000 };
 /**
- * How often the schedule checks the clock (which may be set), the backup directory, and the file that
- * `mt server mark` writes.
+ * How often the schedule checks the clock (which may be set), a missing marker, and the file that `mt server mark`
+ * writes.
  */
 const CHECK_MS = 3_000;
 
@@ -37,6 +37,7 @@ export class BackupSchedule {
   readonly #socket: string;
   readonly #stopping = new AbortController();
   #isChanged = hasDocument('backup-due');
+  #isListingDue = false;
   #wake = (): void => {};
   #running: Promise<void> = Promise.resolve();
 
@@ -52,6 +53,11 @@ export class BackupSchedule {
   onAccessChanged(): void {
     this.#isChanged = true;
     this.#wake();
+  }
+
+  /** Makes the next check look for deleted backups. Doing so at every check would keep a NAS from sleeping. */
+  onStatusRequested(): void {
+    this.#isListingDue = true;
   }
 
   /** Stops the schedule. A backup in progress is abandoned, and stays due. */
@@ -75,7 +81,7 @@ export class BackupSchedule {
       if (dueInMs > 0 && !this.#isChanged) {
         await this.#idle(Math.min(dueInMs, CHECK_MS));
         this.#isChanged ||= hasDocument('backup-due');
-        if (!signal.aborted && (await this.#isEmptied(id))) {
+        if (this.#isListingDue && !signal.aborted && (await this.#isEmptied(id))) {
           log('warn', `the backups in ${this.#directory} are gone, so a new one is made`);
           dailyAtMs = 0;
         }
@@ -115,6 +121,7 @@ export class BackupSchedule {
 
   /** Reports whether the directory has its marker, but no backup. `#wake` ends the wait for a hung disk. */
   #isEmptied(id: string): Promise<boolean> {
+    this.#isListingDue = false;
     return new Promise((resolve) => {
       this.#wake = () => resolve(false);
       readdir(this.#directory).then(

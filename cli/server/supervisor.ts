@@ -220,6 +220,7 @@ export class Supervisor {
   }
 
   status(): ServerStatus {
+    this.#backups?.onStatusRequested();
     const programs = PROGRAM_NAMES.map((name) => this.#programs[name].status);
     const url = this.#watch.known?.url ?? null;
     return {

@@ -225,6 +225,7 @@ inContainer('a proxied server warns of PASSWORD_ONLY, and replaces deleted backu
   await until('there is a backup', () => server.output.includes('a backup was made'), patient);
 
   for (const name of readdirSync(directory)) if (name.endsWith('.backup')) rmSync(join(directory, name));
+  await container.status();
   await until('there is a new backup', () => backups()[0], patient);
   assert.match(server.output, `the backups in ${directory} are gone`);
 
