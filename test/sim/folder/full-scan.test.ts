@@ -16,7 +16,7 @@ const files = (directory: string, count: number, text = directory): Record<strin
 function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
   const stopped = async (script: Script) => {
     const { sim, ann, bob } = script;
-    for (let index = 0; index < 40; index++) ann.computer.fs.add(`m${index}`, ann.computer.fs.newNode('directory', ''));
+    for (let index = 0; index < 60; index++) ann.computer.fs.add(`m${index}`, ann.computer.fs.newNode('directory', ''));
     bob.computer.command((engine) => engine.guard('on'));
     await sim.rest();
     bob.computer.kill();
