@@ -24,5 +24,5 @@ if [ -z "${BASE_IMAGE:-}" ]; then
   fi
 fi
 # The host's network, for npm; the classic builder, which every engine has.
-DOCKER_BUILDKIT=0 docker build -q --network host --build-arg BASE_IMAGE="$BASE_IMAGE" --label source.key="$key" -t "$image" . 2>/dev/null
+DOCKER_BUILDKIT=0 docker build -q --network host --build-arg BASE_IMAGE="$BASE_IMAGE" --label source.key="$key" -t "$image" .
 echo "image $image made on $BASE_IMAGE"
