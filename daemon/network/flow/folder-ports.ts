@@ -6,6 +6,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
+import type { Activity } from '../../queue/activity.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { CopyClaim } from '../../storage/local-content/holder.ts';
 
@@ -38,6 +39,8 @@ export interface BatchRequest {
   readonly peer?: string | null;
   /** Called with the size of each file that came from a peer. */
   readonly onFetched?: (bytes: number) => void;
+  /** Reports to the queue whether the fetch needs its slot. */
+  readonly onActivity?: (activity: Activity) => void;
   readonly signal: AbortSignal;
   /**
    * Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error.
@@ -68,6 +71,8 @@ export interface StagingRequest extends WantedContent {
   readonly onFetched?: (bytes: number) => void;
   /** Called with the total of verified bytes. */
   readonly onProgress?: (bytesVerified: number) => void;
+  /** Reports to the queue whether the fetch needs its slot. */
+  readonly onActivity?: (activity: Activity) => void;
   /** Aborting stops the transfer and keeps its verified pieces. */
   readonly signal: AbortSignal;
 }
