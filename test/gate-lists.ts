@@ -6,7 +6,12 @@ const files = (...names: string[]): ReadonlySet<string> => new Set(names.map((na
  * End-to-end tests that run every day: one path through a folder, the gateway and a new cluster. All others are long or
  * release tests.
  */
-const DAILY = files('e2e/folders/folder-sync', 'e2e/gateway/gateway-flow', 'e2e/cluster/own-cluster');
+const DAILY = files(
+  'e2e/shares/classic-commands',
+  'e2e/folders/folder-sync',
+  'e2e/gateway/gateway-flow',
+  'e2e/cluster/own-cluster',
+);
 /** Files that take about three CPU seconds or more. */
 const LONG = files(
   'build',
