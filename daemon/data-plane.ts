@@ -109,7 +109,7 @@ class PeerDataPlane implements DataPlane {
       key,
       trackers: ports.trackers,
       check: (call) => this.#serving.checkCall(call),
-      accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
+      accept: (socket, fingerprint, isRelayed) => this.#listener.serve(socket, fingerprint, isRelayed),
       log,
     });
     this.listenPort = new ListenPort(this.#listener, listen, keptPort);

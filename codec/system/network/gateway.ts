@@ -13,7 +13,7 @@ const TO_ROUTER = 2;
 /** The gateway's IPv4 address; null if there is none or it is unknown. */
 export async function defaultGateway(): Promise<string | null> {
   try {
-    if (SYSTEM === 'linux') return parseDefaultGateway(readFileSync('/proc/net/route', 'utf8'));
+    if (SYSTEM === 'linux') return readLinuxGateway();
     if (SYSTEM === 'macos') {
       const { stdout } = await run('/sbin/route', ['-n', 'get', 'default']);
       return /gateway: ([\d.]+)$/m.exec(stdout)?.[1] ?? null;
@@ -23,6 +23,11 @@ export async function defaultGateway(): Promise<string | null> {
   } catch {
     return null;
   }
+}
+
+/** Returns the default gateway without waiting. @throws on other systems than Linux. */
+export function readLinuxGateway(): string | null {
+  return parseDefaultGateway(readFileSync('/proc/net/route', 'utf8'));
 }
 
 /**

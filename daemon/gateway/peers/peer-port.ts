@@ -89,7 +89,7 @@ export class PeerPort {
       trackers: this.trackers,
       log,
       check: (call) => this.#serving.checkCall(call),
-      accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
+      accept: (socket, fingerprint, isRelayed) => this.#listener.serve(socket, fingerprint, isRelayed),
     });
 
     this.#listenPort = new ListenPort(this.#listener, listen, keptPort);

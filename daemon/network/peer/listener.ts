@@ -116,16 +116,16 @@ export class PeerListener {
   /** Accepts a connection from hole punching or a relay. */
   take(stream: Duplex): void {
     if (stream instanceof Socket) this.#server.emit('connection', stream);
-    else acceptTls(stream, this.#tlsOptions, (socket) => this.serve(socket, fingerprintOfPeer(socket)));
+    else acceptTls(stream, this.#tlsOptions, (socket) => this.serve(socket, fingerprintOfPeer(socket), true));
   }
 
   /**
    * Serves a reversed connection after its TLS handshake: the peer sends the hello.
    * @param fingerprint of the peer's key. It is passed in because Node gives a client the peer's certificate only once.
    */
-  serve(socket: TLSSocket, fingerprint: string | null): void {
+  serve(socket: TLSSocket, fingerprint: string | null, isRelayed: boolean): void {
     this.#onConnection(socket);
-    if (!socket.destroyed) this.#onSecure(socket, fingerprint);
+    if (!socket.destroyed) this.#onSecure(socket, fingerprint, isRelayed);
   }
 
   async close(): Promise<void> {
@@ -171,7 +171,7 @@ export class PeerListener {
     return true;
   }
 
-  #onSecure(socket: TLSSocket, fingerprint: string | null): void {
+  #onSecure(socket: TLSSocket, fingerprint: string | null, isRelayed = false): void {
     socket.on('error', () => socket.destroy());
     if (fingerprint === null) {
       socket.destroy();
@@ -206,6 +206,7 @@ export class PeerListener {
         role: 'upload',
         socket,
         ...peer,
+        isRelayed,
         isForRanges: hello.ranges ?? false,
         rttMs: null,
         input: null,

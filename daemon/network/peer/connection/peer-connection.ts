@@ -16,6 +16,7 @@ import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
+import { isOnLocalNetwork } from './local-network.ts';
 import { type ExtensionMessage, notificationFrame, toExtensionMessage, toMessage } from './peer-messages.ts';
 import type { PauseReason, SocketReader } from './socket-reader.ts';
 import { SocketWriter } from './socket-writer.ts';
@@ -97,6 +98,8 @@ export class PeerConnection {
   readonly fingerprint: string;
   readonly userId: string;
   readonly isRelayed: boolean;
+  /** The connection is direct and stays on a local network, so it does not use the site's internet line. */
+  readonly isNear: boolean;
   readonly takesRuns: boolean;
   /** A requested range may be sent in one frame if it begins its piece. Delta downloads expect blocks. */
   readonly takesWholeRanges: boolean;
@@ -133,6 +136,7 @@ export class PeerConnection {
     this.userId = options.userId;
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;
+    this.isNear = !this.isRelayed && isOnLocalNetwork(options.socket);
     this.takesRuns = options.takesRuns ?? false;
     this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
     this.welcome = options.welcome ?? {};

@@ -37,7 +37,7 @@ export interface ReversalResponderOptions {
   /** Authorises a call. @throws MtError if the caller has no right to the file. */
   readonly check: (call: PeerCall) => void;
   /** Hands the socket to the listener, as if the caller had dialled. */
-  readonly accept: (socket: TLSSocket, fingerprint: string) => void;
+  readonly accept: (socket: TLSSocket, fingerprint: string, isRelayed: boolean) => void;
   readonly log: Logger;
 }
 
@@ -97,7 +97,7 @@ export class ReversalResponder {
     this.#tries.refund(call.fingerprint);
     this.#headStarts.onConnected(call.fingerprint, relayed, performance.now());
     socket.write(encodeCalled({ call: call.call, relayed }));
-    accept(socket, call.fingerprint);
+    accept(socket, call.fingerprint, relayed);
   }
 
   async #viaRelay({ meeting, fingerprint }: PeerCall, signal: AbortSignal): Promise<Duplex> {
