@@ -25,6 +25,7 @@ import { ListenPort, type PersistedPort } from './network/peer/listen-port.ts';
 import { PeerListener } from './network/peer/listener.ts';
 import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
+import { PeerTable } from './network/peer/peer-table.ts';
 import { PeerServer } from './network/peer/serve/peer-server.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
 import type { Sqlite } from './storage/database/database.ts';
@@ -100,7 +101,8 @@ class PeerDataPlane implements DataPlane {
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
     const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
-    this.fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
+    const dialler = { context, reversalRequester, peers: new PeerTable() };
+    this.fetching = { ports, resources: this.#resources, dialler, log };
 
     this.#serving = new PeerServer(ports, this.#resources, log);
     this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);

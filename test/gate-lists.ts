@@ -293,5 +293,8 @@ export function runsPrograms(file: string): boolean {
 
 /** The tests of the pure folders and the codec, which need no Unix. */
 export function isPortable(file: string): boolean {
-  return /^(cluster\/(raft|state)|daemon\/pieces|codec)\//.test(file) && !/^codec\/(system|service|bin)\//.test(file);
+  return (
+    /^(cluster\/(raft|state)|daemon\/(pieces|sources)|codec)\//.test(file) &&
+    !/^codec\/(system|service|bin)\//.test(file)
+  );
 }

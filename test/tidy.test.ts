@@ -20,7 +20,7 @@ const LAYERS: Record<string, string> = {
   'cluster/state': 'base log storage model access tree queries rules .',
   'cluster/state/rules': 'accounts files gateway groups cluster',
   'cluster/node': 'base transport replication maintenance membership presence server .',
-  daemon: 'pieces queue base storage network transfers session folder control gateway . bin',
+  daemon: 'pieces sources queue base storage network transfers session folder control gateway . bin',
   'daemon/base': 'system process',
   'daemon/storage': 'database disk local-content',
   'daemon/network': 'flow trackers peer',
@@ -42,7 +42,14 @@ const LAYERS: Record<string, string> = {
   'cli/page/viewer': 'formats frame .',
 };
 
-const PURE = ['cluster/raft/', 'cluster/state/', 'daemon/pieces/', 'daemon/queue/', 'daemon/folder/core/'];
+const PURE = [
+  'cluster/raft/',
+  'cluster/state/',
+  'daemon/pieces/',
+  'daemon/sources/',
+  'daemon/queue/',
+  'daemon/folder/core/',
+];
 const IMPURE =
   /\bDate\b|\bMath\.random\b|\bset(Timeout|Interval|Immediate)\b|\bprocess\.|\bBuffer\b|\bperformance\b|\bglobalThis\b|['"]node:/;
 
@@ -86,11 +93,21 @@ const MAY_IMPORT: Record<string, string[]> = {
   'cluster/state': ['codec', 'cluster/state'],
   'daemon/pieces': ['codec', 'daemon/pieces'],
   'daemon/queue': ['codec', 'daemon/queue'],
+  'daemon/sources': ['codec', 'daemon/sources'],
   'daemon/folder/core': ['codec', 'daemon/folder/core'],
   'codec/system': ['codec', 'codec/system'],
   'codec/service': ['codec', 'codec/system', 'codec/service'],
   cluster: ['codec', 'codec/system', 'codec/service', 'cluster', 'cluster/raft', 'cluster/state'],
-  daemon: ['codec', 'codec/system', 'codec/service', 'daemon', 'daemon/pieces', 'daemon/queue', 'daemon/folder/core'],
+  daemon: [
+    'codec',
+    'codec/system',
+    'codec/service',
+    'daemon',
+    'daemon/pieces',
+    'daemon/sources',
+    'daemon/queue',
+    'daemon/folder/core',
+  ],
   cli: ['codec', 'codec/system', 'cli'],
 };
 

@@ -9,6 +9,7 @@ import { peerTlsOptions } from '../../daemon/network/peer/auth/tls.ts';
 import type { BlockHeader } from '../../daemon/network/peer/connection/frame-reader.ts';
 import type { ConnectionOwner, PeerConnection } from '../../daemon/network/peer/connection/peer-connection.ts';
 import { dial } from '../../daemon/network/peer/dial.ts';
+import { PeerTable } from '../../daemon/network/peer/peer-table.ts';
 import { budget } from '../harness/budget.ts';
 import { until } from '../harness/until.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from './data-plane-world.ts';
@@ -73,7 +74,11 @@ async function enter(
   } = seeder; // prettier-ignore
   const options = {
     peer: { user_id: seederName, fingerprint, address, complete: true },
-    dialler: { context: createSecureContext(peerTlsOptions(identity)), reversalRequester: null },
+    dialler: {
+      context: createSecureContext(peerTlsOptions(identity)),
+      reversalRequester: null,
+      peers: new PeerTable(),
+    },
     groupId: GROUP,
     fileName: 'file',
     manifestHash: world.files.get('file')!.hash,

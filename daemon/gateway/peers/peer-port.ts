@@ -18,6 +18,7 @@ import { type AdmittedPeer, PeerListener } from '../../network/peer/listener.ts'
 import { LocalAddresses } from '../../network/peer/nat/local-addresses.ts';
 import { ReversalRequester } from '../../network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from '../../network/peer/nat/reversal-responder.ts';
+import { PeerTable } from '../../network/peer/peer-table.ts';
 import { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import { closeResources, makeResources, type SwarmResources } from '../../network/peer/swarm/resources.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -53,6 +54,7 @@ export class PeerPort {
   readonly trackers: TrackerPort;
   readonly addresses: LocalAddresses;
   readonly #deps: PeerPortDeps;
+  readonly #peers = new PeerTable();
   readonly #resources: SwarmResources;
   readonly #serving: PeerServer;
   readonly #listener: PeerListener;
@@ -131,7 +133,12 @@ export class PeerPort {
     this.#requesters.set(reversalRequester, context);
     const ports = this.#portsOf(identity, trackers);
     return {
-      fetching: { ports, resources: this.#resources, dialler: { context, reversalRequester }, log: this.#deps.log },
+      fetching: {
+        ports,
+        resources: this.#resources,
+        dialler: { context, reversalRequester, peers: this.#peers },
+        log: this.#deps.log,
+      },
       close: () => void this.#requesters.delete(reversalRequester),
     };
   }

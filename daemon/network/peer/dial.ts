@@ -19,6 +19,7 @@ import { PeerConnection } from './connection/peer-connection.ts';
 import { SocketReader } from './connection/socket-reader.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { HIGH_LATENCY_MS, ParallelStreams } from './parallel-streams.ts';
+import type { PeerTable } from './peer-table.ts';
 
 /**
  * The timeout for TCP and TLS, and again for the welcome. A connection reversal has its own, which starts when it
@@ -34,6 +35,7 @@ export interface Dialler {
   readonly context: SecureContext;
   /** null disables connection reversal. */
   readonly reversalRequester: Pick<ReversalRequester, 'call' | 'wasRelayed'> | null;
+  readonly peers: PeerTable;
 }
 
 export interface DialOptions {

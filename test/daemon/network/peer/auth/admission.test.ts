@@ -20,6 +20,7 @@ import {
 import { FrameParser, readFrameHeader } from '../../../../../codec/wire/frames.ts';
 import { peerTlsOptions } from '../../../../../daemon/network/peer/auth/tls.ts';
 import { dial } from '../../../../../daemon/network/peer/dial.ts';
+import { PeerTable } from '../../../../../daemon/network/peer/peer-table.ts';
 import { until } from '../../../../harness/until.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../../data-plane-world.ts';
 
@@ -49,7 +50,11 @@ function attempt({ world, alice }: { world: DataPlaneWorld; alice: TestDaemon },
     dial(
       {
         peer: { user_id: 'alice', fingerprint, address: alice.address, complete: true },
-        dialler: { context: createSecureContext(peerTlsOptions(identity)), reversalRequester: null },
+        dialler: {
+          context: createSecureContext(peerTlsOptions(identity)),
+          reversalRequester: null,
+          peers: new PeerTable(),
+        },
         groupId: group,
         fileName: name,
         manifestHash: hash,
