@@ -28,6 +28,7 @@ import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
 import { PeerTable } from './network/peer/peer-table.ts';
 import { PeerServer } from './network/peer/serve/peer-server.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
+import { FetchQueue } from './queue/queue.ts';
 import type { Sqlite } from './storage/database/database.ts';
 import { DestinationTable } from './storage/database/destination-table.ts';
 import { DownloadTable } from './storage/database/download-table.ts';
@@ -79,6 +80,7 @@ export async function startDataPlane(
 const ONCE_BACK = 'what was fetched is kept, and the download goes on if that changes';
 
 class PeerDataPlane implements DataPlane {
+  readonly queue = new FetchQueue();
   readonly #resources;
   /** The context of fetches, which the range reader shares. */
   readonly fetching: FetchContext;

@@ -38,6 +38,7 @@ const OF_FOLDERS: Partial<Record<keyof typeof FOLDER_CAUSES, Entry>> = {
   not_sent: ["<user>'s computer is listed as having the file, but refused, failed, or no longer has that version", 'The daemon keeps trying. If it lasts, run `mt status` on that computer'],
   large_packets: ['The connection opens, but large packets get lost, as in some VPNs', 'Give the VPN a smaller MTU, at either end: 1280 passes everywhere'],
   limited: ["This computer's download limit slows the transfer", 'Wait, or raise it with `mt limits --down RATE`'],
+  awaiting_turn: ['This computer fetches a few files at a time, and others come first', CONTINUES],
   queued: ['The computers that have the file limit their uploads, or serve others first', CONTINUES],
   connecting: ['The daemon is looking for computers that have the file, or connecting to them', CONTINUES],
 

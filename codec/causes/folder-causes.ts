@@ -59,6 +59,7 @@ export const FOLDER_CAUSES = {
   not_sent: waiting<'user'>(({ user }) => `Waiting for ${user}’s computer, which did not send it`, 'mini-torrent keeps trying'),
   large_packets: titled('Large packets get lost on the way, as in some VPNs', 'Give the VPN a smaller MTU, at either end: 1280 passes everywhere'),
   limited: waiting('The download limit of this computer holds it back', 'It continues at that rate'),
+  awaiting_turn: waiting('Waiting for other downloads on this computer', 'It continues by itself'),
   queued: waiting('Waiting for a computer that serves others first', 'It continues by itself'),
   connecting: waiting('Looking for members who have it', 'It continues by itself'),
 

@@ -1,6 +1,7 @@
 // Schedules the transfers of a tree: it groups files by content, packs the small ones into batches, and repeats what
 // found no source.
 
+import { randomUUID } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -12,19 +13,23 @@ import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
 import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
+import { inTurn } from '../../network/flow/in-turn.ts';
+import type { Turn } from '../../queue/queue.ts';
 import { hashBytes } from '../../storage/disk/hash-bytes.ts';
+import { AWAITING_TURN } from '../../transfers/fetch/reasons.ts';
 import type { TreeProgress } from './tree-progress.ts';
 import type { SubtreeEntry } from './write-subtree.ts';
 
 const BATCH_FILES_MAX = 500;
 const BATCH_BYTES_MAX = 16 * 1024 * 1024;
-/** A few transfers saturate the network path. */
-const JOBS_AT_ONCE = 4;
+/** The jobs that a run has in the daemon's queue: enough to replace those that find no source. */
+const QUEUED_JOBS_MAX = 16;
 /** How long to wait for a source: the same as for a single download. */
 const SOURCELESS_MS_MAX = 30_000;
 const RETRY_MS = 1_000;
 /** For more paths, one flush of the whole disk is cheaper. */
 const FSYNCS_MAX = 64;
+const FSYNCS_AT_ONCE = 4;
 
 export interface Transfer {
   readonly groupId: string;
@@ -41,7 +46,7 @@ export interface Content<T> extends WantedContent {
 }
 
 /** One transfer. After an error, another call continues it. */
-export type Job = () => Promise<void>;
+export type Job = (onActivity: Turn['report']) => Promise<void>;
 
 interface BatchReceiver<T> {
   /** Stores a verified file. `bytes` is valid only during the call. */
@@ -69,7 +74,7 @@ export function batchJobs<T extends SubtreeEntry>(
   { groupId, transfers, progress, signal, peer }: Transfer,
   receiver: BatchReceiver<T>,
 ): Job[] {
-  return splitIntoBatches(contents).map((pending) => async () => {
+  return splitIntoBatches(contents).map((pending) => async (onActivity) => {
     const deliver = (content: Content<T>, bytes: Uint8Array, manifest: Uint8Array): void => {
       for (const file of content.files) receiver.write(file, bytes, manifest);
       pending.delete(content);
@@ -85,6 +90,7 @@ export function batchJobs<T extends SubtreeEntry>(
         items,
         signal,
         peer,
+        onActivity,
         onFetched: (bytes) => progress.addFetched(bytes),
         onContent: (index, bytes, { manifest }) => deliver(items[index]!, bytes, manifest),
       });
@@ -115,23 +121,36 @@ function splitIntoBatches<T extends WantedContent>(contents: readonly T[]): Set<
 }
 
 /**
- * Runs the jobs. One without a source is repeated after the others, so that it does not hold them up.
+ * Runs the jobs as bulk, in a lane of their own. One without a source is repeated after the others.
  * @throws MtError the latest such failure, after SOURCELESS_MS_MAX without progress; any other error at once.
  */
-export async function runJobs(jobs: readonly Job[], { progress, signal }: Transfer): Promise<void> {
+export async function runJobs(jobs: readonly Job[], { transfers, progress, signal }: Transfer): Promise<void> {
   const pending = new Set(jobs);
+  const lane = randomUUID();
+  const failed = new AbortController();
+  const waiting = AbortSignal.any([signal, failed.signal]);
+
+  const attempt = async (job: Job, turn: Turn): Promise<void> => {
+    progress.waitsFor = null;
+    try {
+      await job(turn.report);
+      pending.delete(job);
+    } catch (error) {
+      if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) failed.abort(error);
+      else if (progress.stall(error.message) >= SOURCELESS_MS_MAX)
+        failed.abort(
+          new MtError(error.code, error.reason, 'What was fetched is kept. Repeat the command to continue.'),
+        );
+    }
+  };
+
   while (pending.size > 0) {
-    await forEachConcurrently([...pending], JOBS_AT_ONCE, async (job) => {
-      signal.throwIfAborted();
-      try {
-        await job();
-        pending.delete(job);
-      } catch (error) {
-        if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) throw error;
-        if (progress.stall(error.message) >= SOURCELESS_MS_MAX)
-          throw new MtError(error.code, error.reason, 'What was fetched is kept. Repeat the command to continue.');
-      }
-    });
+    progress.waitsFor = AWAITING_TURN.message;
+    await forEachConcurrently([...pending], QUEUED_JOBS_MAX, (job) => {
+      const turn = transfers.queue.request({ priority: 'bulk', lane, sizeBytes: 0 });
+      return inTurn(turn, waiting, () => attempt(job, turn));
+    }).catch((error: unknown) => failed.abort(error));
+    failed.signal.throwIfAborted();
     if (pending.size > 0) await sleep(RETRY_MS, null, { signal }).catch(() => {});
   }
 }
@@ -154,9 +173,9 @@ export async function flush(root: string, files: readonly string[], directories:
     (await syncWholeDisk(root))
   )
     return;
-  await forEachConcurrently(files, JOBS_AT_ONCE, async (path) => {
+  await forEachConcurrently(files, FSYNCS_AT_ONCE, async (path) => {
     await using file = await open(path, FSYNC_OPEN_FLAGS);
     await file.sync();
   });
-  await forEachConcurrently(directories, JOBS_AT_ONCE, syncDirectory);
+  await forEachConcurrently(directories, FSYNCS_AT_ONCE, syncDirectory);
 }

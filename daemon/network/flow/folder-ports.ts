@@ -7,6 +7,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import type { Activity } from '../../queue/activity.ts';
+import type { FetchQueue } from '../../queue/queue.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { CopyClaim } from '../../storage/local-content/holder.ts';
 
@@ -85,6 +86,8 @@ export interface StagedContent extends FetchedContent {
 
 /** The interface through which a folder has the data plane download content. */
 export interface FolderTransfers {
+  /** The daemon's queue. A caller waits for its turn there before it fetches. */
+  readonly queue: FetchQueue;
   /**
    * Fetches many small files, from copies on this computer if possible.
    * @returns the error of each item that did not arrive, by index.

@@ -12,6 +12,12 @@ export interface StallReason extends Reason {
   readonly code: string;
 }
 
+/** The reason of a fetch that is in the daemon's queue. */
+export const AWAITING_TURN: StallReason = {
+  code: 'WAITING',
+  ...withCause('Waiting for other downloads on this computer', 'awaiting_turn'),
+};
+
 interface Stall {
   /** The number of peers that the trackers list, and of those that are connected. */
   readonly known: number;

@@ -1148,7 +1148,7 @@ for (const edit of ['', 'rm s/a'])
 play('a copy out of a bundle that release 0.4.0 has hashed waits after its purge', async ({ sim, bob, group }) => {
   bob.computer.kill();
   bob.computer.database.exec(
-    `DELETE FROM path_records WHERE kind = 'origin'; DROP INDEX entries_stalled; DROP TABLE private_marks; PRAGMA user_version = 2`,
+    `DELETE FROM path_records WHERE kind = 'origin'; DROP INDEX entries_stalled; DROP INDEX entries_queued; DROP TABLE private_marks; PRAGMA user_version = 2`,
   );
   bob.write({ copy: bob.content()['s/a']! });
   assert.ok(removePath(sim, 's') && sim.purges.purge('s'));

@@ -1,6 +1,7 @@
 // The data plane between the simulated computers.
 import { MtError } from '../../../codec/errors.ts';
 import type { EnginePorts } from '../../../daemon/folder/engine/workspace/engine-ports.ts';
+import { FetchQueue } from '../../../daemon/queue/queue.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { NoSeeders } from '../../../daemon/transfers/fetch/reasons.ts';
 import { unpack } from './bundles.ts';
@@ -26,6 +27,7 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
       },
     },
     transfers: {
+      queue: new FetchQueue(),
       async fetchBatch({ items, onContent, signal }) {
         const errors = new Map<number, MtError>();
         computer.requestedCount += items.length;

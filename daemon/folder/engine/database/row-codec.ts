@@ -141,6 +141,14 @@ export function inTableOrder(paths: readonly string[]): string[] {
   return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ path }) => path);
 }
 
+/** Sorts rows that have a remote entry by its revision, then as `inTableOrder` does. */
+export function inFetchOrder(rows: readonly Row[]): Row[] {
+  const byPath = new Map(rows.map((row) => [row.path, row]));
+  return inTableOrder([...byPath.keys()])
+    .map((path) => byPath.get(path)!)
+    .sort((a, b) => a.remote!.revision - b.remote!.revision);
+}
+
 export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: StoredRow): Row {
   const base = baseText ? decodeBase(baseText) : null;
   return {

@@ -11,6 +11,13 @@ export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS 
 /** The SQL condition for rows whose local entry differs from its base, and is not published for now. */
 export const STALLED = `local <> '=' AND state IN ('problem', 'waiting', 'moving', 'held', 'queued', 'queued-large', 'fetching')`;
 
+/** The condition and the expressions of the index `entries_queued`. A query must repeat them exactly. */
+export const QUEUED = {
+  where: `(state = 'queued' OR state = 'queued-large')`,
+  publisher: `iif(remote = '=', base ->> '$[1][9]', remote ->> 9)`,
+  revision: `iif(remote = '=', base ->> '$[1][2]', remote ->> 2)`,
+};
+
 /** The schema of release 0.3.0. Never change it: add a migration. */
 const VERSION_1 = `
   CREATE TABLE progress (value TEXT NOT NULL) STRICT; -- one row: Progress as JSON
@@ -167,6 +174,12 @@ const VERSION_6 = `
   DROP TABLE unique_claims;
 `;
 
+/** Orders each publisher's queued rows as they are fetched. */
+const VERSION_8 = `
+  CREATE INDEX entries_queued ON entries (state, ${QUEUED.publisher}, ${QUEUED.revision}, parent, name)
+    WHERE ${QUEUED.where};
+`;
+
 /** The migration at index n takes the database from version n to n + 1. */
 const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_1),
@@ -184,6 +197,7 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_6),
   // Version 7 only bars earlier releases, which cannot read a base that has its hash once (row-codec.ts).
   () => {},
+  (sql) => sql.exec(VERSION_8),
 ];
 
 /**

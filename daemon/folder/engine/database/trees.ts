@@ -27,6 +27,7 @@ import {
   baseIdsOf,
   contentKey,
   decodeRow,
+  inFetchOrder,
   inodeKey,
   inodeKeysOf,
   inTableOrder,
@@ -37,7 +38,7 @@ import {
   type StoredRow,
 } from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
-import { CHANGED_HERE, STALLED } from './schema.ts';
+import { CHANGED_HERE, QUEUED, STALLED } from './schema.ts';
 import { halvesOf, IS_PLAIN, IS_PLAIN_FILE, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
 import { IS_SHARED, Tallies } from './tallies.ts';
 
@@ -327,6 +328,21 @@ export class Trees implements TreeView {
     const paths = (order === 'ASC' ? sorted : sorted.reverse()).slice(0, limit);
     this.preload(paths);
     return paths.map((path) => this.get(path));
+  }
+
+  /** Returns a publisher's first queued rows, by revision and path. Like `inState`, it writes no buffered row. */
+  queuedBy(publisher: string, state: 'queued' | 'queued-large', limit: number): Row[] {
+    const query = `SELECT ${PATH} FROM entries INDEXED BY entries_queued
+      WHERE ${QUEUED.where} AND state = '${state}' AND ${QUEUED.publisher} = ?
+      ORDER BY ${QUEUED.revision}, parent, name LIMIT ? + 0`;
+    const stored = this.#statements
+      .get(query)
+      .pluck()
+      .all(publisher, limit + this.#writer.size) as string[];
+    const unchanged = stored.filter((path) => !this.#writer.get(path)).slice(0, limit);
+    this.preload(unchanged);
+    const rows = [...unchanged, ...this.#writer.inState(state)].map((path) => this.get(path));
+    return inFetchOrder(rows.filter(({ remote }) => remote?.publisher === publisher)).slice(0, limit);
   }
 
   withProblem(): Row[] {

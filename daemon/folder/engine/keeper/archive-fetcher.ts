@@ -4,6 +4,8 @@ import { MtError, toMtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import type { FetchedContent, StagedContent, WantedContent } from '../../../network/flow/folder-ports.ts';
+import { inTurn } from '../../../network/flow/in-turn.ts';
+import type { Turn } from '../../../queue/queue.ts';
 import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
 import { NO_LOCAL } from '../../core/entries.ts';
 import { fileEntry } from '../../ports/disk.ts';
@@ -17,12 +19,11 @@ import type { Workspace } from '../workspace/workspace.ts';
 import type { InventoryItem } from './inventory.ts';
 
 const BATCH_FILES_MAX = 200;
-/** Concurrent batches and large files. One that waits for a slow source does not stop the others. */
-const JOBS_MAX = 3;
 
 interface Job {
   readonly items: readonly InventoryItem[];
   readonly abort: AbortController;
+  readonly turn: Turn;
 }
 
 export class ArchiveFetcher {
@@ -85,12 +86,18 @@ export class ArchiveFetcher {
     for (const { abort } of this.#jobs) abort.abort();
   }
 
+  /** Enters jobs in the daemon's queue, until one has to wait. */
   #start(): void {
-    while (this.#jobs.size < JOBS_MAX && this.#queue.size > 0) {
+    const { ports, record, signal } = this.#workspace;
+    const isWaiting = ({ turn }: Job): boolean => turn.place === 'waiting';
+    while (this.#queue.size > 0 && !signal.aborted && ![...this.#jobs].some(isWaiting)) {
       const first = this.#queue.values().next().value!;
       const items = isSmall(first) ? [...this.#queue.values()].filter(isSmall).slice(0, BATCH_FILES_MAX) : [first];
       for (const { hash } of items) this.#queue.delete(hash);
-      const job = { items, abort: new AbortController() };
+      const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0);
+      const turn = ports.transfers.queue.request({ priority: 'bulk', lane: `${record.groupId} archive`, sizeBytes });
+      const job = { items, abort: new AbortController(), turn };
+      if (isWaiting(job)) void turn.ready.then(() => turn.place !== 'ended' && this.#start());
       this.#jobs.add(job);
       void this.#run(job);
     }
@@ -102,7 +109,7 @@ export class ArchiveFetcher {
     const staged = new Map<InventoryItem, StagedContent>();
     let errorOf: (item: InventoryItem) => MtError | null;
     try {
-      const errors = await this.#fetch(job.items, staged, signal);
+      const errors = await inTurn(job.turn, signal, () => this.#fetch(job, staged, signal));
       await this.#tasks.change(() => {
         signal.throwIfAborted();
         for (const [item, content] of staged) this.#adopt(item, content);
@@ -122,18 +129,18 @@ export class ArchiveFetcher {
 
   /** Fills `staged` with durable files. @returns the errors of single items. */
   async #fetch(
-    items: readonly InventoryItem[],
+    { items, turn }: Job,
     staged: Map<InventoryItem, StagedContent>,
     signal: AbortSignal,
   ): Promise<Map<InventoryItem, MtError>> {
     const { disk, record } = this.#workspace;
-    const { groupId } = record;
+    const common = { groupId: record.groupId, signal, onActivity: turn.report };
     const first = items[0]!;
     if (!isSmall(first)) {
       const destination = `${disk.root}/${join(this.#directory, first.hash)}`;
       staged.set(
         first,
-        await this.#workspace.ports.transfers.fetchToStaging({ ...wantedOf(first), groupId, destination, signal }),
+        await this.#workspace.ports.transfers.fetchToStaging({ ...wantedOf(first), ...common, destination }),
       );
       return new Map();
     }
@@ -148,7 +155,7 @@ export class ArchiveFetcher {
     const wanted = items.filter((item) => !staged.has(item));
     const onContent = (index: number, bytes: Uint8Array, content: FetchedContent): void =>
       stage(wanted[index]!, bytes, content);
-    const request = { groupId, items: wanted.map(wantedOf), signal, onContent };
+    const request = { ...common, items: wanted.map(wantedOf), onContent };
     const errors =
       wanted.length > 0 ? await this.#workspace.ports.transfers.fetchBatch(request) : new Map<number, MtError>();
 

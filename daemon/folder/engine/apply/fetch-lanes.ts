@@ -1,0 +1,119 @@
+// Sorts a folder's queued rows into the lanes of the daemon's queue. Bulk rows are read from SQLite when their lane has
+// room. Only the few paths that may pass them are kept in memory.
+
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { FEW_FILES_MAX, type Priority, SMALL_FETCH_BYTES_MAX, type Turn } from '../../../queue/queue.ts';
+import { hasContent, type Remote, type Row } from '../../core/entries.ts';
+import { inFetchOrder } from '../database/row-codec.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** The most paths of a lane that is not bulk. */
+const URGENT_PATHS_MAX = 64;
+/** The most bulk fetches that wait in the daemon's queue. Each keeps its rows in memory. */
+const WAITING_MAX = 16;
+
+type QueuedState = 'queued' | 'queued-large';
+
+export interface Lane {
+  readonly name: string;
+  readonly priority: Priority;
+  readonly state: QueuedState;
+  readonly publisher: string;
+  /** Empty for bulk. */
+  readonly paths: Set<string>;
+  /** The turn of its latest fetch. The next fetch is formed once that one runs. */
+  turn: Turn | null;
+}
+
+export class FetchLanes {
+  readonly #workspace: Workspace;
+  /** By name, the least recently served first. */
+  readonly #lanes = new Map<string, Lane>();
+  /** The small files and edits that were queued since the last call of `open`. */
+  #arrivals: Row[] = [];
+
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
+  }
+
+  /** Queues a row that needs its remote content. */
+  add(row: Row): void {
+    const { trees, record, db, userId } = this.#workspace;
+    const remote = row.remote!;
+    trees.setState(row.path, queuedStateOf(remote));
+    this.#laneOf(remote, 'bulk');
+
+    const isAwaited = record.selection.pinned?.includes(row.path) || db.progress.locks?.[remote.id]?.holder === userId;
+    if (isAwaited) this.#promote(row, 'interactive');
+    else if (remote.size <= SMALL_FETCH_BYTES_MAX || hasContent(row.local)) this.#arrivals.push(row);
+  }
+
+  /** Returns the lanes that may have rows, bulk last. */
+  open(): Lane[] {
+    for (const rows of Map.groupBy(this.#arrivals, ({ remote }) => remote!.publisher).values()) {
+      const few = rows.length <= FEW_FILES_MAX ? rows : rows.filter(({ local }) => hasContent(local));
+      if (few.length <= FEW_FILES_MAX) for (const row of few) this.#promote(row, 'small');
+    }
+    this.#arrivals = [];
+    return [...this.#lanes.values()].sort((a, b) => Number(a.priority === 'bulk') - Number(b.priority === 'bulk'));
+  }
+
+  /** Returns a lane's first rows, or none while it must wait. An empty lane is forgotten. */
+  next(lane: Lane, limit: number): Row[] {
+    if (isWaiting(lane)) return [];
+    const isBulk = lane.priority === 'bulk';
+    if (isBulk && [...this.#lanes.values()].filter(isWaiting).length >= WAITING_MAX) return [];
+
+    const rows = isBulk ? this.#bulkRows(lane, limit) : this.#urgentRows(lane);
+    if (rows.length === 0) this.#lanes.delete(lane.name);
+    return rows.slice(0, limit);
+  }
+
+  /** Enters a lane's next fetch in the daemon's queue. */
+  request(lane: Lane, sizeBytes: number): Turn {
+    const { ports, groupId, wake } = this.#workspace;
+    lane.turn = ports.transfers.queue.request({ priority: lane.priority, lane: `${groupId} ${lane.name}`, sizeBytes });
+    if (isWaiting(lane)) void lane.turn.ready.then(wake);
+    this.#lanes.delete(lane.name);
+    this.#lanes.set(lane.name, lane);
+    return lane.turn;
+  }
+
+  #bulkRows({ state, publisher }: Lane, limit: number): Row[] {
+    const related = [...this.#lanes.values()].filter((lane) => lane.state === state && lane.publisher === publisher);
+    const urgent = new Set(related.flatMap(({ paths }) => [...paths]));
+    return this.#workspace.trees
+      .queuedBy(publisher, state, limit + urgent.size)
+      .filter(({ path }) => !urgent.has(path));
+  }
+
+  #urgentRows({ paths, state }: Lane): Row[] {
+    const { trees } = this.#workspace;
+    for (const path of paths) if (trees.get(path).state !== state) paths.delete(path);
+    return inFetchOrder([...paths].map((path) => trees.get(path)));
+  }
+
+  #promote({ path, remote }: Row, priority: Priority): void {
+    const { paths } = this.#laneOf(remote!, priority);
+    if (paths.size < URGENT_PATHS_MAX) paths.add(path);
+  }
+
+  #laneOf(remote: Remote, priority: Priority): Lane {
+    const { publisher } = remote;
+    const state = queuedStateOf(remote);
+    // The edit of a large file may replace all of it, so it must not hold up a document.
+    const isLong = priority !== 'bulk' && remote.size > SMALL_FETCH_BYTES_MAX;
+    const name = `${publisher} ${priority} ${isLong ? 'long' : state}`;
+    const lane = this.#lanes.get(name) ?? { name, priority, state, publisher, paths: new Set(), turn: null };
+    this.#lanes.set(name, lane);
+    return lane;
+  }
+}
+
+function isWaiting({ turn }: Lane): boolean {
+  return turn?.place === 'waiting';
+}
+
+function queuedStateOf({ kind, size }: Remote): QueuedState {
+  return kind === 'file' && size <= SMALL_FILE_BYTES_MAX ? 'queued' : 'queued-large';
+}
