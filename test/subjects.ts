@@ -26,6 +26,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     operator: ['operator.ts', "an operator's queries"],
     rates: ['rate-limits.ts', 'the accuracy of rate limits'],
     read: ['read.ts', 'reading without syncing'],
+    sites: ['sites.ts', "the bytes on a team's lines, beside Syncthing and libtorrent"],
     start: ['start-up.ts', 'the start of each service'],
     store: ['store.ts', "the server's idle store"],
     trackers: ['trackers.ts', 'what a large group costs the trackers'],

@@ -1,13 +1,14 @@
-// Syncthing instances on loopback that know only each other: no discovery, no relays, no reports.
+// Syncthing instances that know only each other: no discovery, no relays, no reports.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { orNull } from '../../codec/or-null.ts';
+import { inNetns } from '../harness/program.ts';
 import { until } from '../harness/until.ts';
 
 const FOLDER = 'bench';
-const NAMES = 'abcdefghi';
+const NAMES = 'abcdefghijklmnopqrstuvwxyz';
 const KEY = 'bench-key';
 
 interface Place {
@@ -15,6 +16,10 @@ interface Place {
   readonly listen: string;
   readonly dialled: string;
   readonly gui: string;
+  /** Instances at one site dial each other's `listen`. */
+  readonly site?: string;
+  /** Its network namespace, in which its API is out of reach. */
+  readonly netns?: string;
 }
 
 interface FolderOptions {
@@ -27,10 +32,11 @@ export class Syncthing {
   readonly #gui: string;
   readonly #child: ChildProcess;
 
-  private constructor(home: string, folder: string, { gui }: Place) {
+  private constructor(home: string, folder: string, { gui, netns }: Place) {
     this.folder = folder;
     this.#gui = gui;
-    this.#child = spawn('syncthing', ['serve', `--home=${home}`, '--no-browser', '--no-upgrade'], { stdio: 'ignore' });
+    const [command, ...args] = [...(netns ? inNetns(netns) : []), 'syncthing', 'serve', `--home=${home}`];
+    this.#child = spawn(command!, [...args, '--no-browser', '--no-upgrade'], { stdio: 'ignore' });
   }
 
   /**
@@ -125,9 +131,10 @@ function configOf(
   ids: readonly string[],
   { own, folder, watchDelayS = 1, isPaused = false }: FolderOptions & { own: number; folder: string },
 ): string {
+  const addressOf = ({ site, listen, dialled }: Place) => (site && site === places[own]!.site ? listen : dialled);
   const devices = ids.map(
     (id, i) =>
-      `<device id="${id}" name="${i}" compression="metadata"><address>tcp://${places[i]!.dialled}</address></device>`,
+      `<device id="${id}" name="${i}" compression="metadata"><address>tcp://${addressOf(places[i]!)}</address></device>`,
   );
   const off = [
     'globalAnnounceEnabled',

@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""One libtorrent peer of bench/wan.ts with its default settings, over TCP, without any discovery.
+"""One libtorrent peer with its default settings, without any discovery. It uses TCP, and with UTP=1 also uTP.
 
 wan-libtorrent.py make FILE                                writes FILE.torrent
-wan-libtorrent.py seed|leech TORRENT DIR HOST PEER_HOST…   says "ready"; a leecher begins when a line comes, and says "done"
+wan-libtorrent.py seed|leech TORRENT DIR HOST PEER[:PORT]… says "ready"; a leecher begins when a line comes, and says "done"
 """
 import os
 import sys
 import libtorrent as lt
 
 PORT = 6881
+HAS_UTP = os.environ.get("UTP") == "1"
 
 
 def make(path):
@@ -24,7 +25,8 @@ def run(role, torrent, directory, host, *peers):
     session = lt.session({
         "listen_interfaces": f"{host}:{PORT}",
         "enable_dht": False, "enable_lsd": False, "enable_upnp": False, "enable_natpmp": False,
-        "enable_incoming_utp": False, "enable_outgoing_utp": False,
+        "enable_incoming_utp": HAS_UTP, "enable_outgoing_utp": HAS_UTP,
+        "allow_multiple_connections_per_ip": True,
         "smooth_connects": False,
         "alert_mask": lt.alert.category_t.status_notification,
     })
@@ -40,7 +42,8 @@ def run(role, torrent, directory, host, *peers):
     if role == "leech":
         handle = session.add_torrent(params)
         for peer in peers:
-            handle.connect_peer((peer, PORT))
+            address, _, port = peer.partition(":")
+            handle.connect_peer((address, int(port or PORT)))
     while True:
         session.wait_for_alert(1000)
         for alert in session.pop_alerts():

@@ -1,14 +1,15 @@
 // Lines with a rate, a queue, a delay and losses between network namespaces, for kernels without netem. Used by wide-network.ts.
 //
-//   sender ── uplink: rate, queue ── loss, delay ── receiver
+//   sender ── uplink: rate, queue ── loss, delay ── downlink: rate, queue ── receiver
 //
-// wide-lines PREFIX COUNT: host i is the namespace PREFIXi, which gets a tun interface "w0"; its address is 10.88.0.i. Prints "ready",
-// then obeys lines on stdin, HOST 0 being all hosts, and ends with it:
+// wide-lines PREFIX COUNT: host i is the namespace PREFIXi, which gets a tun interface "w0"; its address is 10.88.0.i or
+// 198.51.100.i. Prints "ready", then obeys lines on stdin, HOST 0 being all hosts, and ends with it:
 //
 //   up HOST BYTES_PER_S     rate of the uplink; 0: no limit     queue HOST MS   how long a packet may wait there, else it is dropped
 //   delay HOST MS           one way, counted at both ends       loss HOST PERCENT   of what it sends
 //   mtu HOST BYTES          larger packets vanish; 0: none      dark HOST 1|0       nothing comes or goes
-//   sent HOST               prints how many bytes its line has carried
+//   down HOST BYTES_PER_S   rate of the downlink; 0: no limit
+//   sent HOST, received HOST   prints how many bytes its uplink or its downlink has carried
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <linux/if.h>
@@ -33,14 +34,15 @@ enum {
 
 typedef struct {
   int tun, mtu, dark;
-  double up, free_at, queue, delay, loss; // bytes a second; seconds; 0 to 1
-  unsigned long long sent;
+  double up, down, free_at, down_free_at, queue, delay, loss; // bytes a second; seconds; 0 to 1
+  unsigned long long sent, received;
 } Host;
 
 typedef struct {
   double due;
   unsigned long order; // packets due at the same moment keep their order
   int to, length;
+  int is_on_downlink;
   unsigned char *bytes;
 } Packet;
 
@@ -95,7 +97,8 @@ static Packet pop(void) {
 static void leave(int from, const unsigned char *bytes, int length, double t) {
   const unsigned char *ip = bytes + VNET_HEADER_SIZE;
   int size = length - VNET_HEADER_SIZE;
-  if (size < IP_HEADER_SIZE || ip[0] >> 4 != 4 || ip[16] != 10 || ip[17] != 88 || ip[18] != 0) return;
+  if (size < IP_HEADER_SIZE || ip[0] >> 4 != 4) return;
+  if (memcmp(ip + 16, (unsigned char[]){10, 88, 0}, 3) && memcmp(ip + 16, (unsigned char[]){198, 51, 100}, 3)) return;
   int to = ip[19];
   if (to < 1 || to > host_count) return;
   Host *a = &hosts[from], *b = &hosts[to];
@@ -116,8 +119,27 @@ static void leave(int from, const unsigned char *bytes, int length, double t) {
   push(packet);
 }
 
+// Queues a packet on its receiver's downlink, or delivers it.
+static void arrive(Packet packet) {
+  Host *host = &hosts[packet.to];
+  int size = packet.length - VNET_HEADER_SIZE;
+  if (host->down == 0 || packet.is_on_downlink) {
+    host->received += size;
+    // A receiver that is full or gone loses it, as on any line.
+    if (write(host->tun, packet.bytes, packet.length) < 0) {}
+  } else if (host->down_free_at - packet.due <= host->queue) {
+    if (packet.due < host->down_free_at) packet.due = host->down_free_at;
+    host->down_free_at = packet.due += size / host->down;
+    packet.is_on_downlink = 1;
+    push(packet);
+    return;
+  }
+  free(packet.bytes);
+}
+
 static void set(Host *host, const char *what, double value) {
   if (!strcmp(what, "up")) host->up = value;
+  else if (!strcmp(what, "down")) host->down = value;
   else if (!strcmp(what, "queue")) host->queue = value / 1e3;
   else if (!strcmp(what, "delay")) host->delay = value / 1e3;
   else if (!strcmp(what, "loss")) host->loss = value / 100;
@@ -131,8 +153,8 @@ static void obey(const char *line) {
   int host;
   double value = 0;
   if (sscanf(line, "%15s %d %lf", what, &host, &value) < 2 || host < 0 || host > host_count) fail(line);
-  if (!strcmp(what, "sent")) {
-    printf("%llu\n", hosts[host].sent);
+  if (!strcmp(what, "sent") || !strcmp(what, "received")) {
+    printf("%llu\n", strcmp(what, "sent") ? hosts[host].received : hosts[host].sent);
     fflush(stdout);
     return;
   }
@@ -195,11 +217,6 @@ int main(int argc, char **argv) {
         leave(i, bytes, length, t);
       }
     }
-    for (t = now(); heap_count && heap[0].due <= t;) {
-      Packet packet = pop();
-      // A receiver that is full or gone loses it, as on any line.
-      if (write(hosts[packet.to].tun, packet.bytes, packet.length) < 0) {}
-      free(packet.bytes);
-    }
+    for (t = now(); heap_count && heap[0].due <= t;) arrive(pop());
   }
 }

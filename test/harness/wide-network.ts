@@ -11,14 +11,14 @@ const ip = (...args: string[]) => void execFileSync('ip', args, { stdio: 'pipe' 
 /**
  * Linux's own sizes, whatever this machine has; and no connection inherits what an earlier one learned about the line.
  */
-const SETTINGS = [
+export const TCP_SETTINGS = [
   'net.ipv4.tcp_rmem=4096 131072 6291456',
   'net.ipv4.tcp_wmem=4096 16384 4194304',
   'net.ipv4.tcp_no_metrics_save=1',
 ];
 
 /** What a line can be told; the units stand at the top of wide-lines.c. */
-export type LineSetting = 'up' | 'queue' | 'delay' | 'loss' | 'mtu' | 'dark';
+export type LineSetting = 'up' | 'down' | 'queue' | 'delay' | 'loss' | 'mtu' | 'dark';
 
 export class WideNetwork {
   readonly #prefix = `mtw${randomInt(36 ** 4).toString(36)}-`;
@@ -26,11 +26,13 @@ export class WideNetwork {
   readonly #made: string[] = [];
   #lines: ChildProcess | null = null;
   #output = '';
+  #net = '10.88.0';
   readonly #atExit = () => this.close();
 
   /** Hosts 1 to `count`. @throws when there can be no such network here: it takes root, `ip` and a C compiler. */
-  static async open(count: number): Promise<WideNetwork> {
+  static async open(count: number, { hasPublicAddresses = false } = {}): Promise<WideNetwork> {
     const network = new WideNetwork();
+    if (hasPublicAddresses) network.#net = '198.51.100';
     process.once('exit', network.#atExit);
     try {
       await network.#open(count);
@@ -46,7 +48,7 @@ export class WideNetwork {
   }
 
   address(host: number): string {
-    return `10.88.0.${host}`;
+    return `${this.#net}.${host}`;
   }
 
   /** @param host 0: all of them. */
@@ -55,9 +57,17 @@ export class WideNetwork {
   }
 
   /** Bytes that its line has carried, headers included. */
-  async sent(host: number): Promise<number> {
+  sent(host: number): Promise<number> {
+    return this.#readCounter('sent', host);
+  }
+
+  received(host: number): Promise<number> {
+    return this.#readCounter('received', host);
+  }
+
+  async #readCounter(counter: string, host: number): Promise<number> {
     this.#output = '';
-    this.#lines!.stdin!.write(`sent ${host}\n`);
+    this.#lines!.stdin!.write(`${counter} ${host}\n`);
     await until('the lines answer', () => this.#output.endsWith('\n'), { everyMs: 1 });
     return Number(this.#output);
   }
@@ -98,7 +108,7 @@ export class WideNetwork {
       const netns = this.netns(host);
       ip('-n', netns, 'addr', 'add', `${this.address(host)}/24`, 'dev', 'w0');
       ip('-n', netns, 'link', 'set', 'w0', 'mtu', '1500', 'txqueuelen', '10000', 'up');
-      execFileSync('ip', ['netns', 'exec', netns, 'sysctl', '-qw', ...SETTINGS], { stdio: 'pipe' });
+      execFileSync('ip', ['netns', 'exec', netns, 'sysctl', '-qw', ...TCP_SETTINGS], { stdio: 'pipe' });
     }
   }
 }
