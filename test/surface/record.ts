@@ -210,6 +210,8 @@ async function teams(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     'download_snapshot team first copy-of-first',
     'download_snapshot team first copy-of-first --check',
     'download_snapshot team first copy-of-first --update',
+    'download_snapshot team first part-of-first --exclude notes',
+    'download_file team notes/ exact-notes --no-target-directory',
     'download_file team notes/ copy-of-notes',
     'download_file team notes/ copy-of-notes --update',
     'remove_file team plan.txt',

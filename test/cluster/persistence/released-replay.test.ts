@@ -1,14 +1,12 @@
 // A differential test: the released programs replay random logs, and must find the same outcomes and the same state as
 // this code.
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import { BINS } from '../../harness/program.ts';
 import { RELEASES, unpackRelease } from '../../harness/release.ts';
 import { SEED } from '../../harness/seed.ts';
@@ -17,6 +15,7 @@ import { TestFolder } from '../state/folder.ts';
 import { RandomLog } from '../state/random-log.ts';
 import { releasedHashOf } from '../state/released-form.ts';
 import { closeState, StateWorld } from '../state/world.ts';
+import { storeLog } from './stored-log.ts';
 
 const SEEDS = Number(process.env.SEEDS ?? 2);
 /** Beyond 8,192, rules 3 forget events. Beyond 100,000 they forget versions, and beyond 500,000 spans: SAVES=520000. */
@@ -33,29 +32,6 @@ async function output(bin: string, ...args: string[]): Promise<string> {
 async function eventsBy(bin: string, dataDir: string): Promise<object[]> {
   const lines = (await output(bin, 'events', '--data-dir', dataDir)).trim().split('\n');
   return lines.map((line) => JSON.parse(line));
-}
-
-/** @returns a data directory with the world's log. */
-function stored({ log }: StateWorld, name: string): string {
-  const dataDir = join(dir, name);
-  mkdirSync(dataDir);
-  const store = new TrackerDatabase(dataDir, 1, 'f'.repeat(32));
-  const append = log.map((data, at) => ({
-    index: at + 1,
-    term: 1,
-    kind: 'command' as const,
-    data,
-    sizeBytes: data.length,
-  }));
-  const hardState = { term: 1, vote: null };
-  store.noteCommit(log.length);
-  store.commit({ writes: [{ id: 1, hardState, snapshot: null, truncateFrom: null, append }], received: () => null });
-  store.storeCommit();
-  store.close();
-  const db = new Database(join(dataDir, DATABASE_FILE));
-  db.exec(`CREATE INDEX tree_manifests ON manifests (hash) WHERE substr(data, 8, 1) = x'02'`); // the releases need it
-  db.close();
-  return dataDir;
 }
 
 /** With the latest release that has this form of the hash, since the hash covers the wording of stored refusals. */
@@ -79,7 +55,7 @@ for (const [position, version] of RELEASES.entries()) {
         if (rules > 1) log.world.runCluster('upgrade', { version: rules });
         for (let left = rules === newest ? 600 : log.random.int(0, 60); left > 0; left--) log.step();
       }
-      const dataDir = stored(log.world, `${version} seed ${seed}`);
+      const dataDir = storeLog(log.world.log, join(dir, `${version} seed ${seed}`));
       const [theirs, ours] = await Promise.all([eventsBy(trackerd, dataDir), eventsBy(BINS.trackerd, dataDir)]);
       assert.is(ours.length, theirs.length, dataDir);
       // Later releases have added fields.
@@ -98,7 +74,7 @@ for (const [position, version] of RELEASES.entries()) {
       world.at += 60_000;
       ann.commit(batch.map((save) => ann.putAsPulled(`d${save % 10}/f${save % fileCount}`, String(save))));
     }
-    await compareStates(world, stored(world, 'limits'));
+    await compareStates(world, storeLog(world.log, join(dir, 'limits')));
   });
 }
 

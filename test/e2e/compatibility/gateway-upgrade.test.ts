@@ -48,7 +48,7 @@ for (const release of releasesSince('0.4.0'))
         const ann = world.daemon('ann');
         const bob = world.daemon('bob');
         restoreWorldAtItsDate(gatewayDataOf(release), world);
-        const { links, cookie, newer } = JSON.parse(readFileSync(join(world.dir, 'addresses.json'), 'utf8'));
+        const { links, cookie, newer, job } = JSON.parse(readFileSync(join(world.dir, 'addresses.json'), 'utf8'));
         const tracker = await world.startTracker(1);
         const team = new Folder(await ann.start(), 'lab', ann.path('Team'));
         await settle(team);
@@ -74,6 +74,8 @@ for (const release of releasesSince('0.4.0'))
           safety.is(await textAt('/api/download?group_id=inbox&path=member.txt', { cookie }), 'by a member', name);
         }
         if (newer) await finishNewer(gateway, team, newer);
+        if (job)
+          safety.is(await textAt('/snapshots/lab/paper/out/report.txt', basic('', job.password)), 'second report');
         const inbox = await new Folder(await bob.start(), 'inbox').sync();
         const uploads = {
           'member.txt': 'by a member',
