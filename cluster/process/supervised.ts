@@ -14,44 +14,7 @@ import type { StateEvent } from '../state/log/types.ts';
 import type { State } from '../state/model/state.ts';
 import { storeStatusOf } from '../state/queries/store-queries.ts';
 import { isHistoryFull } from '../state/tree/expiry.ts';
-
-/**
- * The events that make a backup due. Restoring an earlier backup would bring back revoked access, or lock out new
- * people.
- */
-const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
-  'password_changed',
-  'operator_changed',
-  'user_suspended',
-  'user_resumed',
-  'second_factor_changed',
-  'recovery_code_used',
-  'user_removed',
-  'member_left',
-  'computer_retired',
-  'role_changed',
-  'owner_changed',
-  'publisher_changed',
-  'edits_allowed',
-  'archiving_changed',
-  'group_ended',
-  'invitation_ended',
-  'link_ended',
-  'links_allowed',
-  'app_password_ended',
-  'path_purged',
-  'contents_purged',
-  'ignore_rules_changed',
-  'limits_changed',
-  'storing_changed',
-  'group_created',
-  'member_joined',
-]);
-
-/** Reports whether an event changes who has access, which makes a backup due. */
-export function changesAccess(event: StateEvent): boolean {
-  return event.type === 'session_ended' ? event.reason !== 'renewed' : ACCESS_EVENTS.has(event.type);
-}
+import { changesAccess } from './access-events.ts';
 
 /** The events that may change a team group's store status, or whether there is an operator. */
 const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([

@@ -1,7 +1,7 @@
 // The rules of the second factor that the random histories (test/sim/accounts) do not reach.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { changesAccess } from '../../../../../cluster/process/supervised.ts';
+import { changesAccess } from '../../../../../cluster/process/access-events.ts';
 import { isLoginCodeUsable } from '../../../../../cluster/state/access/second-factor.ts';
 import { LOGIN_CODES_PER_USER_MAX } from '../../../../../cluster/state/base/limits.ts';
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
