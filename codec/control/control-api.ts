@@ -6,20 +6,17 @@ import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { fileNameOfPath } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
-import { isArchivedSchema } from '../tracker/archiving-api.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
+import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from '../tracker/group-rows.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
 import {
-  additionSchema,
   invitationGroupFields,
   invitationRowSchema,
   isGuestSchema,
   openedInvitationSchema,
-  optionalName,
 } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
-import { groupStoreStatusSchema, storeProblemSchema } from '../tracker/store-api.ts';
 import {
   dialVerdictSchema,
   passwordStatusSchema,
@@ -211,49 +208,12 @@ export const controlApi = {
   remove_file: change(publicFileFields),
 
   /** Lists groups, the user's own first. `part` filters by a substring of the name. */
-  list_groups: read(
-    { part: v.optional(v.string()) },
-    v.strictObject({
-      groups: v.array(
-        v.strictObject({
-          group_id: idSchema,
-          owner: idSchema,
-          members: countSchema,
-          standing: v.picklist(['owner', 'member', 'requested', 'none']),
-          /** An admin's standing is `member`. */
-          admin: v.optional(v.boolean()),
-          /** Only for a team group. */
-          stored: v.optional(groupStoreStatusSchema),
-          store_problem: v.optional(storeProblemSchema),
-          archived: isArchivedSchema,
-          display_name: optionalName,
-          added: v.optional(additionSchema),
-        }),
-      ),
-    }),
-  ),
+  list_groups: read({ part: v.optional(v.string()) }, v.strictObject({ groups: v.array(groupRowSchema) })),
   list_members: read(
     groupFields,
     v.strictObject({
-      members: v.array(
-        v.strictObject({
-          user_id: idSchema,
-          owner: v.boolean(),
-          online: v.boolean(),
-          role: v.optional(memberRoleSchema),
-          guest: isGuestSchema,
-          display_name: optionalName,
-        }),
-      ),
-      /** Every member may replace, restore and remove the group's files. */
-      everyone_edits: v.optional(v.boolean()),
-      stored: v.optional(groupStoreStatusSchema),
-      store_problem: v.optional(storeProblemSchema),
-      archived: isArchivedSchema,
-      /** Since rules 7. */
-      is_team: v.optional(v.boolean()),
-      /** The store is no longer a member, but its directory of the group may remain. */
-      was_stored: v.optional(v.literal(true)),
+      members: v.array(v.strictObject({ ...memberEntries, role: v.optional(memberRoleSchema) })),
+      ...groupSettingEntries,
     }),
   ),
   /**
@@ -262,16 +222,7 @@ export const controlApi = {
    */
   list_requests: read(
     { group_id: v.optional(idSchema) },
-    v.strictObject({
-      requests: v.array(
-        v.strictObject({
-          group_id: v.optional(idSchema),
-          user_id: idSchema,
-          at: countSchema,
-          display_name: optionalName,
-        }),
-      ),
-    }),
+    v.strictObject({ requests: v.array(v.strictObject({ group_id: v.optional(idSchema), ...joinRequestEntries })) }),
   ),
   ...versionMethods,
   ...changesApi,

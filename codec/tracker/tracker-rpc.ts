@@ -28,31 +28,23 @@ import {
 import type { Api } from '../wire/rpc.ts';
 import { activityReads } from './activity-rpc.ts';
 import { appMethods } from './app-rpc.ts';
-import { isArchivedSchema } from './archiving-api.ts';
 import { auditMethods } from './audit-rpc.ts';
 import { batchReads } from './batch.ts';
 import { computerReads } from './computer-rpc.ts';
 import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
+import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from './group-rows.ts';
 import { lockRowSchema } from './lock-api.ts';
 import { emptySchema, fileFields, groupFields, loggedCommands, methodsOf } from './logged-commands.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
-import {
-  additionSchema,
-  invitationGroupFields,
-  invitationRowSchema,
-  isGuestSchema,
-  openedInvitationSchema,
-  optionalName,
-} from './people-api.ts';
+import { invitationGroupFields, invitationRowSchema, openedInvitationSchema } from './people-api.ts';
 import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
-import { groupStoreStatusSchema, storeProblemSchema } from './store-api.ts';
 import { eventMethods, versionSelectorFields } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
 
@@ -110,8 +102,6 @@ export type TrackerStatus = v.InferOutput<typeof trackerStatusSchema>;
 export const dialVerdictSchema = v.picklist(['reachable', 'unreachable', 'somebody_else', 'not_tried']);
 export type DialVerdict = v.InferOutput<typeof dialVerdictSchema>;
 
-const standing = v.picklist(['owner', 'member', 'requested', 'none']);
-const admin = v.optional(v.boolean());
 const piecesOfFile = { ...fileFields, pieces: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)) };
 
 /** An invitation's id and plain secret. The tracker keeps only the secret's hash. */
@@ -255,63 +245,19 @@ export const trackerApi = {
   ...purgeReads,
   ...peopleReads,
 
-  list_groups: listing(
-    {},
-    {
-      groups: v.array(
-        v.strictObject({
-          group_id: idSchema,
-          owner: idSchema,
-          members: countSchema,
-          standing,
-          admin,
-          display_name: optionalName,
-          added: v.optional(additionSchema),
-          /** Only for a team group, since rules 7. */
-          stored: v.optional(groupStoreStatusSchema),
-          store_problem: v.optional(storeProblemSchema),
-          archived: isArchivedSchema,
-        }),
-      ),
-    },
-  ),
+  list_groups: listing({}, { groups: v.array(groupRowSchema) }),
   list_members: listing(groupFields, {
     members: v.array(
-      v.strictObject({
-        user_id: idSchema,
-        owner: v.boolean(),
-        online: v.boolean(),
-        reader: v.optional(v.boolean()),
-        guest: isGuestSchema,
-        admin,
-        display_name: optionalName,
-      }),
+      v.strictObject({ ...memberEntries, reader: v.optional(v.boolean()), admin: v.optional(v.boolean()) }),
     ),
     /** When the group was created, in Unix ms. It distinguishes the group from an earlier one of the same name. */
     created_at: v.optional(countSchema),
-    /** Every member may replace, restore and remove its files. */
-    everyone_edits: v.optional(v.boolean()),
-    stored: v.optional(groupStoreStatusSchema),
-    store_problem: v.optional(storeProblemSchema),
-    archived: isArchivedSchema,
-    /** Since rules 7. */
-    is_team: v.optional(v.boolean()),
-    /** The store has left the group, but its directory for the group may remain. */
-    was_stored: v.optional(v.literal(true)),
+    ...groupSettingEntries,
   }),
   list_locks: listing(groupFields, { locks: v.array(lockRowSchema) }),
-  list_requests: listing(groupFields, {
-    requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema, display_name: optionalName })),
-  }),
+  list_requests: listing(groupFields, { requests: v.array(v.strictObject(joinRequestEntries)) }),
   /** Lists the join requests to all groups of which the user is the owner or an admin. */
-  list_own_requests: listing(
-    {},
-    {
-      requests: v.array(
-        v.strictObject({ group_id: idSchema, user_id: idSchema, at: countSchema, display_name: optionalName }),
-      ),
-    },
-  ),
+  list_own_requests: listing({}, { requests: v.array(v.strictObject({ group_id: idSchema, ...joinRequestEntries })) }),
   /** Lists the valid invitations: the user's own, or all to one group. */
   list_invitations: listing(
     { group_id: v.nullable(idSchema) },

@@ -34,6 +34,31 @@ export type Handlers<A extends Api> = {
   ) => Promise<v.InferInput<A[M]['result']>> | v.InferInput<A[M]['result']>;
 };
 
+/**
+ * A constraint that handlers `H` meet only if their results have no field beyond the schemas. TypeScript itself accepts
+ * further fields, except in an object literal without a spread.
+ */
+export type OnlyDeclaredFields<A extends Api, H> = {
+  [M in keyof H & keyof A]: H[M] extends (...args: never) => infer R
+    ? NoneOf<UndeclaredFields<Awaited<R>, Result<A, M>>>
+    : never;
+};
+type NoneOf<Names> = [Names] extends [never] ? unknown : { undeclaredField: Names };
+
+/** The names of the fields, at any depth, that `Actual` has and `Declared` lacks. */
+type UndeclaredFields<Actual, Declared> = unknown extends Declared
+  ? never
+  : Actual extends string | number | boolean | Uint8Array | null | undefined
+    ? never
+    : Actual extends readonly (infer Item)[]
+      ? UndeclaredFields<Item, FieldOf<Declared, number>>
+      : {
+          [K in keyof Actual]-?: [FieldOf<Declared, K>] extends [never]
+            ? K
+            : UndeclaredFields<Actual[K], FieldOf<Declared, K>>;
+        }[keyof Actual];
+type FieldOf<Union, K> = Union extends unknown ? Union[K & keyof Union] : never;
+
 export interface CallOptions<Event> {
   /** 0 = no deadline. */
   timeoutMs?: number;

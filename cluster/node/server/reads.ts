@@ -6,10 +6,11 @@ import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
-import type { peopleReads } from '../../../codec/tracker/people-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { type Columns, packColumns, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
+import type { OnlyDeclaredFields } from '../../../codec/wire/rpc-types.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import type { Actor, Reader } from '../../state/log/types.ts';
 import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
@@ -165,27 +166,7 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   return { ...response, ...ofServer, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };
 };
 
-type ReadMethod =
-  | `list_${'groups' | 'members' | 'requests' | 'files' | 'removed' | 'versions' | 'seeders' | 'sessions'}`
-  | keyof typeof peopleReads
-  | 'history'
-  | 'password_status'
-  | 'list_contents'
-  | 'list_only_here'
-  | 'overview'
-  | 'count_copies'
-  | 'list_own_requests'
-  | 'list_invitations'
-  | 'list_locks'
-  | 'list_computers'
-  | 'list_only_copies'
-  | 'list_last_copies'
-  | 'locate_file'
-  | 'get_manifest'
-  | 'heartbeat'
-  | 'tracker_status';
-
-export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers> = {
+const handlers = {
   ...browseHandlers,
   list_groups: reading(listGroups),
   list_members: reading(listMembers),
@@ -224,4 +205,11 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   get_manifest: manifest,
   heartbeat,
   tracker_status: (context) => context.clusterStatus(),
-};
+} satisfies Partial<HandlerTable>;
+
+export const readHandlers = withDeclaredFields(handlers);
+
+/** Does not compile if a query returns a field that its method's schema lacks, since a daemon would drop the field. */
+function withDeclaredFields<H extends Partial<HandlerTable>>(table: H & OnlyDeclaredFields<TrackerApi, H>) {
+  return table as unknown as HandlerTable<keyof H & keyof TrackerApi>;
+}

@@ -2,9 +2,9 @@
 // paged by key: passing a page's `next` as `after` resumes after it, whatever was added or removed meanwhile.
 
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
+import type { GroupStanding } from '../../../codec/tracker/group-rows.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import type { GroupStoreStatus, StoreProblem } from '../../../codec/tracker/store-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import { archivedField } from '../access/archived.ts';
@@ -55,20 +55,6 @@ export const allPiecesServable: ServablePiecesOf = () => null;
 
 /** A page of a file listing, in columnar form. */
 export type FileColumns = Columns<Row<typeof listedFile>>;
-/** A user's relation to a group. `requested`: a join request is pending. */
-export type GroupStanding = 'owner' | 'member' | 'requested' | 'none';
-
-export interface GroupRow extends GroupParams {
-  readonly owner: string;
-  readonly members: number;
-  readonly standing: GroupStanding;
-  readonly admin?: boolean;
-  readonly stored?: GroupStoreStatus;
-  readonly store_problem?: StoreProblem;
-  readonly archived?: true;
-  readonly display_name?: string;
-  readonly added?: Addition;
-}
 
 /** Returns one page of the cluster's groups, with the caller's relation to each. A guest gets only its own. */
 export function listGroups(state: State, actor: Actor, { after, limit: requested }: PageParams) {
@@ -82,20 +68,18 @@ export function listGroups(state: State, actor: Actor, { after, limit: requested
     : state.groupsInOrder.page(after, limit);
 
   return {
-    groups: groups.map(
-      (group): GroupRow => ({
-        group_id: group.id,
-        owner: group.owner.id,
-        members: group.members.size,
-        standing: standingOf(group, user),
-        ...(group.members.get(user.id)?.role === 'admin' && { admin: true }),
-        ...state.displayNames.field('group', group.id),
-        ...additionOf(state, group.members.get(user.id)),
-        ...storedField(state, group),
-        ...archivedField(group),
-        ...(group.members.get(user.id) && storeProblemField(state, group)),
-      }),
-    ),
+    groups: groups.map((group) => ({
+      group_id: group.id,
+      owner: group.owner.id,
+      members: group.members.size,
+      standing: standingOf(group, user),
+      ...(group.members.get(user.id)?.role === 'admin' && { admin: true }),
+      ...state.displayNames.field('group', group.id),
+      ...additionOf(state, group.members.get(user.id)),
+      ...storedField(state, group),
+      ...archivedField(group),
+      ...(group.members.get(user.id) && storeProblemField(state, group)),
+    })),
     next: nextPageKey(groups, limit, (group) => group.id),
   };
 }

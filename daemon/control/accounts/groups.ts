@@ -33,15 +33,8 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
             role: member.owner ? 'owner' : admin ? 'admin' : reader ? 'reader' : 'member',
           } as const);
         }
-        const { everyone_edits = false, stored, store_problem, is_team, was_stored } = page;
-        about = {
-          everyone_edits,
-          ...(stored && { stored }),
-          ...(store_problem && { store_problem }),
-          ...(is_team !== undefined && { is_team }),
-          ...(was_stored && { was_stored }),
-          ...(page.archived && { archived: page.archived }),
-        };
+        const { members: _members, next: _next, created_at: _createdAt, ...settings } = page;
+        about = { everyone_edits: false, ...settings };
       }
       return { members, ...about };
     },

@@ -18,4 +18,10 @@ test('what release 0.1.0 does not know is left out, and nothing else', () => {
   assert.is(forVersion1('whoami', whoami), whoami);
 });
 
+test('a listing loses a later field without being told of it', () => {
+  const request = { user_id: 'bob', at: 7 };
+  const listed = { requests: [{ ...request, display_name: 'Bob' }], next: 'bob', total: 2 };
+  assert.equal(forVersion1('list_requests', listed), { requests: [request], next: 'bob' });
+});
+
 test.run();
