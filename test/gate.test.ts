@@ -111,6 +111,12 @@ test('container tests may not skip with MT_REQUIRE_ENGINE=1', async () => {
   assert.match(output, 'MT_REQUIRE_ENGINE=1, but tests were skipped');
 });
 
+test('with --no-skips, a test that lacks its tool fails the run', async () => {
+  const { code, output } = await gate('engine', ['--only', 'containers', '--no-skips']);
+  assert.is(code, 1);
+  assert.match(output, '--no-skips, but tests were skipped');
+});
+
 /** Runs the gate on files that each execute a statement, in which `run` counts that file's runs from 1. */
 async function gateOn(files: Record<string, string>, args = ['--only', '.test.ts']) {
   const root = mkdtempSync(join(tmpdir(), 'mt-gate-'));

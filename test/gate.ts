@@ -5,6 +5,7 @@
 //
 // gate-lists.ts says which files belong to which tier. `--only` finds a file in any tier.
 // `--portable`, the default on Windows, leaves out the files that need Unix.
+// `--no-skips` fails a file that skips a test, for a machine that is meant to have every tool.
 // Container tests run with `--only containers` or MT_REQUIRE_ENGINE=1; with the latter they may not skip.
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -52,6 +53,7 @@ const { values: flags } = parseArgs({
     share: { type: 'string' },
     seconds: { type: 'string' },
     results: { type: 'string' },
+    'no-skips': { type: 'boolean', default: false },
     failed: { type: 'boolean', default: false },
   },
 });
@@ -212,7 +214,7 @@ async function runFile(file: string, limitMs: number): Promise<FileResult> {
   const startedAt = performance.now();
   const source = readFileSync(join(root, file), 'utf8');
   const exit = await runProcess(join(root, file), dirname(root), limitMs);
-  const verdict = judge(exit, { source, limitMs, mustHaveEngine: mustHaveEngine && isContainers(file) });
+  const verdict = judge(exit, { source, limitMs, skipsForbiddenBy: optionAgainstSkips(file) });
   return { file, ...exit, ...verdict, elapsedMs: performance.now() - startedAt };
 }
 
@@ -247,4 +249,9 @@ function floorProblems(results: readonly FileResult[]): string[] {
 
 function sum(results: readonly FileResult[], of: (result: FileResult) => number): number {
   return results.reduce((total, result) => total + of(result), 0);
+}
+
+function optionAgainstSkips(file: string): string | null {
+  if (flags['no-skips']) return '--no-skips';
+  return mustHaveEngine && isContainers(file) ? 'MT_REQUIRE_ENGINE=1' : null;
 }

@@ -27,8 +27,15 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # a test installs from a git URL
+      # For Traefik, Kubernetes and the S3 server, which Debian lacks.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
+          init-shell: none
       # npm ci comes first, because it would delete the tools that are installed below node_modules.
-      - run: bash .github/in-debian.sh 'npm ci --no-audit --no-fund && bash .ci/tools --release && npm run test:release'
+      - run: bash .github/in-debian.sh 'npm ci --no-audit --no-fund && bash .ci/tools --release && npm run test:release -- --no-skips'
+        env:
+          MICROMAMBA: ${{ runner.temp }}/bin/micromamba
 
   dependencies:
     runs-on: ubuntu-24.04

@@ -16,7 +16,8 @@ export interface Verdict {
 interface Demands {
   source: string;
   limitMs: number;
-  mustHaveEngine: boolean;
+  /** The option that makes a skip a failure, or null. */
+  skipsForbiddenBy: string | null;
 }
 
 export function judge(exit: Exit, demands: Demands): Verdict {
@@ -32,7 +33,7 @@ export function hasFailedSoFar({ isUnsafe, output }: Exit): boolean {
   return isUnsafe || output.includes('✘');
 }
 
-function readTotals(exit: Exit, { source, limitMs, mustHaveEngine }: Demands): Verdict {
+function readTotals(exit: Exit, { source, limitMs, skipsForbiddenBy }: Demands): Verdict {
   const problems = sourceProblems(source);
   if (exit.timedOut) problems.push(`still running after ${limitMs / 1000} s`);
   else if (exit.signal) problems.push(`killed by ${exit.signal}`);
@@ -53,8 +54,8 @@ function readTotals(exit: Exit, { source, limitMs, mustHaveEngine }: Demands): V
   if (passed !== total) problems.push(`${total - passed} of ${total} tests did not pass`);
   if (skipped !== skips.length)
     problems.push(`${skipped} skipped, but ${skips.length} reasons (a .only counts as skips)`);
-  if (mustHaveEngine && skipped > 0) {
-    problems.push('MT_REQUIRE_ENGINE=1, but tests were skipped');
+  if (skipsForbiddenBy && skipped > 0) {
+    problems.push(`${skipsForbiddenBy}, but tests were skipped`);
   }
   return { problems, passed, failed: total - passed, skips };
 }
