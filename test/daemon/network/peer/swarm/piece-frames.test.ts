@@ -37,6 +37,7 @@ test.after.each(async ({ world, cleanups }) => {
 async function scriptedSeeder(world: DataPlaneWorld, user: string, cleanups: (() => void)[]) {
   const daemon = await world.daemon(user);
   const heard: string[] = [];
+  let answersPings = true;
   const link = Promise.withResolvers<TLSSocket>();
   const server = createServer({ key: daemon.identity.keyPem, cert: daemon.identity.certPem }, (socket) => {
     const parser = new FrameParser(
@@ -44,7 +45,7 @@ async function scriptedSeeder(world: DataPlaneWorld, user: string, cleanups: (()
       (type, payload) => {
         if (type === 'accept' || type === 'got')
           heard.push(`${type} ${JSON.stringify(decodePeerFrame(type, payload))}`);
-        if (type === 'ping') socket.write(encodePeerFrame('ping', [0]));
+        if (type === 'ping' && answersPings) socket.write(encodePeerFrame('ping', [0]));
         if (type !== 'hello') return;
         socket.write(encodePeerHello({ versions: OWN_VERSIONS }));
         socket.write(encodePeerFrame('bitfield', [Bitfield.full(3).toBytes()]));
@@ -58,7 +59,24 @@ async function scriptedSeeder(world: DataPlaneWorld, user: string, cleanups: (()
   daemon.address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
   daemon.share('file', CONTENT, PIECE);
   const hears = (text: string) => until(`${user} hears ${text}`, () => heard.some((line) => line.startsWith(text)));
-  return { link: link.promise, hears };
+
+  /** Repeats an endgame offer, which a CPU-bound receiver declines at first. */
+  const offerUntilAccepted = async (piece: number) => {
+    const socket = await link.promise;
+    const isAccepted = () => {
+      if (heard.some((line) => line.startsWith('accept'))) return true;
+      socket.write(encodePeerFrame('offer', [piece, true]));
+      return false;
+    };
+    await until(`${user}'s offer is accepted`, isAccepted, { everyMs: 50 });
+  };
+
+  /** Sends a frame without its last byte, and then no ping, whose first byte would complete the frame. */
+  const sendUnfinished = async (frame: Buffer) => {
+    answersPings = false;
+    (await link.promise).write(frame.subarray(0, -1));
+  };
+  return { link: link.promise, hears, offerUntilAccepted, sendUnfinished };
 }
 
 function frameOf(piece: number, offset: number, size: number): Buffer {
@@ -88,14 +106,13 @@ test("an unfinished piece frame cannot corrupt another source's blocks", async (
   const alice = await scriptedSeeder(world, 'alice', cleanups);
   const mallory = await scriptedSeeder(world, 'mallory', cleanups);
   const download = bob.download('file');
-  const [honest, hostile] = await Promise.all([alice.link, mallory.link]);
+  const [honest] = await Promise.all([alice.link, mallory.link]);
   const arrived = (bytes: number) => until(`${bytes} bytes came`, () => bob.plane.rates().bytesDownloaded === bytes);
   honest.write(encodePeerFrame('offer', [0, false, 3]));
   honest.write(frameOf(0, 0, BLOCK_SIZE));
   await arrived(BLOCK_SIZE);
-  hostile.write(encodePeerFrame('offer', [0, true]));
-  await mallory.hears('accept');
-  hostile.write(corrupted(frameOf(0, 0, PIECE)).subarray(0, -1));
+  await mallory.offerUntilAccepted(0);
+  await mallory.sendUnfinished(corrupted(frameOf(0, 0, PIECE)));
   await arrived(BLOCK_SIZE + PIECE - 1);
   for (const block of [1, 2, 3]) honest.write(frameOf(0, block * BLOCK_SIZE, BLOCK_SIZE));
   for (const piece of [1, 2]) honest.write(frameOf(piece, 0, PIECE));
