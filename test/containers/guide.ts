@@ -6,9 +6,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { PROJECT } from '../harness/program.ts';
+import { unusedSubnet } from '../harness/subnets.ts';
 import { until } from '../harness/until.ts';
 
 const LABEL = 'org.testcontainers=true';
+const MANUAL_PREFIX = '192.0.2.';
+/** RFC 5737. */
+const DOCUMENTATION_SUBNETS = ['192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24'];
 const LINE_MS_MAX = 120_000;
 /** busybox's shell has a tape drive's mt of its own, before anything in PATH. */
 const NOT_TAPES = 'mt() { /usr/local/bin/mt "$@"; }; ';
@@ -32,9 +36,10 @@ export function docker(...args: string[]): string {
   return execFileSync('docker', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
 }
 
-/** Machines on one network, with the addresses that the documentation names. */
+/** Machines on one network. Callers use the manual's addresses, which are translated if the host has that subnet. */
 export class Machines {
   readonly dir = mkdtempSync(join(tmpdir(), 'mt-guide-'));
+  readonly #prefix = unusedSubnet(DOCUMENTATION_SUBNETS).replace('0/24', '');
   readonly #run = `mt-guide-${randomBytes(4).toString('hex')}`;
   readonly #names = new Map<string, string>();
   readonly #image: string;
@@ -56,7 +61,17 @@ export class Machines {
       env: { ...process.env, DOCKER_BUILDKIT: '0' },
       stdio: ['ignore', 'ignore', 'inherit'],
     });
-    docker('network', 'create', '--label', LABEL, '--subnet', '192.0.2.0/24', '--gateway', '192.0.2.254', this.#run);
+    docker(
+      'network',
+      'create',
+      '--label',
+      LABEL,
+      '--subnet',
+      `${this.#prefix}0/24`,
+      '--gateway',
+      `${this.#prefix}254`,
+      this.#run,
+    );
   }
 
   /** A machine at that address, at rest. */
@@ -64,7 +79,7 @@ export class Machines {
     const name = `${this.#run}-${address.split('.').at(-1)}`;
     this.#names.set(address, name);
     docker(
-      ...['run', '-d', '--name', name, '--label', LABEL, '--network', this.#run, '--ip', address],
+      ...['run', '-d', '--name', name, '--label', LABEL, '--network', this.#run, '--ip', this.#fromManual(address)],
       ...['--user', '1000:1000', '-e', 'HOME=/home/node', this.#image, 'tail', '-f', '/dev/null'],
     );
   }
@@ -73,22 +88,22 @@ export class Machines {
   type(address: string, line: string): string {
     const copy = /^scp (?:-p )?(.+) (\d+\.\d+\.\d+\.\d+):$/.exec(line);
     if (copy) return this.#copy(address, copy[2]!, copy[1]!.split(' '));
-    const typed = spawnSync('docker', ['exec', this.#name(address), 'sh', '-c', NOT_TAPES + line], {
+    const typed = spawnSync('docker', ['exec', this.#name(address), 'sh', '-c', this.#script(line)], {
       encoding: 'utf8',
       timeout: LINE_MS_MAX,
     });
-    if (typed.status === 0) return typed.stdout;
+    if (typed.status === 0) return this.#toManual(typed.stdout);
     throw new Error(`${address}$ ${line}\nended with ${typed.status}\n${typed.stdout}${typed.stderr}`);
   }
 
   /** Types a line that stays in the foreground: its output goes to a file in the home directory. */
   leaveRunning(address: string, line: string): void {
-    docker('exec', '-d', this.#name(address), 'sh', '-c', `exec >running.log 2>&1; ${NOT_TAPES}${line}`);
+    docker('exec', '-d', this.#name(address), 'sh', '-c', `exec >running.log 2>&1; ${this.#script(line)}`);
   }
 
   /** Types a line that asks, at a terminal, and gives `name` if one is asked for. An offer is declined. */
   async answer(address: string, line: string, name = ''): Promise<string> {
-    const words = ['docker', 'exec', '-it', this.#name(address), 'sh', '-c', `'${NOT_TAPES}${line}'`].join(' ');
+    const words = ['docker', 'exec', '-it', this.#name(address), 'sh', '-c', `'${this.#script(line)}'`].join(' ');
     const child = spawn('script', ['-qefc', words, '/dev/null'], { timeout: LINE_MS_MAX });
     let shown = '';
     let answered = 0;
@@ -107,7 +122,7 @@ export class Machines {
     // script ends with 0 when it is killed.
     if (child.killed) throw new Error(`${address}$ ${line}\nhas not ended after ${LINE_MS_MAX} ms\n${shown}`);
     if (code !== 0) throw new Error(`${address}$ ${line}\nended with ${code}\n${shown}`);
-    return shown;
+    return this.#toManual(shown);
   }
 
   log(address: string): string {
@@ -130,6 +145,18 @@ export class Machines {
     docker('network', 'rm', this.#run);
     docker('image', 'rm', '-f', this.#image);
     rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  #script(line: string): string {
+    return NOT_TAPES + this.#fromManual(line);
+  }
+
+  #fromManual(text: string): string {
+    return text.replaceAll(MANUAL_PREFIX, this.#prefix);
+  }
+
+  #toManual(text: string): string {
+    return text.replaceAll(this.#prefix, MANUAL_PREFIX);
   }
 
   #copy(from: string, to: string, files: readonly string[]): string {

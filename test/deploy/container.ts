@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { IMAGE } from '../containers/engine.ts';
 import { docker } from '../containers/guide.ts';
+import { unusedSubnet } from '../harness/subnets.ts';
 import { until } from '../harness/until.ts';
 import { run, SLOWLY } from './tools.ts';
 
@@ -86,7 +87,16 @@ export class Sandbox {
   }
 
   network(name: string, subnet: string): string {
-    docker('network', 'create', '--internal', '--label', LABEL, '--subnet', subnet, `${this.id}-${name}`);
+    docker(
+      'network',
+      'create',
+      '--internal',
+      '--label',
+      LABEL,
+      '--subnet',
+      unusedSubnet([subnet]),
+      `${this.id}-${name}`,
+    );
     return `${this.id}-${name}`;
   }
 

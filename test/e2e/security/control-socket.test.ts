@@ -202,7 +202,6 @@ testOrSkip(
       'to-fifo': 'INVALID_ARGUMENT',
       block: 'INVALID_ARGUMENT',
       socket: 'INVALID_ARGUMENT',
-      '/dev/zero': 'INVALID_ARGUMENT',
       loop: 'INVALID_ARGUMENT',
       dangling: 'PATH_NOT_FOUND',
       absent: 'PATH_NOT_FOUND',

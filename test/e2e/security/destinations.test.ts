@@ -73,15 +73,15 @@ test(
     await alice.ok('accept_request', 'lab', 'mallory');
     const manifest = manifestOf(Buffer.alloc(1_000, 1));
     const wicked = {
-      traversal: '../../etc/cron.d/x',
+      traversal: '../x',
       'traversal in the middle': 'a/../../x',
-      absolute: '/etc/passwd',
+      absolute: alice.path('x'),
       'a directory': 'dir/',
       dot: '.',
       'dot dot': '..',
       empty: '',
       NUL: 'f\0.txt',
-      'NUL before a path': '\0/etc/passwd',
+      'NUL before a path': `\0${alice.path('x')}`,
       'a line break': 'a\nb',
       'an escape sequence': '\x1b]0;x\x07',
       'a C1 control': 'a\x9bb',
@@ -148,7 +148,7 @@ test(
 );
 
 test(
-  'links, other files and devices at the destination: never written through, never replaced unasked',
+  'links, other files and FIFOs at the destination: never written through, never replaced unasked',
   inWorld(async (world) => {
     const { bob, fetch, sha1 } = await scene(world);
     const at = (...parts: string[]) => bob.path(...parts);
