@@ -83,6 +83,8 @@ const LONG = files(
   'daemon/transfers/download/sha1-states',
   'daemon/transfers/fetch/batch/batch-guards',
   'daemon/transfers/fetch/batch/batches',
+  'daemon/transfers/fetch/delta/delta-costs',
+  'daemon/transfers/fetch/faulty-sources',
   'daemon/transfers/fetch/staged/staged',
   'daemon/folder/engine/database/tree-caches',
   'daemon/gateway/acme/renewer',

@@ -25,13 +25,18 @@ export function chunkSizeOf(pieceSize: number): number {
   return Math.max(CHUNK_SIZE_MIN, pieceSize / CHUNKS_MAX);
 }
 
+/** Returns the size of the chunk signatures of a piece that has `size` bytes. */
+export function signaturesSizeOf(size: number, pieceSize: number): number {
+  return Math.ceil(size / chunkSizeOf(pieceSize)) * ROW_SIZE;
+}
+
 /**
  * Computes and encodes a piece's chunk signatures.
  * @param pieceSize the manifest's piece size; a file's last piece may be shorter.
  */
 export function encodeSignatures(bytes: Uint8Array, pieceSize: number): Uint8Array {
   const chunkSize = chunkSizeOf(pieceSize);
-  const rows = Buffer.alloc(Math.ceil(bytes.length / chunkSize) * ROW_SIZE);
+  const rows = Buffer.alloc(signaturesSizeOf(bytes.length, pieceSize));
   for (let at = 0, row = 0; at < bytes.length; at += chunkSize, row += ROW_SIZE) {
     const chunk = bytes.subarray(at, at + chunkSize);
     rows.set(chunk.subarray(0, CHUNK_PREFIX_SIZE), row);
@@ -53,7 +58,7 @@ export interface Chunk {
 export function decodeSignatures(input: Uint8Array, size: number, pieceSize: number): Chunk[] | null {
   const signatures = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
   const chunkSize = chunkSizeOf(pieceSize);
-  if (signatures.length !== Math.ceil(size / chunkSize) * ROW_SIZE) return null;
+  if (signatures.length !== signaturesSizeOf(size, pieceSize)) return null;
   return Array.from({ length: signatures.length / ROW_SIZE }, (_, i) => {
     const offset = i * chunkSize;
     const row = i * ROW_SIZE;

@@ -94,6 +94,12 @@ export class Relay {
     };
   }
 
+  /** Passes on what `stallsAt` has held back, and all that follows. */
+  endStall(): void {
+    this.stallsAt = Number.POSITIVE_INFINITY;
+    for (const socket of this.#sockets) while (socket.writableCorked > 0) socket.uncork();
+  }
+
   restore(): void {
     this.#onRequest = null;
     this.stallsAt = Number.POSITIVE_INFINITY;

@@ -8,9 +8,10 @@ import type { LocatedFile } from '../../network/flow/ports.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { openCopy } from '../../storage/local-content/copies.ts';
+import { type RangeFetch, RangeUnavailable, Seeders, type Sender } from '../fetch/ranges/seeders.ts';
 import type { Bans } from './bans.ts';
 import { type ContentRef, type ReadAccess, versionRefOf } from './ports.ts';
-import { Seeders, type Sender, type SliceFetch, SliceUnavailable } from './seeders.ts';
+import type { Slice } from './slices.ts';
 import { unavailableError } from './unavailable.ts';
 
 /** The interval of access checks. With the response time, a removal stops a running read within 5 s. */
@@ -19,6 +20,8 @@ const RECHECK_MS = 2_000;
 const NAMING_MS_MAX = 500;
 /** The kernel and file managers repeat a failed read at once. For this long, a repetition does not wait again. */
 const FAILURE_MS = 1_000;
+
+type SliceFetch = Omit<RangeFetch, 'piece' | 'ranges'> & { readonly slice: Slice };
 
 export class OpenContent {
   readonly access: ReadAccess;
@@ -71,11 +74,15 @@ export class OpenContent {
   }
 
   /** Fetches unverified bytes. @throws MtError NO_SEEDERS, CANCELLED */
-  async fetch(request: SliceFetch): Promise<Sender> {
+  async fetch({ slice, ...request }: SliceFetch): Promise<Sender> {
     this.signal.throwIfAborted();
     if (this.#failure && performance.now() < this.#failure.untilMs) throw await this.#failure.error;
+    const file = versionRefOf(this.ref);
     this.#seeders ??= new Seeders(this.access.fetching, {
-      content: this.ref,
+      purpose: 'read',
+      file,
+      manifestHash: file.manifestHash,
+      peer: null,
       manifest: this.manifest,
       located: this.#located,
       isBanned: (fingerprint) => this.#bans.has(this.ref.hash, fingerprint),
@@ -83,9 +90,9 @@ export class OpenContent {
     });
     const seeders = this.#seeders;
     try {
-      return await seeders.fetch(request);
+      return await seeders.fetch({ ...request, piece: slice.piece, ranges: [[slice.offset, slice.size]] });
     } catch (error) {
-      if (!(error instanceof SliceUnavailable)) throw error;
+      if (!(error instanceof RangeUnavailable)) throw error;
       const explained = this.#explain(error);
       if (!seeders.isConnected && error.hasWaited) {
         this.#failure = { error: explained, untilMs: performance.now() + FAILURE_MS };
@@ -137,7 +144,7 @@ export class OpenContent {
     }
   }
 
-  async #explain({ problems }: SliceUnavailable): Promise<MtError> {
+  async #explain({ problems }: RangeUnavailable): Promise<MtError> {
     const wait = { signal: this.signal, timeoutMs: NAMING_MS_MAX };
     const { identity } = this.access.fetching.ports;
     const peers = this.#located.peers.filter(({ fingerprint }) => fingerprint !== identity.fingerprint);

@@ -6,9 +6,9 @@ import { MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
+import type { Affinity, Sender } from '../fetch/ranges/seeders.ts';
 import type { OpenContent } from './open-content.ts';
 import type { Demand, ReadAhead } from './read-ahead.ts';
-import type { Affinity, Sender } from './seeders.ts';
 import type { SliceCache } from './slice-cache.ts';
 import { PieceProof, type Slice, sliceAt, sliceSizeOf, slicesOfPiece } from './slices.ts';
 

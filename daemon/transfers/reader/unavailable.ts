@@ -2,7 +2,7 @@
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import type { RemoteHolderRow } from '../../../codec/tracker/path-rpc.ts';
-import type { SliceUnavailable } from './seeders.ts';
+import type { RangeUnavailable } from '../fetch/ranges/seeders.ts';
 
 const LISTED_MAX = 5;
 const NO_COPY = 'the copy there is changed, damaged or missing';
@@ -14,7 +14,7 @@ export interface SourceFacts {
   /** Users that the trackers list as sources, and those of them that are banned. */
   readonly sources: readonly string[];
   readonly banned: readonly string[];
-  readonly problems: SliceUnavailable['problems'];
+  readonly problems: RangeUnavailable['problems'];
 }
 
 /** Builds the NO_SEEDERS error that names each holder of a file, and why it did not deliver. */

@@ -2,6 +2,7 @@
 // disk and timer events to the policy, and performs its actions. One swarm both serves and downloads.
 import { LRUCache } from 'lru-cache';
 import type { MtError } from '../../../../codec/errors.ts';
+import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import { Transfer } from '../../../pieces/transfer.ts';
 import type { BanReason, ConnectionRole, NeighbourId, TransferAction, TransferEvent } from '../../../pieces/types.ts';
@@ -173,6 +174,8 @@ export class Swarm implements ConnectionOwner {
   addConnection(connection: PeerConnection, have?: Uint8Array): void {
     connection.owner = this;
     if (this.#isClosed || this.#banned.has(connection.fingerprint)) return connection.close();
+    // A delta's connection claims every piece. That must not count for a download from the same daemon.
+    if (have && Bitfield.fromBytes(have, this.stats.piecesTotal)?.complete) connection.neighbourKey += ' delta';
 
     let neighbour = this.#byKey.get(connection.neighbourKey);
     // A second connection in the same direction means that the peer lost the first one before we noticed.

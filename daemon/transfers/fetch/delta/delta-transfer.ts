@@ -81,7 +81,7 @@ async function reuseOne(
   const wanted = { file: request.versionRef, manifest, manifestHash, peer: request.peer };
   // Peers are dialled while the basis is searched.
   const deltaClient = new DeltaClient(context, wanted, located);
-  const giveUp = () => deltaClient.abort();
+  const giveUp = () => deltaClient.close();
   // What a damaged copy lacks may be in the next copy, so do not wait for a peer if none is listed.
   const isAlone = located !== null && !hasPeers(located, context.ports.identity);
   if (isAlone && Buffer.compare(share.manifest, request.manifest) === 0) giveUp();

@@ -26,8 +26,18 @@ const BYTES_AT_ONCE = 16 * 1024 * 1024;
 const NEAR_BYTES = 128 * 1024;
 /** Searches per piece, so that new chunks are not searched for one by one. */
 const SEARCHES_MAX = 32;
+/** The search between the shifts of a piece's neighbours: its longest range, its step, and the chunks tried. */
+const BETWEEN_BYTES_MAX = 8 * 1024 * 1024;
+const BETWEEN_STEP_BYTES = 512 * 1024;
+const BETWEEN_CHUNKS = 4;
 /** Searches of the whole basis per round. */
 const FAR_SEARCHES_MAX = 4;
+/**
+ * Probes that turn out mostly new are completed up to the larger of these limits, and the rest is left to the swarm.
+ * A daemon that fetches from this one probes the same pieces, and would otherwise wait for the whole download.
+ */
+const NEW_BYTES_MAX = 2 * 1024 * 1024;
+const NEW_PIECES_MAX = 12;
 /** In a directory, the files within one piece may have shifted by different amounts. */
 const SHIFTS_MAX = 32;
 
@@ -40,8 +50,11 @@ export interface PatcherDeps {
   readonly signal: AbortSignal;
 }
 
-/** Fills `into` with an unverified candidate for the piece. @returns false if it cannot be rebuilt locally. */
-type Make = (piece: number, into: Buffer) => Promise<boolean>;
+/** Where a piece's first and last matching chunks are in the basis, relative to their new positions. */
+interface Shifts {
+  readonly first: number;
+  readonly last: number;
+}
 
 /** A range of the basis, in memory. */
 interface Window {
@@ -52,101 +65,145 @@ interface Window {
 export class Patcher {
   readonly #deps: PatcherDeps;
   #farSearches = 0;
-  /** Piece-sized buffers for received ranges. */
-  readonly #spare: Buffer[] = [];
+  #newBytesLeft: number;
+  /** By piece, for those that had a matching chunk. */
+  readonly #shifts: (Shifts | undefined)[] = [];
+  /** Pieces are built here. Holding receive slots while a source is awaited would block other downloads. */
+  readonly #buffers: Buffer[] = [];
 
   constructor(deps: PatcherDeps) {
     this.#deps = deps;
+    this.#newBytesLeft = Math.max(NEW_BYTES_MAX, NEW_PIECES_MAX * deps.file.content.manifest.pieceSize);
   }
 
-  /** Reports whether a peer supports delta transfer. */
-  async isReady(): Promise<boolean> {
+  /** false if the pieces are too large for deltas, or no peer has delivered one that was requested. */
+  get isUsable(): boolean {
     const { deltaClient, file } = this.#deps;
-    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && (await deltaClient.isReady());
+    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && deltaClient.isOpen;
   }
 
   /**
    * Rebuilds pieces from the basis and deltas.
-   * @param runs where content may be in the basis; otherwise its new position is tried.
-   * @param onGained called for each rebuilt piece. The basis has almost nothing of the others.
-   * @returns the rebuilt pieces.
+   * @param runs where content may be in the basis; otherwise the shifts of the nearest pieces are tried.
+   * @param onGained called for each rebuilt piece.
+   * @returns the rebuilt pieces of which the basis has at least half.
    */
   async patch(pieces: readonly number[], runs: readonly BasisRun[], onGained: OnPieceVerified): Promise<number[]> {
+    const { deltaClient } = this.#deps;
     this.#farSearches = FAR_SEARCHES_MAX;
-    return await this.#makeAll(pieces, (piece, into) => this.#patch(piece, runs, into), onGained);
+    const similar: number[] = [];
+    await this.#forEach(pieces, async (piece, into) => {
+      const missing = await this.#match(piece, runs, into);
+      if (!missing) return;
+
+      const isSimilar = bytesOf(missing) <= into.length / 2;
+      if (!isSimilar) this.#newBytesLeft -= bytesOf(missing);
+      if (!isSimilar && this.#newBytesLeft < 0) return;
+
+      if (missing.length > 0 && !(await deltaClient.receive(piece, into, missing))) return;
+      // A wrong result has no single culprit: the signatures, the ranges or the basis may be wrong.
+      const isKept = (await this.#keep(piece, into, onGained)) || (await this.#fetchWhole(piece, into, onGained));
+      if (isKept && isSimilar) similar.push(piece);
+    });
+    return similar;
   }
 
   /** Like `patch`, for a few pieces that are entirely new. */
   async fetch(pieces: readonly number[], onGained: OnPieceVerified): Promise<void> {
-    await this.#makeAll(pieces, (piece, into) => this.#receive(piece, into, [[0, into.length]]), onGained);
+    await this.#forEach(pieces, (piece, into) => this.#fetchWhole(piece, into, onGained));
   }
 
-  async #makeAll(pieces: readonly number[], make: Make, onGained: OnPieceVerified): Promise<number[]> {
+  /** Runs `build` for several pieces at a time, each with a buffer of its size. */
+  async #forEach(pieces: readonly number[], build: (piece: number, into: Buffer) => Promise<unknown>): Promise<void> {
     const { file, signal } = this.#deps;
-    const keep = piecesFitSlot(file) ? this.#keepSmall : this.#keepLarge;
-    const made: number[] = [];
-    const concurrency = Math.min(PIECES_AT_ONCE_MAX, Math.floor(BYTES_AT_ONCE / file.content.manifest.pieceSize));
+    const { pieceSize } = file.content.manifest;
+    const concurrency = Math.min(PIECES_AT_ONCE_MAX, Math.floor(BYTES_AT_ONCE / pieceSize));
     // Larger pieces are left to the ordinary transfer.
-    if (concurrency === 0) return made;
-    await forEachConcurrently(pieces, concurrency, async (piece) => {
-      if (!signal.aborted && (await keep(piece, make, onGained))) made.push(piece);
+    if (concurrency === 0) return;
+    await forEachConcurrently(pieces, concurrency, async (piece, worker) => {
+      this.#buffers[worker] ??= Buffer.allocUnsafe(pieceSize);
+      if (!signal.aborted) await build(piece, this.#buffers[worker].subarray(0, file.locate(piece).size));
     });
-    return made;
   }
 
-  /** Builds the piece in a slot, which the whole-file hash reads too. @returns whether it is right. */
-  readonly #keepSmall = async (piece: number, make: Make, onGained: OnPieceVerified): Promise<boolean> => {
+  /** Fetches a whole piece, and bans each source that sends a wrong one. @returns false if no source is left. */
+  async #fetchWhole(piece: number, into: Buffer, onGained: OnPieceVerified): Promise<boolean> {
+    const { deltaClient } = this.#deps;
+    for (;;) {
+      const sender = await deltaClient.receive(piece, into, [[0, into.length]]);
+      if (!sender) return false;
+      if (await this.#keep(piece, into, onGained)) return true;
+      deltaClient.ban(sender);
+    }
+  }
+
+  /** Verifies and writes a piece from a slot, which the whole-file hash reads too. @returns whether it is right. */
+  async #keep(piece: number, bytes: Buffer, onGained: OnPieceVerified): Promise<boolean> {
     const { file, disk, pool } = this.#deps;
-    const { size } = file.locate(piece);
-    const slot = await takeSlot(pool, size);
+    if (!piecesFitSlot(file)) return await this.#keepLarge(piece, bytes, onGained);
+    const slot = await takeSlot(pool, bytes.length);
+    bytes.copy(slot.bytes);
     let isRight = false;
     try {
-      isRight = (await make(piece, slot.bytes.subarray(0, size))) && (await writePiece(file, disk, piece, slot));
+      isRight = await writePiece(file, disk, piece, slot);
     } finally {
       if (!isRight) pool.release(slot);
     }
     if (isRight) onGained(piece, slot, () => pool.release(slot));
     return isRight;
-  };
+  }
 
-  readonly #keepLarge = async (piece: number, make: Make, onGained: OnPieceVerified): Promise<boolean> => {
+  async #keepLarge(piece: number, bytes: Buffer, onGained: OnPieceVerified): Promise<boolean> {
     const { file, disk } = this.#deps;
-    const { position, size } = file.locate(piece);
-    const into = Buffer.allocUnsafe(size);
-    if (!(await make(piece, into))) return false;
-    await file.writeAll(into, position);
+    await file.writeAll(bytes, file.locate(piece).position);
     const isRight = (await checkPieces(file, disk, [piece])).length > 0;
     if (isRight) onGained(piece, null, () => {});
     return isRight;
-  };
-
-  async #patch(piece: number, runs: readonly BasisRun[], into: Buffer): Promise<boolean> {
-    const { deltaClient, file } = this.#deps;
-    const { position, size } = file.locate(piece);
-    const signatures = await deltaClient.requestSignatures(piece);
-    const chunks = signatures && decodeSignatures(signatures, size, file.content.manifest.pieceSize);
-    if (!chunks) return false;
-    const bytesOf = (ranges: PieceRanges) => ranges.reduce((sum, [, count]) => sum + count, 0);
-    let missing = await this.#takeKnown(chunks, into, { position, shifts: shiftsIn(runs, position, size) });
-    if (bytesOf(missing) === size) {
-      const far = await this.#searchFar(chunks[chunks.length >> 1]!, position);
-      if (far !== null) missing = await this.#takeKnown(chunks, into, { position, shifts: [far] });
-    }
-    if (missing.length === 0) return true;
-    return bytesOf(missing) <= size / 2 && (await this.#receive(piece, into, missing));
   }
 
-  /**
-   * Fetches byte ranges of a piece through a private buffer, so that late data from a peer that timed out cannot
-   * overwrite another piece.
-   */
-  async #receive(piece: number, into: Buffer, ranges: PieceRanges): Promise<boolean> {
+  /** Fills `into` with the piece's chunks that the basis has. @returns the rest; null without signatures. */
+  async #match(piece: number, runs: readonly BasisRun[], into: Buffer): Promise<PieceRanges | null> {
     const { deltaClient, file } = this.#deps;
-    const received = this.#spare.pop() ?? Buffer.allocUnsafe(file.content.manifest.pieceSize);
-    if (!(await deltaClient.receive(piece, received.subarray(0, into.length), ranges))) return false;
-    for (const [offset, size] of ranges) received.copy(into, offset, offset, offset + size);
-    this.#spare.push(received);
-    return true;
+    const { position, size } = file.locate(piece);
+    const signatures = await deltaClient.requestSignatures(piece, size);
+    const chunks = signatures && decodeSignatures(signatures, size, file.content.manifest.pieceSize);
+    if (!chunks) return null;
+
+    const listed = shiftsIn(runs, position, size);
+    const shifts = listed.length > 0 ? listed : [...this.#shiftsAround(piece), 0];
+    const missing = await this.#takeKnown(chunks, into, { piece, shifts });
+    if (bytesOf(missing) < size) return missing;
+    const far =
+      (await this.#searchBetween(piece, chunks)) ?? (await this.#searchFar(chunks[chunks.length >> 1]!, position));
+    return far === null ? missing : await this.#takeKnown(chunks, into, { piece, shifts: [far] });
+  }
+
+  /** Returns the shifts of the nearest matches before and after a piece, or else those of the file's ends. */
+  #shiftsAround(piece: number): number[] {
+    const { old, file } = this.#deps;
+    const before = this.#shifts.slice(0, piece).findLast(Boolean);
+    const after = this.#shifts.slice(piece + 1).find(Boolean);
+    return [before?.last ?? 0, after?.first ?? old.sizeBytes - file.content.manifest.size];
+  }
+
+  /** Searches for a piece's shift between those of its neighbours, since insertions add up along a file. */
+  async #searchBetween(piece: number, chunks: readonly Chunk[]): Promise<number | null> {
+    const { position, size } = this.#deps.file.locate(piece);
+    const shifts = this.#shiftsAround(piece);
+    const start = position + Math.min(...shifts);
+    const end = position + Math.max(...shifts) + size;
+    if (end - start > BETWEEN_BYTES_MAX) return null;
+
+    const tried = chunks.filter((_, index) => index % Math.ceil(chunks.length / BETWEEN_CHUNKS) === 0);
+    const memory = Buffer.allocUnsafe(BETWEEN_STEP_BYTES + chunks[0]!.size);
+    for (let from = start; from < end; from += BETWEEN_STEP_BYTES) {
+      const window = await this.#read(from, memory);
+      for (const chunk of tried) {
+        const shift = search(chunk, position + chunk.offset, window);
+        if (shift !== null) return shift;
+      }
+    }
+    return null;
   }
 
   /** Searches the whole basis, and returns the shift. */
@@ -163,9 +220,10 @@ export class Patcher {
   async #takeKnown(
     chunks: readonly Chunk[],
     into: Buffer,
-    { position, shifts }: { position: number; shifts: readonly number[] },
+    { piece, shifts }: { piece: number; shifts: readonly number[] },
   ): Promise<PieceRanges> {
-    const { old } = this.#deps;
+    const { old, file } = this.#deps;
+    const { position } = file.locate(piece);
     // Usually all but a few chunks have this shift, so one read puts them in place.
     const likely = shifts[0]!;
     const window = await this.#read(position + likely, into);
@@ -178,6 +236,8 @@ export class Patcher {
       last = shift ?? last;
     }
     await this.#searchNear(chunks, found, { position, from: position + likely, size: into.length });
+    const matches = found.filter((shift) => shift !== null);
+    if (matches.length > 0) this.#shifts[piece] = { first: matches[0]!, last: matches.at(-1)! };
 
     // Neighbouring chunks with the same shift are read together.
     const missing: [number, number][] = [];
@@ -249,12 +309,16 @@ function search(chunk: Chunk, at: number, { from, bytes }: Window): number | nul
   return found === null ? null : from + found - at;
 }
 
-/** Returns the candidate shifts for this range; at least one. */
+function bytesOf(ranges: PieceRanges): number {
+  return ranges.reduce((sum, [, size]) => sum + size, 0);
+}
+
+/** Returns the shifts of the runs that overlap this range. */
 function shiftsIn(runs: readonly BasisRun[], position: number, size: number): number[] {
   const shifts = new Set<number>();
   for (const run of runs) {
     if (run.at >= position + size || shifts.size >= SHIFTS_MAX) break;
     if (run.at + run.size > position) shifts.add(run.from - run.at);
   }
-  return shifts.size > 0 ? [...shifts] : [0];
+  return [...shifts];
 }

@@ -78,6 +78,8 @@ class Reuse {
   #runs: readonly BasisRun[] = [];
   /** Pieces whose chunk signatures were requested. */
   readonly #requested = new Set<number>();
+  /** The furthest that insertions have moved data. Pieces beyond the basis's end by more than this were appended. */
+  #insertedBytes = 0;
 
   constructor(deps: ReuseDeps) {
     this.#deps = deps;
@@ -94,8 +96,9 @@ class Reuse {
     // Concurrently, so that changed pieces are there when the whole-file hash reaches them and nothing is read twice.
     await allSettled([this.#takeSame(same), this.#patchMeanwhile()]);
     if (this.#missing.size === 0) return;
-    if (await patcher.isReady()) await this.#patchRest();
-    else await this.#followMoves();
+    if (patcher.isUsable) await this.#patchRest();
+    // Patching may have just shown that no peer sends deltas.
+    if (!patcher.isUsable) await this.#followMoves();
   }
 
   /**
@@ -106,7 +109,7 @@ class Reuse {
     const { old, file, fetch, patcher } = this.#deps;
     const missing = () => this.#sorted().filter((piece) => piece < this.#listPieces);
     await this.#take(same.filter(({ piece }) => piece < this.#listPieces));
-    const isPatching = missing().length > 0 && (await patcher.isReady());
+    const isPatching = missing().length > 0 && patcher.isUsable;
     if (isPatching) await patcher.patch(missing(), [], this.#onGained);
     const first = missing();
     if (first.length > 0 && !(await fetch(first))) return;
@@ -137,7 +140,7 @@ class Reuse {
   }
 
   async #patchMeanwhile(): Promise<void> {
-    if (this.#sorted().length > 0 && (await this.#deps.patcher.isReady())) await this.#patchRest();
+    if (this.#sorted().length > 0 && this.#deps.patcher.isUsable) await this.#patchRest();
   }
 
   #isLeft(piece: number): boolean {
@@ -151,7 +154,8 @@ class Reuse {
   /** Patches changed pieces. The position of their ends in the basis also locates shifted ones. */
   async #patchRest(): Promise<void> {
     const { patcher, file, old, signal } = this.#deps;
-    const isDue = (piece: number) => !this.#requested.has(piece) && file.locate(piece).position < old.sizeBytes;
+    const isDue = (piece: number) =>
+      !this.#requested.has(piece) && file.locate(piece).position < old.sizeBytes + this.#insertedBytes;
     for (let [each, dry] = [PATCHED_FIRST, 0]; dry < DRY_ROUNDS_MAX && !signal.aborted; each *= 2) {
       const probes = probesIn(pieceRangesOf(this.#sorted().filter(isDue), 1), each);
       if (probes.length === 0) break;
@@ -198,6 +202,7 @@ class Reuse {
     const shift = await this.#shiftOf(probe, direction);
     // That position was already tried by hash.
     if (shift === null || this.#wasTriedByHash(shift)) return 0;
+    this.#insertedBytes = Math.max(this.#insertedBytes, -shift);
     let taken = 0;
     let batch = 1;
     for (let next = probe + direction; this.#isLeft(next); batch *= 2) {

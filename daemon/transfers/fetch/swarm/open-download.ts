@@ -15,7 +15,7 @@ import { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import type { BasisReferences } from '../delta/basis-references.ts';
-import { type ReuseResult, reuseLocalPieces } from '../delta/delta-transfer.ts';
+import { reuseLocalPieces } from '../delta/delta-transfer.ts';
 import type { OnPieceVerified } from '../delta/piece-pipeline.ts';
 import { isFileAt, openPartFile, restorePart } from '../part-file.ts';
 import { explainStall, type StallReason } from '../reasons.ts';
@@ -58,7 +58,7 @@ export class OpenDownload {
   readonly unhashed: readonly number[];
   readonly swarm: Swarm;
   /** For a directory: the pieces that are referenced in its basis. */
-  readonly references: BasisReferences | null;
+  references: BasisReferences | null = null;
   /** The file's attributes as reported by a source; null if none did. */
   attributes: FileAttributes | null = null;
   /** The trackers may know this daemon as a partial source. */
@@ -72,7 +72,9 @@ export class OpenDownload {
   #isListKnown = false;
   #announcing: AbortController | null = null;
   #checkTimer: NodeJS.Timeout | null = null;
-  readonly #fetchedBefore: number;
+  #fetchedBefore = 0;
+  /** Until `open` returns, the swarm only serves, and its completion is not reported. */
+  #isOpening = true;
 
   private constructor(
     context: OpenContext,
@@ -83,7 +85,6 @@ export class OpenDownload {
       hash: WholeHash | null;
       verified: readonly number[];
       unhashed: readonly number[];
-      reused: ReuseResult;
     },
   ) {
     this.#context = context;
@@ -95,16 +96,14 @@ export class OpenDownload {
     for (const piece of opened.verified) this.#listPieces.delete(piece);
     this.hash = opened.hash;
     this.unhashed = opened.unhashed;
-    this.references = opened.reused.references;
-    this.#fetchedBefore = opened.reused.bytesFetched;
 
     this.swarm = this.#makeSwarm(opened.verified);
     context.serving.add(request, this.swarm, request.manifestHash);
   }
 
   /**
-   * Opens the `.part` file and rehashes the pieces that its resume map is unsure of. It serves at once, but dials no
-   * peer yet.
+   * Opens the `.part` file and rehashes the pieces that its resume map is unsure of. Then it takes what it can from
+   * the basis, and serves each piece as soon as it is verified. The swarm dials no peer yet.
    * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
    */
   static async open(
@@ -120,6 +119,7 @@ export class OpenDownload {
     const { file, unhashed } = part;
     file.onFlushFailed = (cause) => events.onDiskError(fileError(cause, request.partPath));
 
+    let download: OpenDownload | null = null;
     try {
       await events.onOpened(file);
       // A directory's update hard-links its unchanged files, which needs all their pieces from the basis.
@@ -128,12 +128,12 @@ export class OpenDownload {
 
       // The hash runs while the basis is searched.
       const hash = request.kind === 'staged' ? null : new WholeHash(file, disk, verified, basis !== null);
-      const gained: number[] = [];
-      let bytesVerified = verified.reduce((sum, piece) => sum + file.locate(piece).size, 0);
+      const opened = new OpenDownload(context, request, events, { file, hash, unhashed, verified });
+      download = opened;
       const onGained: OnPieceVerified = (piece, slot, done) => {
-        gained.push(piece);
-        bytesVerified += file.locate(piece).size;
-        events.onFound(bytesVerified);
+        opened.#listPieces.delete(piece);
+        opened.swarm.step({ type: 'verified', piece });
+        events.onFound(opened.swarm.stats.bytesVerified);
         if (hash) hash.onVerified(piece, slot, done);
         else done();
       };
@@ -142,15 +142,12 @@ export class OpenDownload {
       // download.
       if (request.kind === 'earlier') await announceOnce(context, request, signal);
       const reused = await reuseLocalPieces(context, request, { file, verified }, { basis, onGained, signal, located });
-      return new OpenDownload(context, request, events, {
-        file,
-        hash,
-        reused,
-        unhashed,
-        verified: verified.concat(gained),
-      });
+      opened.references = reused.references;
+      opened.#fetchedBefore = reused.bytesFetched;
+      opened.#isOpening = false;
+      return opened;
     } catch (error) {
-      await file.close();
+      await (download ?? file).close();
       throw error;
     }
   }
@@ -293,6 +290,7 @@ export class OpenDownload {
       },
       events: {
         onComplete: () => {
+          if (this.#isOpening) return;
           if (this.hash?.states) void ports.sha1States?.save(request.groupId, request.manifestHash, this.hash.states);
           this.#events.onWhole();
         },

@@ -126,7 +126,7 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   };
   const here = new Set<number>();
   const oldManifest = manifestOf(before.bytes);
-  const patcher = { isReady: async () => false } as never; // of an older release
+  const patcher = { isUsable: false } as never; // of an older release
   const parts = {
     old: copy!,
     references,

@@ -21,11 +21,11 @@ const test = suite('patcher');
 /** What is said of the first piece, from its new and its old bytes, and which pieces count then. */
 const CASES: { what: string; told: (now: Buffer, old: Buffer) => Buffer; right: number[] }[] = [
   { what: 'an edited, a moved and a shortened piece are all patched', told: (now) => now, right: [0, 1, 2] },
-  { what: 'signatures that hide an edit yield no verified piece', told: (_now, old) => old, right: [1, 2] },
+  { what: 'signatures that hide an edit cost one whole piece', told: (_now, old) => old, right: [0, 1, 2] },
   {
-    what: 'signatures in the wrong order yield no verified piece',
+    what: 'signatures in the wrong order cost one whole piece',
     told: (now) => Buffer.concat([now.subarray(4 * KIB), now.subarray(0, 4 * KIB)]),
-    right: [1, 2],
+    right: [0, 1, 2],
   },
   { what: 'truncated signatures yield no verified piece', told: (now) => now.subarray(now.length / 2), right: [1, 2] },
 ];
@@ -51,7 +51,7 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
         requestSignatures: async (piece: number) =>
           encodeSignatures(piece === 0 ? told(edited, before.subarray(0, pieceSize)) : bytesOf(piece), pieceSize),
         receive: async (piece: number, into: Buffer, parts: PieceRanges) => {
-          // Who is given up may still write there.
+          // No receive slot waits for a source.
           assert.is.not(into.buffer, pool.memory);
           for (const [offset, size] of parts) received += bytesOf(piece).copy(into, offset, offset, offset + size);
           return true;
@@ -67,9 +67,10 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
         };
         const made = await patcher.patch([0, 1, 2], [], onGained);
         assert.equal([made.sort(), gained.sort()], [right, right]);
-        assert.ok(received <= NEW_BYTES_MAX, `${received} bytes were asked for`);
         // A lie costs no more than that piece as a whole.
         if (!made.includes(0)) await patcher.fetch([0], onGained);
+        const lostBytes = told(edited, before) === edited ? 0 : pieceSize;
+        assert.ok(received <= NEW_BYTES_MAX + lostBytes, `${received} bytes were asked for`);
         assert.ok(readFileSync(partPath).equals(after));
         assert.is(pool.usedBytes, 0);
       } finally {

@@ -53,7 +53,7 @@ test('changed pieces are requested while unchanged ones are still being copied',
       fetch: async () => {
         throw new Error('a whole piece was fetched');
       },
-      patcher: { isReady: async () => true, patch, fetch } as never,
+      patcher: { isUsable: true, patch, fetch } as never,
       onGained: (piece, _slot, done) => {
         gained.push(piece);
         done();

@@ -1,103 +1,113 @@
-// Fetches unverified slices of one content from its seeders. Each slice comes from the one seeder that is expected to
-// deliver it first, so a wrong slice has one culprit. A seeder that fails or falls far behind is replaced.
-// fetch/sources.ts finds and dials them.
+// Fetches unverified byte ranges and chunk signatures of one content, for the reader and for delta transfer. Each
+// request goes to one seeder (daemon/sources/ranking.ts), so wrong bytes have one culprit. If that seeder fails or
+// falls far behind, its requests are repeated elsewhere. fetch/sources.ts finds and dials the seeders.
 //
-// A reader does not join the swarm: it needs certain pieces in order, and offers none.
+// These connections do not join the swarm: they need certain bytes, and offer none.
 
-import type { Manifest } from '../../../codec/content/manifest.ts';
-import { MtError } from '../../../codec/errors.ts';
-import type { LocatedFile } from '../../network/flow/ports.ts';
-import { DownloadBudget } from '../../network/peer/connection/download-budget.ts';
-import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
-import { Bitfield } from '../../pieces/bitfield.ts';
-import type { FetchContext } from '../fetch/context.ts';
-import { Sources } from '../fetch/sources.ts';
-import { type ContentRef, versionRefOf } from './ports.ts';
-import type { Demand } from './read-ahead.ts';
-import { SeederConnection, SeederSpeed, type SliceRequest } from './seeder-connection.ts';
+import type { Manifest } from '../../../../codec/content/manifest.ts';
+import { MtError } from '../../../../codec/errors.ts';
+import type { LocatedFile, VersionRef } from '../../../network/flow/ports.ts';
+import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
+import type { PeerConnection } from '../../../network/peer/connection/peer-connection.ts';
+import { Bitfield } from '../../../pieces/bitfield.ts';
+import { bestSource, isFarBehind } from '../../../sources/ranking.ts';
+import type { FetchContext } from '../context.ts';
+import { Sources } from '../sources.ts';
+import { type RangeRequest, responseSizeOf, SeederConnection } from './seeder-connection.ts';
 
 const CHECK_INTERVAL_MS = 100;
-/**
- * A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast.
- */
+/** A seeder that is far behind another is replaced once a request has taken this long. */
 const REPLACE_AFTER_MS = 1_000;
-const REPLACE_FACTOR = 4;
-/** A slice fails after this many connections ended while sending it, since each may have counted as progress. */
+/** A request fails after this many connections ended while sending it, since each may have counted as progress. */
 const LOSSES_MAX = 8;
 
-/** The peer that supplied a slice. */
+/** The peer that responded to a request. */
 export interface Sender {
   readonly userId: string;
   readonly fingerprint: string;
 }
 
-/** Shared by slices that should come from one seeder, for as long as it is connected. */
+/** Shared by requests that should go to one seeder, for as long as it is connected. */
 export interface Affinity {
   fingerprint: string | null;
 }
 
-/** A request to fetch one slice from any seeder. */
-export interface SliceFetch extends SliceRequest {
-  readonly demand: Demand;
+/** A request to any seeder. */
+export interface RangeFetch extends RangeRequest {
+  /** How urgent it is now. `none` cancels it, unless it has been sent. */
+  readonly demand: { readonly level: 'awaited' | 'ahead' | 'none' };
   /** How long it may wait while no seeder of its piece makes progress. */
   readonly stallTimeoutMs: number;
   readonly affinity?: Affinity;
 }
 
-interface Job extends SliceFetch {
+interface Job extends RangeFetch {
   readonly result: PromiseWithResolvers<Sender>;
   progressAtMs: number;
   losses: number;
 }
 
-/** No seeder delivered a slice. */
-export class SliceUnavailable extends Error {
+/** No seeder delivered a range. */
+export class RangeUnavailable extends Error {
   /** The users whose daemons the trackers list as online, with what went wrong. */
   readonly problems: ReadonlyMap<string, 'outdated' | 'silent' | MtError>;
   readonly hasWaited: boolean;
 
-  constructor(problems: SliceUnavailable['problems'], hasWaited: boolean) {
-    super('no seeder delivered the slice');
+  constructor(problems: RangeUnavailable['problems'], hasWaited: boolean) {
+    super('no seeder delivered the range');
     this.problems = problems;
     this.hasWaited = hasWaited;
   }
 }
 
 export interface SeedersOptions {
-  readonly content: ContentRef;
+  readonly purpose: 'read' | 'delta';
+  readonly file: VersionRef;
   readonly manifest: Manifest;
-  readonly located: LocatedFile;
+  readonly manifestHash: Uint8Array;
+  /** If set, only this user's daemons are sources. */
+  readonly peer: string | null;
+  readonly located: LocatedFile | null;
   readonly isBanned: (fingerprint: string) => boolean;
   /** Called when the trackers revoke this session's access to the content. */
   readonly onRefused: (error: MtError) => void;
+  /** Called when the only connected seeder is of a release that sends no ranges. */
+  readonly onOutdated?: () => void;
 }
 
 export class Seeders {
+  /** The size of the ranges that have arrived. */
+  bytesFetched = 0;
   readonly #context: FetchContext;
-  readonly #manifest: Manifest;
+  readonly #options: SeedersOptions;
   readonly #budget: DownloadBudget;
   readonly #sources: Sources;
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
-  /** By fingerprint. A speed outlives its connection. */
+  /** By fingerprint. */
   readonly #connections = new Map<string, SeederConnection<Job>>();
-  readonly #speeds = new Map<string, SeederSpeed>();
   /** Not requested from anybody yet, oldest first. */
   readonly #queue: Job[] = [];
   /** A seeder that has gone may be restarting, so it is waited for. */
   #hasLostSeeder = false;
   #isClosed = false;
 
-  constructor(context: FetchContext, { content, manifest, located, isBanned, onRefused }: SeedersOptions) {
+  constructor(context: FetchContext, options: SeedersOptions) {
+    const { purpose, file, manifestHash, peer, located, isBanned, onRefused } = options;
     this.#context = context;
-    this.#manifest = manifest;
+    this.#options = options;
     this.#budget = new DownloadBudget(context.resources.downLimiter);
-    const file = versionRefOf(content);
+    // The hellos differ, so that a seeder keeps a read and a delta of one content apart.
+    const hello = purpose === 'read' ? { isForRanges: true, takesRuns: true } : { have: () => this.#fullBitfield() };
     const onTicket = (ticket: Uint8Array): void => {
       for (const { connection } of this.#connections.values()) connection.sendTicket(ticket);
     };
-    const onConnected = (connection: PeerConnection): void => this.#adopt(connection, isBanned);
-    const options = { file, manifestHash: file.manifestHash, onlyUser: null, isForRanges: true, takesRuns: true };
-    this.#sources = new Sources(context, { ...options, isBanned, onConnected, onTicket, onRefused }, located);
+    const onConnected = (connection: PeerConnection): void => this.#adopt(connection);
+    const events = { onConnected, onTicket, onRefused };
+    this.#sources = new Sources(
+      context,
+      { file, manifestHash, onlyUser: peer, isBanned, ...hello, ...events },
+      located,
+    );
   }
 
   get isConnected(): boolean {
@@ -109,10 +119,10 @@ export class Seeders {
   }
 
   /**
-   * Fetches a slice, and resolves with its sender. `into` is written to until the promise settles.
-   * @throws SliceUnavailable if no seeder delivers it; MtError CANCELLED once the slice is not wanted.
+   * Sends a request, and resolves with the responder. `into` is written to until the promise settles.
+   * @throws RangeUnavailable if no seeder delivers it; MtError CANCELLED once it is not wanted.
    */
-  fetch(request: SliceFetch): Promise<Sender> {
+  fetch(request: RangeFetch): Promise<Sender> {
     if (this.#isClosed) return Promise.reject(cancelled());
     const job: Job = { ...request, result: Promise.withResolvers(), progressAtMs: performance.now(), losses: 0 };
     this.#queue.push(job);
@@ -133,20 +143,22 @@ export class Seeders {
     for (const job of this.#queue.splice(0)) job.result.reject(cancelled());
   }
 
-  #adopt(connection: PeerConnection, isBanned: SeedersOptions['isBanned']): void {
+  #adopt(connection: PeerConnection): void {
+    const { manifest, isBanned, onOutdated } = this.#options;
     const { fingerprint, userId } = connection;
     // A direct connection replaces a relayed one.
     this.#connections.get(fingerprint)?.connection.close();
-    const speed = this.#speeds.get(fingerprint) ?? new SeederSpeed();
-    this.#speeds.set(fingerprint, speed);
 
     const seeder = new SeederConnection<Job>(connection, {
-      manifest: this.#manifest,
-      speed,
+      manifest,
+      peers: this.#context.dialler.peers,
       budget: this.#budget,
       resources: this.#context.resources,
       onChange: () => this.#dispatch(),
-      onArrived: (job) => job.result.resolve({ userId, fingerprint }),
+      onArrived: (job) => {
+        if (job.ranges) this.bytesFetched += responseSizeOf(job);
+        job.result.resolve({ userId, fingerprint });
+      },
       onClose: (unanswered, error) => {
         this.#connections.delete(fingerprint);
         this.#hasLostSeeder ||= !isBanned(fingerprint);
@@ -160,13 +172,19 @@ export class Seeders {
 
     this.#connections.set(fingerprint, seeder);
     if (isBanned(fingerprint)) return connection.close();
-    // Claiming every piece keeps the seeder from offering any.
-    connection.send({ type: 'bitfield', bytes: Bitfield.full(this.#manifest.pieceCount).toBytes() });
+    connection.send({ type: 'bitfield', bytes: this.#fullBitfield() });
+    if (!seeder.isCapable && this.#connections.size === 1) onOutdated?.();
   }
 
-  /** Requests what fits. A slice that a reader waits for goes before any read-ahead. */
+  /** Returns a claim of every piece, which keeps a seeder from offering any. */
+  #fullBitfield(): Uint8Array {
+    return Bitfield.full(this.#options.manifest.pieceCount).toBytes();
+  }
+
+  /** Sends the requests that fit. One that is awaited goes before any read-ahead. */
   #dispatch(): void {
-    const isHopeless = this.#connections.size === 0 && this.#sources.knownCount === 0 && !this.#hasLostSeeder;
+    const isNoneListed = this.#sources.isLocated && this.#sources.knownCount === 0;
+    const isHopeless = isNoneListed && this.#connections.size === 0 && !this.#hasLostSeeder;
     const rank = ({ demand }: Job) => Number(demand.level !== 'awaited');
     for (const job of this.#queue.splice(0).sort((a, b) => rank(a) - rank(b))) {
       if (job.demand.level === 'none') job.result.reject(cancelled());
@@ -177,20 +195,16 @@ export class Seeders {
 
   #assign(job: Job): boolean {
     const bound = this.#connections.get(job.affinity?.fingerprint ?? '');
-    const seeder = bound?.has(job.slice) ? bound : this.#quickest(job);
+    const seeder = bound?.has(job) ? bound : this.#best(job);
     if (!seeder?.hasCapacity) return false;
     if (job.affinity) job.affinity.fingerprint = seeder.connection.fingerprint;
     seeder.request(job);
     return true;
   }
 
-  #quickest({ slice }: Job, except?: SeederConnection<Job>): SeederConnection<Job> | null {
-    let best: SeederConnection<Job> | null = null;
-    for (const seeder of this.#connections.values()) {
-      if (seeder !== except && seeder.has(slice) && (!best || seeder.msUntil(slice) < best.msUntil(slice)))
-        best = seeder;
-    }
-    return best;
+  #best(job: Job, except?: SeederConnection<Job>): SeederConnection<Job> | null {
+    const able = [...this.#connections.values()].filter((seeder) => seeder !== except && seeder.has(job));
+    return bestSource(able, responseSizeOf(job));
   }
 
   #check(): void {
@@ -198,7 +212,7 @@ export class Seeders {
     for (const seeder of [...this.#connections.values()]) {
       // This side has paused it, for the download limit.
       if (seeder.connection.isPaused) seeder.progressAtMs = nowMs;
-      else if (seeder.requests.length > 0 && this.#isFarBehind(seeder, nowMs)) seeder.abandon(nowMs);
+      else if (this.#isFarBehind(seeder, nowMs)) seeder.abandon(nowMs);
     }
     const requested = [...this.#connections.values()].flatMap((seeder) => seeder.requests);
     const late = new Set([...requested, ...this.#queue].filter((job) => this.#isLate(job, nowMs)));
@@ -207,15 +221,15 @@ export class Seeders {
   }
 
   #isFarBehind(seeder: SeederConnection<Job>, nowMs: number): boolean {
-    const job = seeder.requests[0]!;
-    const { elapsedMs, remainingMs } = seeder.timing(nowMs);
-    const otherMs = this.#quickest(job, seeder)?.msUntil(job.slice) ?? Infinity;
-    return elapsedMs > REPLACE_AFTER_MS && remainingMs > REPLACE_FACTOR * otherMs;
+    const progress = seeder.progress(nowMs);
+    if (!progress || progress.elapsedMs <= REPLACE_AFTER_MS) return false;
+    const other = this.#best(seeder.requests[0]!, seeder);
+    return other !== null && isFarBehind(progress, other);
   }
 
   #isLate(job: Job, nowMs: number): boolean {
     for (const seeder of this.#connections.values()) {
-      if (seeder.has(job.slice)) job.progressAtMs = Math.max(job.progressAtMs, seeder.progressAtMs);
+      if (seeder.has(job)) job.progressAtMs = Math.max(job.progressAtMs, seeder.progressAtMs);
     }
     return nowMs - job.progressAtMs > job.stallTimeoutMs;
   }
@@ -230,12 +244,12 @@ export class Seeders {
     }
   }
 
-  #unavailable(hasWaited: boolean): SliceUnavailable {
+  #unavailable(hasWaited: boolean): RangeUnavailable {
     const problems = new Map<string, 'outdated' | 'silent' | MtError>();
     for (const { userId, error } of this.#sources.failures()) problems.set(userId, error);
     for (const { connection, isCapable } of this.#connections.values())
       problems.set(connection.userId, isCapable ? 'silent' : 'outdated');
-    return new SliceUnavailable(problems, hasWaited);
+    return new RangeUnavailable(problems, hasWaited);
   }
 }
 

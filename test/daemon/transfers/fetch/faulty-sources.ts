@@ -1,0 +1,139 @@
+// The table of faulty sources against the four ways to fetch, between real data planes. The good holder is held back
+// until the faulty source has been asked for content, so that every case meets its fault.
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { WantedContent } from '../../../../daemon/network/flow/folder-ports.ts';
+import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
+import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
+import { manifestOf } from '../../../harness/files.ts';
+import { freePorts } from '../../../harness/free-ports.ts';
+import { Relay } from '../../../harness/relay.ts';
+import { safety } from '../../../harness/safety.ts';
+import { until } from '../../../harness/until.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
+
+export const WAYS = ['swarm', 'batch', 'delta', 'reader'] as const;
+export const FAULTS = ['slow', 'frozen', 'lying', 'vanishing'] as const;
+
+interface Case {
+  readonly way: (typeof WAYS)[number];
+  readonly fault: (typeof FAULTS)[number];
+}
+
+/** The bytes that the receiver lacks, in every case. */
+const NEW_BYTES = 1_000_000;
+const BATCH_FILES = 20;
+const SLOW_BYTES_PER_S = 20_000;
+/** More than a handshake, and less than a piece or a file. */
+const FREEZES_AT_BYTES = 20_000;
+const DEADLINE_MS = 60_000;
+
+/** Runs each case as a test. */
+export function runCases(cases: readonly Case[]): void {
+  const test = suite('faulty sources');
+  for (const row of cases) {
+    const title = `a ${row.way} beside a ${row.fault} holder gets its content from a good one`;
+    if (title.includes(process.env.CASE ?? '')) test(title, () => fetchBesideFault(row));
+  }
+  test.run();
+}
+
+/** Fetches beside a faulty source, and checks the content, who sent it, and how much was fetched. */
+export async function fetchBesideFault({ way, fault }: Case): Promise<void> {
+  const world = new DataPlaneWorld();
+  const faulty = await world.daemon('faulty');
+  const good = await world.daemon('good');
+  const receiver = await world.daemon('receiver');
+  // A reversed connection would bypass the wires.
+  Object.assign(receiver.fetching.dialler, { reversalRequester: null });
+  const faultyWire = await behindWire(faulty);
+  const goodWire = await behindWire(good);
+  try {
+    const { contents, basis } = prepare(way, receiver);
+    const items = contents.map((content, index) => {
+      faulty.sync(`f${index}`, content);
+      if (fault === 'lying') faulty.folder.put(`f${index}`, corrupted(content), manifestOf(content));
+      return { ...good.sync(`f${index}`, content), basis };
+    });
+    if (fault === 'slow') faulty.plane.limits({ up: SLOW_BYTES_PER_S, down: null });
+    if (fault === 'frozen' || fault === 'vanishing') faultyWire.stallsAt = FREEZES_AT_BYTES;
+    goodWire.stallsAt = 0;
+
+    const recover = async (): Promise<void> => {
+      await until('the faulty source sends content', () => faulty.plane.rates().bytesUploaded > 0);
+      if (fault === 'vanishing') faultyWire.cut();
+      goodWire.endStall();
+    };
+    const [fetched] = await Promise.all([fetchBy(way, receiver, items), recover()]);
+
+    safety.ok(fetched.equals(Buffer.concat(contents)));
+    const { bytesUploaded } = good.plane.rates();
+    assert.ok(bytesUploaded > 0.7 * NEW_BYTES, `the fetch waited: the good holder sent only ${bytesUploaded} bytes`);
+    assert.ok(bytesUploaded < 2 * NEW_BYTES, `the good holder sent ${bytesUploaded} bytes`);
+    if (fault !== 'lying') assert.equal(world.reported, []);
+    else if (way !== 'batch') assert.equal(world.reported, ['faulty: corrupt']);
+  } finally {
+    faultyWire.close();
+    goodWire.close();
+    await world.close();
+  }
+}
+
+/** Puts a relay in front of a daemon's port. */
+export async function behindWire(daemon: TestDaemon): Promise<Relay> {
+  const [port] = await freePorts(1);
+  const real = daemon.address;
+  daemon.address = { host: '127.0.0.1', port: port! };
+  return await Relay.open(daemon.address, real);
+}
+
+/** Fetches a content into the staging area, and returns it. */
+export async function fetchStaged(receiver: TestDaemon, item: WantedContent): Promise<Buffer> {
+  const destination = join(receiver.folder.root, 'staged');
+  await receiver.plane.fetchToStaging({
+    ...item,
+    groupId: GROUP,
+    destination,
+    signal: AbortSignal.timeout(DEADLINE_MS),
+  });
+  return readFileSync(destination);
+}
+
+/** Returns the contents to fetch. For a delta, it gives the receiver an earlier version. */
+function prepare(way: Case['way'], receiver: TestDaemon): { contents: Buffer[]; basis: string | null } {
+  const count = way === 'batch' ? BATCH_FILES : 1;
+  const contents = Array.from({ length: count }, () => randomBytes(NEW_BYTES / count));
+  if (way !== 'delta') return { contents, basis: null };
+  const old = randomBytes(3 * NEW_BYTES);
+  return { contents: [Buffer.concat([...contents, old])], basis: receiver.sync('f0', old).hash };
+}
+
+async function fetchBy(way: Case['way'], receiver: TestDaemon, items: readonly WantedContent[]): Promise<Buffer> {
+  if (way === 'reader') return await read(receiver, items[0]!);
+  if (way !== 'batch') return await fetchStaged(receiver, items[0]!);
+  const { got, errors } = await receiver.batch(items, AbortSignal.timeout(DEADLINE_MS));
+  assert.equal(errors, {});
+  return Buffer.concat(items.map(({ fileName }) => got.get(fileName)!.bytes));
+}
+
+async function read({ dir, fetching }: TestDaemon, { fileName, hash, sizeBytes }: WantedContent): Promise<Buffer> {
+  const reader = new Reader(new SliceCache({ directory: join(dir, 'cache'), sizeBytesMax: 0, log: fetching.log }));
+  const access = { fetching, paths: { listHolders: async () => [] } as never };
+  const chunks: Buffer[] = [];
+  const sink = async (bytes: Uint8Array) => void chunks.push(Buffer.from(bytes));
+  const wait = { signal: AbortSignal.timeout(DEADLINE_MS), timeoutMs: DEADLINE_MS };
+  await reader
+    .read(access, { groupId: GROUP, fileName, hash }, { first: 0, length: sizeBytes }, sink, wait)
+    .finally(() => reader.close());
+  return Buffer.concat(chunks);
+}
+
+/** Returns a copy with a wrong byte in every piece and small file. */
+function corrupted(content: Buffer): Buffer {
+  const copy = Buffer.from(content);
+  for (let at = 0; at < copy.length; at += 30_000) copy[at]! ^= 1;
+  return copy;
+}
