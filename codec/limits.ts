@@ -178,3 +178,7 @@ export const LEASE_MS = 15_000;
 /** How often a daemon sends a heartbeat, and how often trackers report live daemons to the leader. */
 export const HEARTBEAT_MS = 3_000;
 export const LEASE_REPORT_MS = 1_000;
+
+/** The transfers to which a daemon's rate limits apply. `internet` exempts the local network. */
+export const LIMIT_SCOPES = ['all', 'internet'] as const;
+export type LimitScope = (typeof LIMIT_SCOPES)[number];

@@ -18,6 +18,7 @@ import type {
   DownloadRequest,
   DownloadResult,
   FetchRequest,
+  LimitChange,
   TransferLimits,
 } from './network/flow/ports.ts';
 import { peerTlsOptions } from './network/peer/auth/tls.ts';
@@ -98,7 +99,8 @@ class PeerDataPlane implements DataPlane {
 
   constructor({ ports, listen, keptPort, limits, connections, db, log, onCrash }: DataPlaneOptions) {
     this.#log = log;
-    this.#resources = makeResources(limits, onCrash);
+    this.#resources = makeResources(onCrash);
+    this.limits(limits);
     const tls = peerTlsOptions(ports.identity);
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
@@ -194,11 +196,12 @@ class PeerDataPlane implements DataPlane {
     return [...this.#manager.partials(), ...this.#staged.partials()];
   }
 
-  limits({ up, down }: { readonly up: number | null; readonly down: number | null }): TransferLimits {
+  limits({ up, down, scope }: LimitChange): TransferLimits {
     const { upLimiter, downLimiter } = this.#resources;
     if (up !== null) upLimiter.setRate(up);
     if (down !== null) downLimiter.setRate(down);
-    return { up: upLimiter.rate, down: downLimiter.rate };
+    if (scope) for (const limiter of [upLimiter, downLimiter]) limiter.exemptsNear = scope === 'internet';
+    return { up: upLimiter.rate, down: downLimiter.rate, scope: upLimiter.exemptsNear ? 'internet' : 'all' };
   }
 
   rates() {

@@ -1,4 +1,6 @@
 import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
+import { LIMIT_SCOPES } from '../../codec/limits.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
@@ -11,10 +13,15 @@ A new limit applies at once, also to running transfers, and stays after a restar
   static override examples = [
     'mt limits',
     { description: 'Send at most 2 MB/s, receive without a limit:', command: 'mt limits --up 2M --down 0' },
+    { description: 'Leave the local network unlimited:', command: 'mt limits --up 500K --scope internet' },
   ];
   static override flags = {
     up: Flags.string({ description: 'Upload limit per second, such as 64K or 20M; 0 for none', helpValue: 'RATE' }),
     down: Flags.string({ description: 'Download limit per second, such as 64K or 20M; 0 for none', helpValue: 'RATE' }),
+    scope: Flags.option({
+      description: 'Limit all transfers, or only those that leave the local network',
+      options: LIMIT_SCOPES,
+    })(),
   };
   static override errors = [...DAEMON_ERRORS, 'INVALID_ARGUMENT'] as const;
   static override subject = 'STATE' as const;
@@ -22,10 +29,19 @@ A new limit applies at once, also to running transfers, and stays after a restar
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Limits);
     const warn = (sentence: string) => this.warning(sentence);
-    const limits = await this.rpc('limits', {
-      up: flags.up === undefined ? null : parseRate('--up', flags.up, warn),
-      down: flags.down === undefined ? null : parseRate('--down', flags.down, warn),
-    });
-    this.printResult(limits, () => `up    ${formatLimit(limits.up)}\ndown  ${formatLimit(limits.down)}`);
+    const up = flags.up === undefined ? null : parseRate('--up', flags.up, warn);
+    const down = flags.down === undefined ? null : parseRate('--down', flags.down, warn);
+    const { scope } = flags;
+    if (scope && !(await this.rpc('limits', { up: null, down: null })).scope) {
+      const advice = 'Restart it: mt daemon stop, then mt daemon start';
+      throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --scope', advice);
+    }
+
+    const limits = await this.rpc('limits', { up, down, ...(scope && { scope }) });
+    const lines = [`up    ${formatLimit(limits.up)}`, `down  ${formatLimit(limits.down)}`];
+    if (limits.scope === 'internet') lines.push('The limits do not apply on the local network.');
+    if (limits.scope === 'all' && (up || down || scope))
+      lines.push('The limits apply on the local network too.', 'To exempt it, run: mt limits --scope internet');
+    this.printResult(limits, () => lines.join('\n'));
   }
 }

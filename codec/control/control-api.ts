@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { fileNameOfPath } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
+import { LIMIT_SCOPES } from '../limits.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from '../tracker/group-rows.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
@@ -336,7 +337,10 @@ export const controlApi = {
   resume_download: change(fileFields),
   cancel_download: change(publicFileFields),
   /** Sets and returns the rate limits. null leaves a limit unchanged. */
-  limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
+  limits: change(
+    { up: v.nullable(rate), down: v.nullable(rate), scope: v.optional(v.picklist(LIMIT_SCOPES)) },
+    v.strictObject({ up: rate, down: rate, scope: v.optional(v.picklist(LIMIT_SCOPES)) }),
+  ),
   ...proxyApi,
   stop_share: change(publicFileFields),
   /**

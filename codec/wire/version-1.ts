@@ -16,6 +16,7 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   revoke_session: ['only_copies', 'suspended_links'],
   leave_group: ['only_copies'],
   remove_member: ['only_copies', 'was_last_group', 'still_in', 'ended_links', 'revoked_invitations'],
+  limits: ['scope'],
   locate_file: ['version'],
   watch_session: ['changed_files', 'changed_groups', 'purged_groups'],
   upload_file: ['version'],

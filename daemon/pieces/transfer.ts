@@ -38,7 +38,9 @@ type EventOf<T extends TransferEvent['type']> = Extract<TransferEvent, { type: T
 export class Transfer implements TransferPolicy {
   private readonly core: TransferContext;
   private readonly table: NeighbourTable;
-  private readonly uploader: Uploader;
+  /** Near and far receivers share no line, so each kind has its own window and queue. */
+  private readonly nearUploader: Uploader;
+  private readonly farUploader: Uploader;
   private readonly downloader: Downloader;
   private readonly banned = new Map<NeighbourId, BanReason>();
   private tickedAtMs = Number.NEGATIVE_INFINITY;
@@ -53,7 +55,9 @@ export class Transfer implements TransferPolicy {
     if (!mine) throw new RangeError(`a bitfield of ${options.have?.length} bytes does not fit ${pieceCount} pieces`);
     this.table = new NeighbourTable(mine);
     this.core = new TransferContext(geometry, this.table, options.random);
-    this.uploader = new Uploader(this.core, new UserShares(options.userFiles ?? new UserFileCounts()));
+    const userFiles = options.userFiles ?? new UserFileCounts();
+    this.nearUploader = new Uploader(this.core, new UserShares(userFiles));
+    this.farUploader = new Uploader(this.core, new UserShares(userFiles));
     this.downloader = new Downloader(this.core, options.orphansMax ?? ORPHANS_MAX_DEFAULT, options.firstPieces ?? 0);
     this.hasReportedComplete = mine.complete;
     for (const piece of mine.pieces()) this.bytesVerified += pieceLength(geometry, pieceIndex(geometry, piece)!);
@@ -65,7 +69,10 @@ export class Transfer implements TransferPolicy {
     const isTickDue = nowMs >= this.tickedAtMs + this.busyTickMs;
     if (isTickDue) this.tick();
     if (this.core.pendingBans.size > 0) this.applyBans();
-    if (isTickDue || this.mayGiveMore(event)) this.uploader.work();
+    if (isTickDue || this.mayGiveMore(event)) {
+      this.farUploader.work();
+      this.nearUploader.work();
+    }
     this.core.notifier.flushIfDue();
     if (event.type === 'verified') this.reportIfComplete();
     return this.core.takeActions();
@@ -82,13 +89,13 @@ export class Transfer implements TransferPolicy {
 
   /** Reports whether pieces are in flight that may each take seconds. */
   isSlow(neighbour: NeighbourId, role: ConnectionRole): boolean {
-    return role === 'download' ? this.downloader.isSlow(neighbour) : this.uploader.isSlow(neighbour);
+    return role === 'download' ? this.downloader.isSlow(neighbour) : this.uploaderOf(neighbour).isSlow(neighbour);
   }
 
   wakeAtMs(): number {
-    const isBusy = this.downloader.isReceiving || this.core.holdback.isActive || this.uploader.isSending;
+    const isBusy = this.downloader.isReceiving || this.core.holdback.isActive || this.isSending;
     const tickAtMs = this.tickedAtMs + (isBusy ? this.busyTickMs : TICK_IDLE_MS);
-    return Math.min(tickAtMs, this.uploader.dueAtMs, this.core.notifier.dueAtMs());
+    return Math.min(tickAtMs, this.nearUploader.dueAtMs, this.farUploader.dueAtMs, this.core.notifier.dueAtMs());
   }
 
   bitfieldBytes(): Uint8Array {
@@ -117,9 +124,17 @@ export class Transfer implements TransferPolicy {
       bytesVerified: this.bytesVerified,
       bytesUseless: this.downloader.bytesUseless,
       sources: this.table.sourceCount,
-      offersSent: this.uploader.offersSent,
-      offersDeclined: this.uploader.offersDeclined,
+      offersSent: this.nearUploader.offersSent + this.farUploader.offersSent,
+      offersDeclined: this.nearUploader.offersDeclined + this.farUploader.offersDeclined,
     };
+  }
+
+  private get isSending(): boolean {
+    return this.nearUploader.isSending || this.farUploader.isSending;
+  }
+
+  private uploaderOf(id: NeighbourId): Uploader {
+    return this.nearUploader.serves(id) ? this.nearUploader : this.farUploader;
   }
 
   private get busyTickMs(): number {
@@ -148,16 +163,18 @@ export class Transfer implements TransferPolicy {
       case 'write-failed':
         return this.downloader.onLost(event.piece, false);
       case 'upload-sent':
-        for (let i = 0; i < (event.count ?? 1); i++) this.uploader.onSent(event.neighbour, event.piece + i);
+        for (let i = 0; i < (event.count ?? 1); i++)
+          this.uploaderOf(event.neighbour).onSent(event.neighbour, event.piece + i);
         return;
       case 'upload-failed':
-        return this.uploader.onFailed(event.piece);
+        this.nearUploader.onFailed(event.piece);
+        return this.farUploader.onFailed(event.piece);
       case 'upload-blocked':
-        return this.uploader.setBlocked(event.neighbour, true);
+        return this.uploaderOf(event.neighbour).setBlocked(event.neighbour, true);
       case 'upload-writable':
-        return this.uploader.setBlocked(event.neighbour, false);
+        return this.uploaderOf(event.neighbour).setBlocked(event.neighbour, false);
       case 'upload-rate':
-        return this.uploader.setRate(event.bytesPerS, event.isLimit ?? false);
+        return (event.isNear ? this.nearUploader : this.farUploader).setRate(event.bytesPerS, event.isLimit ?? false);
       case 'utilisation':
         return this.onUtilisation(event.utilisation);
       case 'rtt':
@@ -179,13 +196,14 @@ export class Transfer implements TransferPolicy {
     if (event.type !== 'message') return event.type !== 'block' && event.type !== 'alive';
     const { type } = event.message;
     const isAboutOthers = type === 'have' || type === 'getting' || type === 'offer' || type === 'alive';
-    return !isAboutOthers || !(this.core.holdback.isActive || this.uploader.isSending);
+    return !isAboutOthers || !(this.core.holdback.isActive || this.isSending);
   }
 
   private tick(): void {
     this.tickedAtMs = this.core.nowMs;
-    // The uploader goes first, so that pieces in its window do not expire after a long pause.
-    this.uploader.tick();
+    // The uploaders go first, so that pieces in their windows do not expire after a long pause.
+    this.nearUploader.tick();
+    this.farUploader.tick();
     this.table.expireGetting(this.core.nowMs);
     this.core.holdback.releaseDue(this.core.nowMs);
     this.downloader.tick();
@@ -200,12 +218,13 @@ export class Transfer implements TransferPolicy {
     this.core.send(id, 'download', { type: 'load', isCpuBound: this.core.cpu.isBound });
   }
 
-  private onPeerConnected({ neighbour: id, role, userId, rttMs, takesRuns = false }: EventOf<'link-up'>): void {
+  private onPeerConnected(event: EventOf<'link-up'>): void {
+    const { neighbour: id, role, userId, rttMs, takesRuns = false, isNear } = event;
     const reason = this.banned.get(id);
     if (reason) return this.core.act({ type: 'ban', neighbour: id, reason });
     if (this.table.neighbours.get(id)?.[role]) this.onPeerDisconnected(id, role);
     const neighbour = this.table.onPeerConnected(id, role, { userId, rttMs });
-    if (role === 'upload') this.uploader.onPeerConnected(neighbour, takesRuns);
+    if (role === 'upload') (isNear ? this.nearUploader : this.farUploader).onPeerConnected(neighbour, takesRuns);
     else this.downloader.onPeerConnected(neighbour);
     this.core.send(id, role, { type: 'bitfield', bytes: this.bitfieldBytes() });
     const getting = this.downloader.gettingPieces();
@@ -216,7 +235,7 @@ export class Transfer implements TransferPolicy {
   private onPeerDisconnected(id: NeighbourId, role: 'download' | 'upload'): void {
     const neighbour = this.table.neighbours.get(id);
     if (!neighbour?.[role]) return;
-    if (role === 'upload') this.uploader.onPeerDisconnected(id);
+    if (role === 'upload') this.uploaderOf(id).onPeerDisconnected(id);
     else this.downloader.onPeerDisconnected(id);
     this.table.onPeerDisconnected(neighbour, role);
   }
@@ -242,7 +261,7 @@ export class Transfer implements TransferPolicy {
       case 'alive':
         return true;
       case 'load':
-        if (role === 'upload') this.uploader.setCpuBound(neighbour.id, message.isCpuBound);
+        if (role === 'upload') this.uploaderOf(neighbour.id).setCpuBound(neighbour.id, message.isCpuBound);
         return role === 'upload';
       default:
         if (!this.exists(message.piece) || !this.exists(message.piece + countOf(message) - 1)) return false;
@@ -256,15 +275,16 @@ export class Transfer implements TransferPolicy {
     switch (message.type) {
       case 'accept':
         for (let i = 0; i < countOf(message); i++)
-          if (!this.uploader.onAccept(id, { ...message, offered: message.offered + i, piece: message.piece + i }))
+          if (!this.uploaderOf(id).onAccept(id, { ...message, offered: message.offered + i, piece: message.piece + i }))
             return false;
         return true;
       case 'decline':
-        this.uploader.onDecline(id, message.piece);
+        this.uploaderOf(id).onDecline(id, message.piece);
         return true;
       case 'got':
       case 'cancel':
-        for (let i = 0; i < countOf(message); i++) this.uploader.onDone(id, message.piece + i, message.type === 'got');
+        for (let i = 0; i < countOf(message); i++)
+          this.uploaderOf(id).onDone(id, message.piece + i, message.type === 'got');
         return true;
       default:
         return false;
@@ -275,7 +295,7 @@ export class Transfer implements TransferPolicy {
     switch (message.type) {
       case 'offer':
         for (let piece = message.piece; piece < message.piece + countOf(message); piece++)
-          if (this.table.markHave(neighbour, piece)) this.uploader.onHave(neighbour.id, piece, false);
+          if (this.table.markHave(neighbour, piece)) this.uploaderOf(neighbour.id).onHave(neighbour.id, piece, false);
         this.downloader.onOffer(neighbour.id, message);
         return true;
       case 'withdraw':
@@ -291,12 +311,13 @@ export class Transfer implements TransferPolicy {
     if (!field) return false;
     neighbour.cameComplete ??= field.complete;
     for (const piece of field.pieces())
-      if (this.table.markHave(neighbour, piece)) this.uploader.onHave(neighbour.id, piece, false);
+      if (this.table.markHave(neighbour, piece)) this.uploaderOf(neighbour.id).onHave(neighbour.id, piece, false);
     return true;
   }
 
   private onNotification(neighbour: Neighbour, type: 'have' | 'getting' | 'want', pieces: readonly number[]): boolean {
-    const { table, uploader } = this;
+    const { table } = this;
+    const uploader = this.uploaderOf(neighbour.id);
     const { geometry, nowMs } = this.core;
     const { id } = neighbour;
     for (const piece of pieces) {

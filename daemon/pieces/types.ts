@@ -59,6 +59,8 @@ export type TransferEvent =
       readonly rttMs: number | null;
       /** On an upload connection: the receiver understands runs. Default: false. */
       readonly takesRuns?: boolean;
+      /** The connection stays on the local network. Default: false. */
+      readonly isNear?: boolean;
     }
   | { readonly type: 'link-down'; readonly neighbour: NeighbourId; readonly role: ConnectionRole }
   | {
@@ -107,7 +109,13 @@ export type TransferEvent =
   | { readonly type: 'upload-blocked'; readonly neighbour: NeighbourId }
   | { readonly type: 'upload-writable'; readonly neighbour: NeighbourId }
   /** What this node can send in total: its limit, or what it measured. */
-  | { readonly type: 'upload-rate'; readonly bytesPerS: number; readonly isLimit?: boolean }
+  | {
+      readonly type: 'upload-rate';
+      readonly bytesPerS: number;
+      readonly isLimit?: boolean;
+      /** The rate is that to near receivers. Default: to far ones. */
+      readonly isNear?: boolean;
+    }
   /** The recent utilisation of this node's event loop, from 0 to 1. */
   | { readonly type: 'utilisation'; readonly utilisation: number }
   | { readonly type: 'rtt'; readonly neighbour: NeighbourId; readonly rttMs: number }

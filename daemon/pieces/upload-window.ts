@@ -41,7 +41,7 @@ const WINDOW_MAX = 512;
 const BYTES_PER_S_EXPECTED = 10_000_000;
 const EXPECTED_PART = 1 / 8;
 /** Below this round trip, TCP's slow start ends before it matters. */
-const FAR_RTT_MS = 80;
+const DISTANT_RTT_MS = 80;
 /** The window on a slow uplink, where each choice is made as late as possible. */
 const WINDOW_SLOW = 2;
 /**
@@ -109,8 +109,8 @@ export interface Receiver extends Candidate {
   readonly endgamePause: Map<number, number>;
 }
 
-function isFar({ rttMs }: Neighbour): boolean {
-  return rttMs >= FAR_RTT_MS;
+function isDistant({ rttMs }: Neighbour): boolean {
+  return rttMs >= DISTANT_RTT_MS;
 }
 
 /** Returns how much of the window the receiver holds. */
@@ -208,7 +208,8 @@ export class UploadWindow {
   /** Updates the pacer after a receiver accepted or declined an offer. */
   noteResponse({ receiver: { neighbour }, openedAtMs }: Slot): void {
     const { nowMs } = this.core;
-    const isPaced = isFar(neighbour) && this.receivers.size > 1 && nowMs >= this.pacedFromMs && !this.areAllCpuBound;
+    const isPaced =
+      isDistant(neighbour) && this.receivers.size > 1 && nowMs >= this.pacedFromMs && !this.areAllCpuBound;
     this.pacer = isPaced ? (this.pacer ?? new Pacer()) : null;
     this.pacer?.noteResponse(neighbour, { tookMs: nowMs - openedAtMs, nowMs });
   }
@@ -294,7 +295,7 @@ export class UploadWindow {
    */
   isOnlySource({ neighbour }: Receiver, piece: number): boolean {
     const { table } = this.core;
-    if (!table.mine.complete || !isFar(neighbour) || this.uplink.isSlow || this.uplink.pieceMs === 0) return false;
+    if (!table.mine.complete || !isDistant(neighbour) || this.uplink.isSlow || this.uplink.pieceMs === 0) return false;
     let count = 0;
     for (const { slots } of this.receivers.values()) if (slots.has(piece)) count++;
     return count === table.rarityOf(piece);
@@ -352,7 +353,7 @@ export class UploadWindow {
     const loneBase = run > 1 ? WINDOW_LONE_RUNS : WINDOW_LONE;
     const base = isLone ? loneBase : this.uplink.isSlow ? WINDOW_SLOW : WINDOW_BASE;
     const known = base + Math.ceil(piecesAt(this.bytesPerS));
-    const isFast = !this.uplink.isSlow && rttMs >= FAR_RTT_MS;
+    const isFast = !this.uplink.isSlow && rttMs >= DISTANT_RTT_MS;
     const expected = isFast ? Math.min(base + piecesAt(BYTES_PER_S_EXPECTED), pieceCount * EXPECTED_PART) : 0;
     this.pieces = this.isCautious
       ? Math.max(WINDOW_SLOW, this.receivers.size)
@@ -376,8 +377,8 @@ export class UploadWindow {
     // On a slow uplink every socket is full, and a distant receiver's socket takes nothing between two
     // acknowledgements.
     const fullMs = blockedAtMs === null || mayBeSlow ? -1 : this.core.nowMs - blockedAtMs;
-    if (fullMs >= (isFar(neighbour) ? 2 * neighbour.rttMs : 0)) return true;
-    const waitsForOthers = (isFar(neighbour) || this.uplink.isSlow) && !this.isCautious;
+    if (fullMs >= (isDistant(neighbour) ? 2 * neighbour.rttMs : 0)) return true;
+    const waitsForOthers = (isDistant(neighbour) || this.uplink.isSlow) && !this.isCautious;
     return this.isLate(slots, this.ackTimeoutMs(neighbour) + (waitsForOthers ? this.queueingMs : 0));
   }
 

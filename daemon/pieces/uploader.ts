@@ -57,6 +57,10 @@ export class Uploader {
     return this.window.busy.size > 0;
   }
 
+  serves(id: NeighbourId): boolean {
+    return this.window.receivers.has(id);
+  }
+
   isSlow(id: NeighbourId): boolean {
     const receiver = this.window.receivers.get(id);
     return receiver !== undefined && receiver.slots.size > 0 && (this.window.uplink.isSlow || this.window.isCautious);

@@ -1,6 +1,7 @@
 // The "This computer" view: the logged-in user, the connection, bandwidth limits, and what is shared from here.
 import { useEffect, useState } from 'preact/hooks';
-import type { ShareRow } from '../../../codec/control/control-api.ts';
+import type { ControlApi, ShareRow } from '../../../codec/control/control-api.ts';
+import type { Params, Result } from '../../../codec/wire/rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
 import { rpc } from '../api/server.ts';
@@ -192,15 +193,27 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
 }
 
 function Limits() {
-  const [limits, setLimits] = useState<{ up: number; down: number } | null>(null);
+  const [limits, setLimits] = useState<Result<ControlApi, 'limits'> | null>(null);
   useEffect(() => void rpc('limits', { up: null, down: null }).then(setLimits, () => {}), []);
   if (!limits) return null;
-  const set = (change: { up: number | null; down: number | null }) =>
+  const set = (change: Params<ControlApi, 'limits'>) =>
     attempt(async () => setLimits(await rpc('limits', change)), 'Saved the limit.');
   return (
     <form class="limits" onSubmit={(event) => event.preventDefault()}>
       <LimitField text="Upload limit" value={limits.up} onSet={(up) => set({ up, down: null })} />
       <LimitField text="Download limit" value={limits.down} onSet={(down) => set({ up: null, down })} />
+      {limits.scope && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={limits.scope === 'internet'}
+            onChange={({ currentTarget }) =>
+              set({ up: null, down: null, scope: currentTarget.checked ? 'internet' : 'all' })
+            }
+          />
+          Do not limit the local network
+        </label>
+      )}
     </form>
   );
 }

@@ -6,7 +6,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { downloadSingle } from '../../folder/subtree/download-single.ts';
 import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
-import type { DownloadRequest, DownloadResult, TransferLimits } from '../../network/flow/ports.ts';
+import type { DownloadRequest, DownloadResult, LimitChange, TransferLimits } from '../../network/flow/ports.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
@@ -20,12 +20,6 @@ type Methods =
   | 'cancel_download'
   | 'limits';
 
-/** Bytes per second; null leaves a limit unchanged. */
-interface LimitChange {
-  readonly up: number | null;
-  readonly down: number | null;
-}
-
 /** A `download_file` that has not responded yet. */
 interface DownloadCall extends FileRef {
   readonly signal: AbortSignal;
@@ -35,10 +29,12 @@ interface DownloadCall extends FileRef {
 /** Returns the limits for a start or reload: the configured limits, else the last that a user set, else none. */
 export function limitsAtStart(settings: SettingsTable, configured: LimitChange): TransferLimits {
   const set = settings.get('limits');
-  return { up: configured.up ?? set?.up ?? 0, down: configured.down ?? set?.down ?? 0 };
+  const scope = settings.get('limit_scope') ?? 'all';
+  return { up: configured.up ?? set?.up ?? 0, down: configured.down ?? set?.down ?? 0, scope };
 }
 
-function remember(settings: SettingsTable, { up, down }: LimitChange): void {
+function remember(settings: SettingsTable, { up, down, scope }: LimitChange): void {
+  if (scope) settings.set('limit_scope', scope);
   if (up === null && down === null) return;
   const before = settings.get('limits');
   settings.set('limits', { up: up ?? before?.up ?? null, down: down ?? before?.down ?? null });
@@ -74,9 +70,9 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       await dataPlane.cancel(file);
       return {};
     },
-    limits: ({ up, down }) => {
-      remember(settings, { up, down });
-      return dataPlane.limits({ up, down });
+    limits: (change) => {
+      remember(settings, change);
+      return dataPlane.limits(change);
     },
   };
 }

@@ -43,9 +43,10 @@ export function describeDaemon(metrics: Metrics, context: ControlContext): void 
     const { bytesUploaded, bytesDownloaded } = dataPlane.rates();
     return { up: bytesUploaded, down: bytesDownloaded };
   });
-  gaugeBy('direction', 'mt_peer_limit_bytes_per_second', 'Transfer limits; 0: none', () => ({
-    ...dataPlane.limits({ up: null, down: null }),
-  }));
+  gaugeBy('direction', 'mt_peer_limit_bytes_per_second', 'Transfer limits; 0: none', () => {
+    const { up, down } = dataPlane.limits({ up: null, down: null });
+    return { up, down };
+  });
 
   describeShares(metrics, context);
   describeKeeps(metrics, context);

@@ -67,7 +67,7 @@ export class PeerPort {
   constructor(deps: PeerPortDeps) {
     const { client, listen, keptPort, log } = deps;
     this.#deps = deps;
-    this.#resources = makeResources({ up: 0, down: 0 }, (error) => {
+    this.#resources = makeResources((error) => {
       throw error;
     });
     this.trackers = {

@@ -1,13 +1,13 @@
 // The rate limiter for background downloads. It applies the daemon's download limit, and while a user's download runs,
 // a small fraction of that download's rate.
-import { Limiter } from './limiter.ts';
+import { Limiter, type ScopedLimiter } from './limiter.ts';
 
 /** The fraction of the foreground downloads' rate. */
 const PART = 1 / 10;
 /** A floor that keeps background connections alive, and leaves bandwidth for a foreground download's first bytes. */
 const BYTES_PER_S_MIN = 64 * 1024;
 
-export class BackgroundLimiter implements Pick<Limiter, 'rate' | 'take'> {
+export class BackgroundLimiter implements ScopedLimiter {
   readonly #line: Limiter;
   readonly #own = new Limiter();
 
@@ -20,6 +20,10 @@ export class BackgroundLimiter implements Pick<Limiter, 'rate' | 'take'> {
     return this.#own.rate === 0 || this.#line.rate === 0
       ? this.#own.rate + this.#line.rate
       : Math.min(this.#own.rate, this.#line.rate);
+  }
+
+  for(connection: { readonly isNear: boolean }): Pick<Limiter, 'take'> {
+    return this.#line.for(connection) === this.#line ? this : this.#own;
   }
 
   /**

@@ -1,5 +1,5 @@
 // A token bucket rate limiter for content; control messages bypass it. Tokens of a late tick carry over, so the average
-// is exact. Callers are served round-robin.
+// is exact. Callers are served round-robin, and urgent requests get most of the turns.
 import assert from 'node:assert';
 import { TokenBucket } from '../../../codec/service/token-bucket.ts';
 
@@ -8,18 +8,30 @@ const BURST_MS = 100;
 /** A limited sender releases this much time's worth at once, which leaves gaps for control frames. */
 const RELEASE_MS = 50;
 const RELEASE_BYTES_MIN = 4 * 1024;
+/** Urgent requests get this many turns for each turn of the others, whose receivers would otherwise time out. */
+const URGENT_TURNS = 5;
 
 interface Request {
   readonly bytes: number;
   readonly grant: () => void;
 }
 
-export class Limiter {
+/** A limit that may exempt the local network. */
+export interface ScopedLimiter {
+  readonly rate: number;
+  /** Returns the limiter that applies to a connection. */
+  for(connection: { readonly isNear: boolean }): Pick<Limiter, 'take'>;
+}
+
+export class Limiter implements ScopedLimiter {
+  exemptsNear = false;
   #bytesPerS = 0;
   #bucket = new TokenBucket({ perSecond: 0, burst: 0 }, performance.now());
   #timer: NodeJS.Timeout | null = null;
   /** The waiting requests of each key, in round-robin order. */
   readonly #queues = new Map<string, Request[]>();
+  readonly #urgentQueues = new Map<string, Request[]>();
+  #urgentTurnsInRow = 0;
 
   constructor(bytesPerS = 0) {
     this.setRate(bytesPerS);
@@ -28,6 +40,10 @@ export class Limiter {
   /** Bytes a second; 0 = no limit. */
   get rate(): number {
     return this.#bytesPerS;
+  }
+
+  for({ isNear }: { readonly isNear: boolean }): Limiter {
+    return isNear && this.exemptsNear ? NO_LIMIT : this;
   }
 
   /** Changes the rate at once, also for waiting requests. */
@@ -54,15 +70,16 @@ export class Limiter {
    * @param grant called once they are granted, unless that happens at once.
    * @returns true if they are granted at once.
    */
-  take(bytes: number, key: string, grant: () => void): boolean {
+  take(bytes: number, key: string, grant: () => void, { isUrgent = false } = {}): boolean {
     if (this.#bytesPerS === 0) return true;
-    if (this.#queues.size === 0 && this.#bucket.tokensAt(performance.now()) > 0) {
+    if (!this.#hasWaiting && this.#bucket.tokensAt(performance.now()) > 0) {
       this.#bucket.take(bytes);
       return true;
     }
-    const queue = this.#queues.get(key);
+    const queues = isUrgent ? this.#urgentQueues : this.#queues;
+    const queue = queues.get(key);
     if (queue) queue.push({ bytes, grant });
-    else this.#queues.set(key, [{ bytes, grant }]);
+    else queues.set(key, [{ bytes, grant }]);
     this.#schedule();
     return false;
   }
@@ -75,15 +92,25 @@ export class Limiter {
   close(): void {
     if (this.#timer) clearTimeout(this.#timer);
     this.#queues.clear();
+    this.#urgentQueues.clear();
+  }
+
+  get #hasWaiting(): boolean {
+    return this.#queues.size + this.#urgentQueues.size > 0;
   }
 
   #serve(): void {
-    while (this.#queues.size > 0 && (this.#bytesPerS === 0 || this.#bucket.tokensAt(performance.now()) > 0)) {
-      const [key, queue] = this.#queues.entries().next().value!;
+    while (this.#hasWaiting && (this.#bytesPerS === 0 || this.#bucket.tokensAt(performance.now()) > 0)) {
+      const isOthersTurn = this.#queues.size > 0 && this.#urgentTurnsInRow >= URGENT_TURNS;
+      const isUrgent = this.#urgentQueues.size > 0 && !isOthersTurn;
+      this.#urgentTurnsInRow = isUrgent ? this.#urgentTurnsInRow + 1 : 0;
+      const queues = isUrgent ? this.#urgentQueues : this.#queues;
+
+      const [key, queue] = queues.entries().next().value!;
       const request = queue.shift()!;
       // Round-robin: to the end of the queue, if it wants more.
-      this.#queues.delete(key);
-      if (queue.length > 0) this.#queues.set(key, queue);
+      queues.delete(key);
+      if (queue.length > 0) queues.set(key, queue);
       this.#bucket.take(request.bytes);
       request.grant();
     }
@@ -93,8 +120,10 @@ export class Limiter {
   #schedule(): void {
     if (this.#timer) clearTimeout(this.#timer);
     this.#timer = null;
-    if (this.#queues.size === 0) return;
+    if (!this.#hasWaiting) return;
     const waitMs = this.#bytesPerS === 0 ? 0 : Math.max(1, Math.ceil(this.#bucket.waitMs(0, performance.now())));
     this.#timer = setTimeout(() => this.#serve(), waitMs);
   }
 }
+
+const NO_LIMIT = new Limiter();

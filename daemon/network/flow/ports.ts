@@ -8,6 +8,7 @@ import type { InferOutput } from 'valibot';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { Address, FileRef } from '../../../codec/ids.ts';
+import type { LimitScope } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
@@ -41,6 +42,15 @@ export interface DownloadCallOptions {
 export interface TransferLimits {
   readonly up: number;
   readonly down: number;
+  /** Default: all. */
+  readonly scope?: LimitScope;
+}
+
+/** A value that is null or absent stays unchanged. */
+export interface LimitChange {
+  readonly up: number | null;
+  readonly down: number | null;
+  readonly scope?: LimitScope | undefined;
 }
 
 /** The interface for the control server. Everything except the limits concerns the logged-in user. */
@@ -61,7 +71,7 @@ export interface Downloads {
   /** Deletes the `.part` file and notifies the trackers. A finished download is only removed from the list. */
   cancel(file: FileRef): Promise<void>;
   /** Applies the values that are not null, also to running transfers. Returns the resulting limits. */
-  limits(change: { readonly up: number | null; readonly down: number | null }): TransferLimits;
+  limits(change: LimitChange): TransferLimits;
   /**
    * Returns the current content rates over all transfers in bytes per second, and the totals since the daemon started.
    */

@@ -1,4 +1,5 @@
 // The daemon's persistent key-value settings, each with its own schema.
+
 import type { Statement } from 'better-sqlite3';
 import * as v from 'valibot';
 import {
@@ -9,6 +10,7 @@ import {
   portSchema,
   tokenSchema,
 } from '../../../codec/ids.ts';
+import { LIMIT_SCOPES } from '../../../codec/limits.ts';
 import { undoDaysSchema } from '../../../codec/undo-period.ts';
 import type { Sqlite } from './database.ts';
 
@@ -74,6 +76,8 @@ export const SETTINGS = {
   }),
   /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
+  /** As last set by `mt limits --scope`. */
+  limit_scope: v.picklist(LIMIT_SCOPES),
   /** The size of the read cache, as last set by `--cache`. */
   cache_bytes: countSchema,
   /** The undo period that `mt server` last gave its store. */

@@ -28,6 +28,8 @@ export interface Picture {
   /** How many files users take; by default this one. */
   readonly userFiles?: UserFileCounts;
   readonly takesRuns?: boolean;
+  /** The peers on the local network. */
+  readonly near?: readonly number[];
   /** Of every peer; default 0. */
   readonly rttMs?: number;
 }
@@ -107,7 +109,16 @@ export function picture(spec: Picture): PolicyPicture & { opening: string[] } {
   const scene = new PolicyPicture(spec);
   const link = (type: 'link-up' | 'link-down', neighbour: number, role: ConnectionRole): string[] => {
     const userId = spec.users?.[neighbour - 1] ?? `user${neighbour}`;
-    return scene.on({ type, neighbour, role, userId, rttMs: spec.rttMs ?? 0, takesRuns: spec.takesRuns ?? false });
+    const isNear = spec.near?.includes(neighbour) ?? false;
+    return scene.on({
+      type,
+      neighbour,
+      role,
+      userId,
+      isNear,
+      rttMs: spec.rttMs ?? 0,
+      takesRuns: spec.takesRuns ?? false,
+    });
   };
   spec.peers.forEach((peer, index) => {
     link('link-up', index + 1, 'download');

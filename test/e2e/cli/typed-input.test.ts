@@ -44,7 +44,10 @@ test(
     safety.ok(existsSync(join(home, 'mt', 'peerd.sqlite')) && existsSync(join(home, 'key')));
 
     const limits = await succeeds(ann.mt('limits', '--down', '80', 'Mbit/s', '--json'));
-    assert.equal([JSON.parse(limits.stdout), limits.stderr], [{ up: 10 * 2 ** 20, down: 10_000_000 }, '']);
+    assert.equal(
+      [JSON.parse(limits.stdout), limits.stderr],
+      [{ up: 10 * 2 ** 20, down: 10_000_000, scope: 'all' }, ''],
+    );
     assert.match((await ann.mt('limits', '--up', '10Mb/s', '--json')).stderr, 'means bytes, not bits');
     await ann.ok('create_group', 'lab');
     const kept = await ann.ok('keep', 'lab', '~/lab', '--room', '1,5', 'GB');

@@ -1,17 +1,17 @@
 // Applies the download rate limit. A connection is not read again until its last bytes are charged to its download, so
 // downloads share the limit equally, however many sources each has.
-import type { Limiter } from '../../flow/limiter.ts';
+import type { ScopedLimiter } from '../../flow/limiter.ts';
 import type { PeerConnection } from './peer-connection.ts';
 
 let budgetCount = 0;
 
 export class DownloadBudget {
-  readonly #limiter: Pick<Limiter, 'take'>;
+  readonly #limiter: ScopedLimiter;
   readonly #key = `download ${budgetCount++}`;
   /** Received chunks that are not charged yet. One socket read may bring several. */
   readonly #unpaid = new WeakMap<PeerConnection, number>();
 
-  constructor(limiter: Pick<Limiter, 'take'>) {
+  constructor(limiter: ScopedLimiter) {
     this.#limiter = limiter;
   }
 
@@ -22,7 +22,7 @@ export class DownloadBudget {
       this.#unpaid.set(connection, unpaid);
       if (unpaid === 0) connection.resume('limit');
     };
-    if (this.#limiter.take(bytes, this.#key, onPaid)) return;
+    if (this.#limiter.for(connection).take(bytes, this.#key, onPaid)) return;
     this.#unpaid.set(connection, (this.#unpaid.get(connection) ?? 0) + 1);
     connection.pause('limit');
   }

@@ -65,7 +65,7 @@ export class BatchSender {
       }
 
       const { number, reader } = next;
-      const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.releaseSize(BLOCK_SIZE);
+      const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.for(this.#connection).releaseSize(BLOCK_SIZE);
       let size: number;
       try {
         size = reader.fill(into.subarray(BLOCK_FRAME_HEADER_SIZE, end));
@@ -90,7 +90,7 @@ export class BatchSender {
     const { buffers, upLimiter, upMeter } = this.#resources;
     const connection = this.#connection;
     await new Promise<void>((resolve) => {
-      if (upLimiter.take(block.size, connection.userId, resolve)) resolve();
+      if (upLimiter.for(connection).take(block.size, connection.userId, resolve, { isUrgent: true })) resolve();
     });
     writeBlockFrameHeader(buffer, block);
     upMeter.add(block.size);

@@ -25,19 +25,18 @@ export interface SwarmResources {
 }
 
 /**
- * Creates the shared resources.
- * @param limits in bytes a second; 0 is none.
+ * Creates the shared resources, without rate limits.
  * @param onCrash called when a disk thread dies.
  */
-export function makeResources(limits: { up: number; down: number }, onCrash: (error: Error) => void): SwarmResources {
+export function makeResources(onCrash: (error: Error) => void): SwarmResources {
   const pool = new SlotPool();
-  const downLimiter = new Limiter(limits.down);
+  const downLimiter = new Limiter();
   return {
     pool,
     disk: new PieceDisk(pool, onCrash),
     buffers: new BufferPool(),
     pieceBuffers: new BufferPool(PIECE_BUFFERS),
-    upLimiter: new Limiter(limits.up),
+    upLimiter: new Limiter(),
     downLimiter,
     backgroundLimiter: new BackgroundLimiter(downLimiter),
     upMeter: new RateMeter(),

@@ -8,7 +8,7 @@ import { Transfer } from '../../../pieces/transfer.ts';
 import type { BanReason, ConnectionRole, NeighbourId, TransferAction, TransferEvent } from '../../../pieces/types.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
-import type { Limiter } from '../../flow/limiter.ts';
+import type { ScopedLimiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 import { DownloadBudget } from '../connection/download-budget.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
@@ -44,7 +44,7 @@ export interface SwarmEvents {
 }
 
 export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'backgroundLimiter'> {
-  readonly downLimiter: Pick<Limiter, 'rate' | 'take'>;
+  readonly downLimiter: ScopedLimiter;
   readonly file: PieceFile;
   /** The bitfield of verified pieces at the start. */
   readonly have: Uint8Array;
@@ -69,7 +69,8 @@ export class Swarm implements ConnectionOwner {
   /** Recently departed neighbours by number, in case one of their pieces fails its hash. */
   readonly #departed = new LRUCache<NeighbourId, { fingerprint: string; userId: string }>({ max: DEPARTED_MAX });
   readonly #events: TransferEvent[] = [];
-  readonly #uploaded = new RateMeter();
+  readonly #uploadedNear = new RateMeter();
+  readonly #uploadedFar = new RateMeter();
   readonly #loopMeter = new LoopMeter();
   readonly #budget: DownloadBudget;
   #rateReportedAtMs = 0;
@@ -103,8 +104,8 @@ export class Swarm implements ConnectionOwner {
       buffers: options.buffers,
       pieceBuffers: options.pieceBuffers,
       report,
-      onContent: (bytes) => {
-        this.#uploaded.add(bytes);
+      onContent: (bytes, { isNear }) => {
+        (isNear ? this.#uploadedNear : this.#uploadedFar).add(bytes);
         options.upMeter.add(bytes);
       },
     });
@@ -199,6 +200,7 @@ export class Swarm implements ConnectionOwner {
       userId,
       rttMs: connection.rttMs,
       takesRuns: connection.takesRuns,
+      isNear: connection.isNear,
     });
     if (have) this.onMessage(connection, { type: 'bitfield', bytes: have });
   }
@@ -343,8 +345,11 @@ export class Swarm implements ConnectionOwner {
     const nowMs = performance.now();
     if (nowMs - this.#rateReportedAtMs < RATE_REPORT_MS) return;
     this.#rateReportedAtMs = nowMs;
-    const limit = this.#options.upLimiter.rate;
-    this.#events.push({ type: 'upload-rate', bytesPerS: limit || this.#uploaded.rate(nowMs), isLimit: limit > 0 });
+    for (const isNear of [false, true]) {
+      const limit = this.#options.upLimiter.for({ isNear }).rate;
+      const bytesPerS = limit || (isNear ? this.#uploadedNear : this.#uploadedFar).rate(nowMs);
+      this.#events.push({ type: 'upload-rate', bytesPerS, isLimit: limit > 0, isNear });
+    }
   }
 
   #reportUtilisation(): void {

@@ -15,6 +15,8 @@ import { DELTA_REQUESTS_MAX } from './delta-server.ts';
 
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */
 const BLOCKED_MS = 20;
+/** A file up to this size passes bulk uploads. So do this many bytes of a delta or a read. */
+const URGENT_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Bytes of one piece that are still to be read. */
 interface Range {
@@ -40,6 +42,7 @@ interface Lane {
   isBusy: boolean;
   /** Bytes that the limiter granted and that are not used yet. */
   granted: number;
+  sentBytes: number;
   /** Since when its socket has been full while a job waits; null if it is not. */
   fullAtMs: number | null;
   blockedTimer: NodeJS.Timeout | null;
@@ -57,7 +60,7 @@ export interface UploadRunnerOptions {
   readonly buffers: BufferPool;
   readonly pieceBuffers: BufferPool;
   readonly report: (event: TransferEvent) => void;
-  readonly onContent: (bytes: number) => void;
+  readonly onContent: (bytes: number, connection: PeerConnection) => void;
 }
 
 export class UploadRunner {
@@ -75,6 +78,7 @@ export class UploadRunner {
       jobs: [],
       isBusy: false,
       granted: 0,
+      sentBytes: 0,
       fullAtMs: null,
       blockedTimer: null,
       isBlocked: false,
@@ -172,11 +176,11 @@ export class UploadRunner {
     const range = job.ranges[0]!;
     const { piece, offset } = range;
     // The limit may have changed since tokens were granted.
-    const sizeMax = limiter.releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
+    const sizeMax = limiter.for(lane.connection).releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
     const takesPiece = job.order ? job.order.count !== undefined : lane.connection.takesWholeRanges;
     const isPiece = takesPiece && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
     const blockSize = Math.min(sizeMax, endOfBlock(range) - offset);
-    if (!this.#isGranted(lane, isPiece ? range.end : blockSize)) return null;
+    if (!this.#isGranted(lane, job, isPiece ? range.end : blockSize)) return null;
     const pieceBuffer = isPiece ? pieceBuffers.take(userId) : null;
     const buffer = pieceBuffer ?? buffers.take(userId);
     if (!buffer) {
@@ -191,14 +195,20 @@ export class UploadRunner {
     return { piece, offset, size, buffer, pool: pieceBuffer ? pieceBuffers : buffers };
   }
 
-  #isGranted(lane: Lane, size: number): boolean {
+  #isGranted(lane: Lane, job: Job, size: number): boolean {
     if (lane.granted > 0) return true;
     lane.granted = size;
-    return this.#options.limiter.take(size, lane.connection.userId, () => this.#resume(lane));
+    const { connection } = lane;
+    const isUrgent = this.#isSmallFile || (!job.order && lane.sentBytes < URGENT_BYTES_MAX);
+    return this.#options.limiter.for(connection).take(size, connection.userId, () => this.#resume(lane), { isUrgent });
+  }
+
+  get #isSmallFile(): boolean {
+    return this.#options.file.content.manifest.size <= URGENT_BYTES_MAX;
   }
 
   #refund(lane: Lane): void {
-    this.#options.limiter.refund(lane.granted);
+    this.#options.limiter.for(lane.connection).refund(lane.granted);
     lane.granted = 0;
   }
 
@@ -207,7 +217,8 @@ export class UploadRunner {
     const { buffer, pool, piece, offset, size } = frame;
     if (!connection.isOpen) return pool.release(buffer, connection.userId);
     writeBlockFrameHeader(buffer, frame);
-    this.#options.onContent(size);
+    lane.sentBytes += size;
+    this.#options.onContent(size, connection);
     const onTaken = (): void => {
       pool.release(buffer, connection.userId);
       this.#unblock(lane);

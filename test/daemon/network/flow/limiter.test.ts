@@ -1,5 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { BackgroundLimiter } from '../../../../daemon/network/flow/background-limiter.ts';
 import { Limiter } from '../../../../daemon/network/flow/limiter.ts';
 import { withClock } from '../../../harness/mock-clock.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
@@ -12,6 +13,7 @@ function consume(
   limiter: Limiter,
   size: number,
   key: string,
+  options = { isUrgent: false },
 ): { bytes: number; grantedAtMs: number; stop: () => void } {
   const consumer = {
     bytes: 0,
@@ -25,10 +27,10 @@ function consume(
     while (!consumer.isOver) {
       consumer.bytes += size;
       consumer.grantedAtMs = performance.now();
-      if (!limiter.take(size, key, next)) return;
+      if (!limiter.take(size, key, next, options)) return;
     }
   };
-  if (limiter.take(size, key, next)) next();
+  if (limiter.take(size, key, next, options)) next();
   return consumer;
 }
 
@@ -121,6 +123,31 @@ test('a limited sender releases little at a time', () => {
   assert.is(new Limiter(64 * KiB).releaseSize(256 * KiB), 4 * KiB);
   assert.is(new Limiter(2_000 * KiB).releaseSize(256 * KiB), 100 * KiB);
   assert.is(new Limiter(1e9).releaseSize(256 * KiB), 256 * KiB);
+});
+
+test(
+  'an urgent sender gets most of the rate beside eight others, which do not starve',
+  withClock((elapse) => {
+    const limiter = new Limiter(1024 * KiB);
+    const others = Array.from({ length: 8 }, (_, index) => consume(limiter, 4 * KiB, `user${index}`));
+    const urgent = consume(limiter, 4 * KiB, 'user0', { isUrgent: true });
+    for (let turn = 0; turn < 200; turn++) elapse(10);
+    limiter.close();
+    assert.ok(urgent.bytes > 1_500 * KiB, `the urgent one got ${urgent.bytes}`);
+    for (const { bytes } of others) assert.ok(bytes > 30 * KiB, `another got ${bytes}`);
+  }),
+);
+
+test('only near connections are exempt, and only on request, also in the background', () => {
+  const line = new Limiter(1);
+  line.take(KiB, 'a', () => {});
+  for (const limiter of [line, new BackgroundLimiter(line)])
+    for (const exemptsNear of [false, true]) {
+      line.exemptsNear = exemptsNear;
+      const passes = (isNear: boolean) => limiter.for({ isNear }).take(KiB, 'a', () => {});
+      assert.equal({ near: passes(true), far: passes(false) }, { near: exemptsNear, far: false });
+    }
+  line.close();
 });
 
 test.run();

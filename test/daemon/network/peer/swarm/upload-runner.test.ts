@@ -34,6 +34,7 @@ async function open() {
   const link = {
     userId: 'bob',
     isOpen: true,
+    isNear: false,
     takesWholeRanges: false,
     get unsentBlocks() {
       return unsent.length;
@@ -142,6 +143,25 @@ test('a piece that cannot be read fails alone', async ({ scene }) => {
   scene.runner.start({ ...ALL, piece: 1, count: 2 });
   await scene.drainUntil('upload-sent 1');
   assert.equal([scene.frames, scene.events], [[[1, 0, PIECE]], ['upload-failed 2', 'upload-sent 1']]);
+});
+
+test('a near receiver gets whole pieces at once under a limit that exempts it', async ({ scene }) => {
+  scene.link.isNear = true;
+  scene.limiter.exemptsNear = true;
+  scene.limiter.setRate(1);
+  scene.runner.start({ ...ALL, piece: 0, count: 2 });
+  await scene.drainUntil('upload-sent 0');
+  assert.is(scene.frames.length, 2);
+});
+
+test('a small file passes the requests that already wait at the limiter', async ({ scene }) => {
+  let granted = 0;
+  scene.limiter.setRate(PIECE);
+  for (let user = 0; user < 1_000; user++) scene.limiter.take(4_096, `user${user}`, () => granted++);
+  scene.runner.start({ ...ALL, piece: 0 });
+  await until('a frame is sent', () => scene.frames.length > 0);
+  scene.limiter.close();
+  assert.ok(granted < 900, `${granted} went first`);
 });
 
 test.run();
