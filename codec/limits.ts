@@ -170,6 +170,8 @@ export const PEERS_REPORTED_MAX = 800;
 export const OTHER_ADDRESSES_MAX = 6;
 /** Only the first this many peers are sent with their further addresses. */
 export const REACH_REPORTED_MAX = 150;
+/** The usual number of sources of a large download. In a swarm of 200, eight are too few. */
+export const NEIGHBOURS_MAX = 30;
 
 /** A ticket's lifetime. It bounds how long a removed member can fetch from a seeder that reaches no tracker. */
 export const TICKET_TTL_MS = 10 * 60_000;

@@ -195,4 +195,6 @@ export const PROTOCOL_SINCE = {
   downloadRecords: 10,
   /** An earlier daemon would drop `snapshots`, and create an ordinary app password. */
   snapshotPasswords: 10,
+  /** `note_fetch`. */
+  fetchHints: 11,
 } as const;

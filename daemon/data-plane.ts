@@ -255,6 +255,10 @@ class PeerDataPlane implements DataPlane {
     this.#staged.stopGroup(groupId, error);
   }
 
+  onPurged(groupId: string): void {
+    this.#resources.incoming.stop({ groupId, fileName: null });
+  }
+
   onReversalRequest(call: PeerCall): void {
     this.#reversalResponder.dialBack(call);
   }

@@ -139,13 +139,14 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
 function presenceHandlers(
   from: TrackerHello,
   requireMember: () => Member,
-): Pick<Handlers<ChannelApi>, 'report_leases' | 'report_reach' | 'pass_call'> {
+): Pick<Handlers<ChannelApi>, 'report_leases' | 'report_reach' | 'pass_call' | 'note_fetch'> {
   return {
     report_leases: ({ sessions, downloads, shortfalls, pace = 1 }) => {
       requireMember().leases.recordReport(sessions, { progress: downloads, shortfalls, pace }, performance.now());
       return {};
     },
     pass_call: ({ to, call }) => ({ heard: requireMember().calls.deliver(to, call, from.number) }),
+    note_fetch: (call) => requireMember().fetchHints.noteAsLeader(call),
     report_reach: ({ reaches }) => {
       requireMember().reaches.recordReport(reaches, performance.now());
       return {};

@@ -34,6 +34,7 @@ import { MedianClock } from './membership/median-clock.ts';
 import { Reconciler } from './membership/reconciler.ts';
 import { Upgrade } from './membership/upgrade.ts';
 import { CallForwarder } from './presence/calls.ts';
+import { FetchHints } from './presence/fetch-hints.ts';
 import { type DownloadProgress, Leases } from './presence/leases.ts';
 import { ReachabilityCache } from './presence/reaches.ts';
 import { Relays } from './presence/relays.ts';
@@ -86,6 +87,7 @@ export class Member {
   readonly leases: Leases;
   readonly reaches: ReachabilityCache;
   readonly calls: CallForwarder;
+  readonly fetchHints: FetchHints;
   readonly relays = new Relays();
   readonly medianClock: MedianClock;
   readonly receiver: RaftSnapshotReceiver;
@@ -144,6 +146,7 @@ export class Member {
       this.context.treeWatches.reachChanged(daemon.user.id);
     });
     this.calls = new CallForwarder(channels);
+    this.fetchHints = new FetchHints({ engine: this.engine, channels, leases: this.leases, reaches: this.reaches });
 
     this.administrator = new Administrator(this.engine, channels);
     const { driver } = this.engine;
@@ -174,6 +177,7 @@ export class Member {
       leases: this.leases,
       reaches: this.reaches,
       calls: this.calls,
+      fetchHints: this.fetchHints,
       keptGroups: new KeeperNotifier(this.engine, () => this.engine.state),
       relays: this.relays,
       server: options.server,
@@ -273,6 +277,7 @@ export class Member {
 
   #onRoleChange({ role }: RoleChange): void {
     if (role !== 'leader') return this.#sender.stop();
+    this.fetchHints.notes.clear();
     this.leases.restartAll(performance.now());
     void this.#upgrade.poll();
   }
@@ -284,6 +289,7 @@ export class Member {
     if (this.engine.isLeader) void this.#expire(this.#expiredSessions());
     else this.leases.prune(performance.now());
     this.reaches.prune(performance.now());
+    this.fetchHints.notes.prune(performance.now());
     void this.#reconciler.poll();
     void this.#upgrade.poll();
     void this.medianClock.poll();

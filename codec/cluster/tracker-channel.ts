@@ -5,10 +5,12 @@
 //   raft      one message of the consensus core (raft-messages.ts)
 //   propose   follower → leader: a batch of commands, each a row (byte-rows.ts) of ref, command and manifest
 //   proposed  leader → follower: their outcomes, [[ref, outcome, reply | reason | null] …]
+
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../errors.ts';
 import { addressSchema, countSchema, fingerprintSchema, ipAddressSchema, tokenSchema } from '../ids.ts';
 import { PIECE_COUNT_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../limits.ts';
+import { fetchHintReads } from '../tracker/fetch-hints.ts';
 import { callSchema, reachSchema } from '../tracker/reach.ts';
 import { trackerRowSchema } from '../tracker/tracker-rpc.ts';
 import { decodeRows, encodeRows } from '../wire/byte-rows.ts';
@@ -40,6 +42,8 @@ const sha256Schema = v.pipe(
   bytes,
   v.check((hash) => hash.length === 32, '32 bytes'),
 );
+/** A public address or a private subnet. */
+const siteSchema = v.pipe(v.string(), v.maxLength(64));
 const nothing = v.strictObject({});
 /** Progress rows: [session, group, file, piece count]. */
 const progressSchema = v.array(
@@ -127,12 +131,25 @@ export const channelApi = {
     result: nothing,
   },
 
-  /** Reports daemons' additional addresses: when they change, and periodically otherwise. */
+  /** Reports daemons' additional addresses and sites: when they change, and periodically otherwise. */
   report_reach: {
     params: v.strictObject({
-      reaches: v.pipe(v.array(v.tuple([tokenSchema, reachSchema])), v.maxLength(REACHES_PER_REPORT_MAX)),
+      reaches: v.pipe(
+        v.array(v.tuple([tokenSchema, reachSchema, v.optional(siteSchema)])),
+        v.maxLength(REACHES_PER_REPORT_MAX),
+      ),
     }),
     result: nothing,
+  },
+
+  /** Forwards a daemon's `note_fetch` to the leader, with the site at which the sender sees that daemon. */
+  note_fetch: {
+    params: v.strictObject({
+      fingerprint: fingerprintSchema,
+      site: siteSchema,
+      params: fetchHintReads.note_fetch.params,
+    }),
+    result: fetchHintReads.note_fetch.result,
   },
 
   /**

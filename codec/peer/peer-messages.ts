@@ -10,7 +10,8 @@
 //     accept, decline, got, cancel, ticket ──▶                ticket: a renewal, before the old one expires
 //     load {is CPU-bound} ──▶                                 requests longer runs, if the welcome has `load`
 //     describe, parts ──▶   ◀── outline, block                delta transfer (codec/content/chunk-signatures.ts)
-//     batch {number, ticket, hashes, wanted} ──▶              on a small-files connection (codec/tracker/batch.ts)
+//     ◀── coming {number, bytes}                              the acceptor's own progress, if the dialler `follows`
+//     batch {number, ticket, hashes, wanted, follows} ──▶     on a small-files connection (codec/tracker/batch.ts)
 //     confirm {number, copies} ──▶   ◀── confirmed {results}  there too: fresh proof (codec/tracker/proof.ts)
 //     join {link} ──▶   ◀── block                             on a parallel stream, which then carries blocks
 //
@@ -58,6 +59,7 @@ const bitfieldBytes = v.pipe(
  * - `ranges`: the connection only sends `parts`, and does not replace the dialler's other connection for this file.
  * - `runs`: the dialler accepts runs of pieces; with `ranges`, it accepts a range that begins its piece in one frame.
  * - `sha1_states`: requests the frame `states`, which an acceptor sends only if it has them.
+ * - `follows`: the trackers have referred the dialler to the acceptor's own download. It takes the frame `coming`.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -74,6 +76,7 @@ export const wantHelloSchema = v.strictObject({
   runs: v.optional(v.boolean()),
   sha1_states: v.optional(v.boolean()),
   ranges: v.optional(v.boolean()),
+  follows: v.optional(v.boolean()),
 });
 /**
  * The first frame of a reversed connection (codec/tracker/tracker-rpc.ts, call_peer): the id of the request, and
@@ -165,7 +168,9 @@ const payloads = {
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
   confirm: v.tuple([piece, v.array(v.tuple([manifestHashBytes, v.nullable(groupPathSchema)]))]),
   confirmed: v.tuple([piece, v.array(v.boolean())]),
-  batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes]),
+  batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes, v.optional(v.boolean())]),
+  /** `[batch number or 0, bytes]`: how much of the requested content has reached the acceptor, or its own sources. */
+  coming: v.tuple([piece, countSchema]),
 } as const;
 export type PeerFrameType = keyof typeof payloads;
 
@@ -193,6 +198,7 @@ const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
   'states',
   'outline',
   'confirmed',
+  'coming',
 ]);
 /** Payloads that grow with the number of pieces or blocks; all others are a few numbers. */
 const LONG: ReadonlySet<string> = new Set(['have', 'getting', 'want', 'accept', 'bitfield']);

@@ -13,6 +13,9 @@
 //   │ flags │ mtime, Unix ms   │ size u32 │ size bytes   │   size 0: the source does not have the content
 //   └───────┴──────────────────┴──────────┴──────────────┘
 //
+// A request that `follows` goes to a source that is still fetching the contents. That source sends them in the order of
+// their arrival, so each header is preceded by its position among the wanted contents, as a u16.
+//
 // No manifest is sent: the receiver computes it from the bytes and compares its hash.
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
@@ -23,6 +26,7 @@ import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 export const HASH_SIZE = 32;
 export const RECORD_HEADER_SIZE = 11;
+export const RECORD_POSITION_SIZE = 2;
 /**
  * The most outstanding batches on one connection. Each may hold an open file at the sender and a partial file at the
  * receiver.

@@ -32,6 +32,7 @@ import { auditMethods } from './audit-rpc.ts';
 import { batchReads } from './batch.ts';
 import { computerReads } from './computer-rpc.ts';
 import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
+import { fetchHintReads } from './fetch-hints.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from './group-rows.ts';
@@ -293,6 +294,7 @@ export const trackerApi = {
     result: locatedSchema,
   },
   ...batchReads,
+  ...fetchHintReads,
   get_manifest: {
     params: v.strictObject({ session: tokenSchema, ...versionSelectorFields }),
     result: v.strictObject({ manifest: v.instance(Uint8Array) }),

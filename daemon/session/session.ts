@@ -411,6 +411,7 @@ export class Session {
     this.#applyLeftGroups(event);
 
     for (const groupId of event.purged_groups ?? []) {
+      dataPlane.onPurged(groupId);
       this.#deps.reads?.onPurged(groupId);
       void this.#deps.sha1States?.dropPurged(groupId, (hashes) => unknownContents(client, groupId, hashes));
     }

@@ -5,12 +5,15 @@ import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FetchNotes } from '../../cluster/node/presence/fetch-notes.ts';
+import { planSources } from '../../cluster/node/presence/fetch-plan.ts';
 import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
 import { CLOCK_SKEW_MS, type Grant, signBatchTicket, signTicket } from '../../codec/auth/ticket.ts';
 import { encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Address, FileRef } from '../../codec/ids.ts';
 import { contentsDigest } from '../../codec/tracker/batch.ts';
+import type { FetchNoteParams, FetchNoteResult } from '../../codec/tracker/fetch-hints.ts';
 import type { PeerInfo } from '../../codec/tracker/reach.ts';
 import { sameBytes } from '../../daemon/base/system/same-bytes.ts';
 import type {
@@ -48,6 +51,9 @@ export class DataPlaneWorld {
   /** Peers that are no daemon of ours, by the file they are said to have. */
   readonly #outsiders = new Map<string, PeerInfo>();
   readonly #watchers = new Set<{ name: string; onEvent: (event: WatchFileEvent) => void }>();
+  readonly #notes = new FetchNotes();
+  /** Whether fetches get hints, from the real notes and plan. Each daemon is a site of its own. */
+  givesHints = false;
   epoch = 1;
   /** Replaced just after a daemon asked for them, and before it heard the news: what it was told. */
   readonly outdated = new Map<string, KnownFile>();
@@ -217,6 +223,7 @@ export class DataPlaneWorld {
         if (this.removed.has(daemon.user)) throw new MtError('NOT_MEMBER', `${daemon.user} is not a member`);
         return this.#locateBatch(items, daemon);
       },
+      noteFetch: async (params) => (this.givesHints ? this.#noteFetch(params, daemon) : null),
       dropCopy: async ({ fileName }) => void this.files.get(fileName)?.holders.delete(daemon.identity.fingerprint),
       hasVersion: async () => true,
       getManifest: async ({ fileName }) => new Uint8Array((this.outdated.get(fileName) ?? check(fileName)).encoded),
@@ -292,6 +299,44 @@ export class DataPlaneWorld {
       sources: [...sources.values()].map(({ peer, has }) => ({ peer, items: new Uint8Array(has.toBytes()) })),
       ticket: new Uint8Array(this.batchTicket(hashes, { user: daemon.user, fingerprint: daemon.identity.fingerprint })),
     };
+  }
+
+  #noteFetch(
+    { items, fetch, neighbours, avoid }: Omit<FetchNoteParams, 'session'>,
+    daemon: TestDaemon,
+  ): FetchNoteResult {
+    const participant = (fingerprint: string) => ({
+      fingerprint,
+      site: fingerprint,
+      isStore: false,
+      isIsolated: false,
+    });
+    const isUsable = ({ fingerprint }: { fingerprint: string }) => !avoid.includes(fingerprint);
+    const note = this.#notes.renew(
+      { ...participant(daemon.identity.fingerprint), userId: daemon.user },
+      fetch,
+      Date.now(),
+    );
+    const contents = items.map(({ manifest_hash }) => Buffer.from(manifest_hash).toString('hex'));
+
+    const hints = new Map<string, FetchNoteResult['hints'][number]>();
+    for (const [index, notes] of this.#notes.add(note, GROUP, contents, Date.now()).entries()) {
+      const listed = this.#peersOf(this.#file(items[index]!.file_name)).filter(({ complete }) => complete);
+      const holders = listed.filter(isUsable).map(({ fingerprint }) => participant(fingerprint));
+      const plan = planSources(note, { holders, fetchers: notes.filter(isUsable), others: [] }, neighbours);
+      const peers = plan.peers.map(({ fingerprint }) => {
+        const { user, address } = this.daemons.find(({ identity }) => identity.fingerprint === fingerprint)!;
+        return {
+          near: false,
+          peer: { user_id: user, fingerprint, address, complete: false, reach: { addresses: [] } },
+        };
+      });
+      const hint = { any_holder: plan.usesAnyHolder, indirect: plan.isIndirect, peers };
+      const key = JSON.stringify(hint);
+      if (!hints.has(key)) hints.set(key, { ...hint, items: new Uint8Array(Math.ceil(items.length / 8)) });
+      hints.get(key)!.items[index >> 3]! |= 0x80 >> (index & 7);
+    }
+    return { wait: false, hints: [...hints.values()] };
   }
 
   #peersOf(file: KnownFile): PeerInfo[] {

@@ -1,7 +1,7 @@
 // Forwards connection reversal requests to a daemon, over the event stream that it keeps open to one of the trackers.
 // Only addresses at which the trackers see the caller are passed on, so that nobody can make daemons dial third
 // parties.
-import { BlockList, isIP } from 'node:net';
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { Address } from '../../../codec/ids.ts';
@@ -9,6 +9,7 @@ import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Channels } from '../transport/channels.ts';
+import { isPrivate } from './sites.ts';
 
 /** The timeout for forwarding to another tracker, which normally responds in milliseconds. */
 const PASS_MS_MAX = 2_000;
@@ -95,16 +96,6 @@ export class CallForwarder {
   }
 }
 
-const INNER = new BlockList();
-for (const [net, bits] of [
-  ['10.0.0.0', 8],
-  ['172.16.0.0', 12],
-  ['192.168.0.0', 16],
-] as const) {
-  INNER.addSubnet(net, bits);
-}
-INNER.addSubnet('fc00::', 7, 'ipv6');
-
 /**
  * Reports whether the called daemon may dial this host: the caller's observed address, or a private address if both
  * daemons are behind the same router.
@@ -113,8 +104,4 @@ INNER.addSubnet('fc00::', 7, 'ipv6');
 function mayBeDialled(host: string, caller: Address, called: Address): boolean {
   if (host === caller.host) return true;
   return caller.host === called.host && isPrivate(host);
-}
-
-function isPrivate(host: string): boolean {
-  return INNER.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
 }

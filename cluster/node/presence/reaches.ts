@@ -9,11 +9,12 @@ const REFRESH_MS = 30_000;
 /** Addresses that were not refreshed for this long are dropped, since their daemon is gone. */
 const FORGET_MS = 3 * REFRESH_MS;
 
-/** Session and how its daemon can be reached. */
-export type ReachRow = [session: string, reach: Reach];
+/** A session, how its daemon can be reached, and its site (sites.ts). Older trackers report no site. */
+export type ReachRow = [session: string, reach: Reach, site: string | undefined];
 
 interface Known {
   reach: Reach;
+  site: string | undefined;
   refreshedAtMs: number;
   passedOnAtMs: number;
 }
@@ -33,9 +34,13 @@ export class ReachabilityCache {
     return this.#known.get(session)?.reach ?? null;
   }
 
+  siteOf(session: string): string | undefined {
+    return this.#known.get(session)?.site;
+  }
+
   /** Records the addresses in a heartbeat to this tracker. */
-  heartbeat(session: string, reach: Reach, nowMs: number): void {
-    const known = this.#note(session, reach, nowMs);
+  heartbeat(session: string, reach: Reach, nowMs: number, site?: string): void {
+    const known = this.#note([session, reach, site], nowMs);
     if (nowMs - known.passedOnAtMs < REFRESH_MS) return;
     known.passedOnAtMs = nowMs;
     this.#unreported.add(session);
@@ -43,14 +48,14 @@ export class ReachabilityCache {
 
   /** Records the addresses that another tracker reported. */
   recordReport(rows: readonly ReachRow[], nowMs: number): void {
-    for (const [session, reach] of rows) this.#note(session, reach, nowMs);
+    for (const row of rows) this.#note(row, nowMs);
   }
 
   /** Returns and clears the pending reports for the other trackers, split to fit in a message. */
   takeReports(rowsMax: number): ReachRow[][] {
     const rows = [...this.#unreported].flatMap((session): ReachRow[] => {
       const reach = this.of(session);
-      return reach ? [[session, reach]] : [];
+      return reach ? [[session, reach, this.siteOf(session) ?? session]] : [];
     });
     this.#unreported = new Set();
     return Array.from({ length: Math.ceil(rows.length / rowsMax) }, (_, part) =>
@@ -63,13 +68,15 @@ export class ReachabilityCache {
       if (nowMs - refreshedAtMs > FORGET_MS) this.#known.delete(session);
   }
 
-  #note(session: string, reach: Reach, nowMs: number): Known {
+  #note([session, reach, site]: ReachRow, nowMs: number): Known {
     const before = this.#known.get(session);
     if (before && isDeepStrictEqual(before.reach, reach)) {
       before.refreshedAtMs = nowMs;
+      if (site !== before.site) before.passedOnAtMs = -Infinity;
+      before.site = site;
       return before;
     }
-    const known = { reach, refreshedAtMs: nowMs, passedOnAtMs: -Infinity };
+    const known = { reach, site, refreshedAtMs: nowMs, passedOnAtMs: -Infinity };
     this.#known.set(session, known);
     this.#onChange(session);
     return known;

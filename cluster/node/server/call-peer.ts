@@ -21,7 +21,9 @@ export const callPeer: Handler<'call_peer'> = async (context, caller, params, { 
   const { user_id, address } = sessionInfo(state, actor)!;
   budgets.calls.take(user_id, performance.now());
   const addresses = [address, ...(reaches.of(session)?.addresses ?? [])];
-  return placeCall(context, { user_id, fingerprint: caller.fingerprint, seen: caller.seen, addresses }, peers, params);
+  const isHinted = context.fetchHints.hasNamed(group_id, { caller: caller.fingerprint, peer: params.fingerprint });
+  const calling = { user_id, fingerprint: caller.fingerprint, seen: caller.seen, addresses };
+  return placeCall(context, calling, isHinted ? [{ fingerprint: params.fingerprint }] : peers, params);
 };
 
 interface Calling {

@@ -11,6 +11,7 @@ import type { OtherClock } from '../membership/cluster-status.ts';
 import type { LogClock } from '../membership/log-clock.ts';
 import type { MedianClock } from '../membership/median-clock.ts';
 import type { CallForwarder } from '../presence/calls.ts';
+import type { FetchHints } from '../presence/fetch-hints.ts';
 import type { Leases } from '../presence/leases.ts';
 import type { ReachabilityCache } from '../presence/reaches.ts';
 import type { Relays } from '../presence/relays.ts';
@@ -36,6 +37,7 @@ export interface ServerContext {
   readonly leases: Leases;
   readonly reaches: ReachabilityCache;
   readonly calls: CallForwarder;
+  readonly fetchHints: FetchHints;
   readonly keptGroups: KeeperNotifier;
   readonly relays: Relays;
   /** null unless `mt server` runs this tracker. */

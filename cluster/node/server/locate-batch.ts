@@ -1,13 +1,12 @@
 // Locates many small files in one read, under the access rules of locate_file, and signs one ticket for all of them.
 import { randomInt } from 'node:crypto';
 import { CLOCK_SKEW_MS, signBatchTicket } from '../../../codec/auth/ticket.ts';
-import { isMtError } from '../../../codec/errors.ts';
 import { PEERS_REPORTED_MAX, SMALL_FILE_BYTES_MAX, TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/tracker/batch.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
-import { batchLocator } from '../../state/queries/batch-locator.ts';
+import { batchLocator, locateOrNull, type NamedContent } from '../../state/queries/batch-locator.ts';
 import type { LocatedFile } from '../../state/queries/locating.ts';
 import { allPiecesServable } from '../../state/queries/queries.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
@@ -37,17 +36,12 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
   });
 };
 
-interface Item {
-  readonly file_name: string;
-  readonly manifest_hash: Uint8Array;
-}
-
 interface Batch {
   /** Whom the ticket is for. */
   readonly grantee: { user_id: string; fingerprint: string; group_id: string; epoch: number };
-  readonly items: readonly Item[];
+  readonly items: readonly NamedContent[];
   /** Locates one item. @throws MtError NO_SUCH_FILE or NO_SEEDERS if the grantee cannot get it. */
-  readonly locate: (item: Item) => LocatedFile;
+  readonly locate: (item: NamedContent) => LocatedFile;
 }
 
 /** Locates each small file of a batch, and signs one ticket for those that were found. */
@@ -82,17 +76,6 @@ export function buildBatchResponse(context: ServerContext, caller: Caller, { gra
     sources: rows.map((row, at) => ({ peer: peers[at]!, items: row.items })),
     ticket: Uint8Array.from(signBatchTicket(ticket, context.key.signing)),
   };
-}
-
-/** Locates an item, or returns null unless the caller may fetch exactly that content under that name. */
-function locateOrNull(locate: Batch['locate'], item: Item): LocatedFile | null {
-  try {
-    const located = locate(item);
-    return Buffer.compare(located.file.manifest_hash, item.manifest_hash) === 0 ? located : null;
-  } catch (error) {
-    if (isMtError(error, 'NO_SUCH_FILE', 'NO_SEEDERS')) return null;
-    throw error;
-  }
 }
 
 /** Which peer has which items. */

@@ -1,8 +1,10 @@
-// Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, and reports of banned
-// peers.
+// Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, whom a fetch should
+// prefer, and reports of banned peers.
+
 import { requireSession } from '../../state/access/guards.ts';
-import { isSharer, mayUseGroup, ticketBearerStatus } from '../../state/lookups.ts';
+import { isSharer, mayUseGroup, requireSessionInfo, ticketBearerStatus } from '../../state/lookups.ts';
 import { findFile } from '../../state/queries/locating.ts';
+import { siteOf } from '../presence/sites.ts';
 import type { Handler, HandlerTable } from './context.ts';
 
 const checkBearers: Handler<'check_holders'> = async (
@@ -18,6 +20,13 @@ const checkBearers: Handler<'check_holders'> = async (
     mayUseGroup(state, bearer.group_id, { fingerprint, session }) ? ticketBearerStatus(state, bearer) : 'left',
   );
   return { standings };
+};
+
+const noteFetch: Handler<'note_fetch'> = async (context, { fingerprint, remote }, params, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  const { address } = requireSessionInfo(context.state(), { fingerprint, session: params.session });
+  const site = siteOf(remote, [address, ...(context.reaches.of(params.session)?.addresses ?? [])]);
+  return await context.fetchHints.note({ fingerprint, site, params });
 };
 
 const reportPeer: Handler<'report_peer'> = async (context, caller, params, { timeoutMs }) => {
@@ -36,8 +45,9 @@ const reportPeer: Handler<'report_peer'> = async (context, caller, params, { tim
   return {};
 };
 
-/** The RPC handlers that recheck ticket bearers' access, and take reports of banned peers. */
-export const peerHandlers: HandlerTable<'check_holders' | 'report_peer'> = {
+/** The RPC handlers that recheck ticket bearers' access, note fetches, and take reports of banned peers. */
+export const peerHandlers: HandlerTable<'check_holders' | 'note_fetch' | 'report_peer'> = {
   check_holders: checkBearers,
+  note_fetch: noteFetch,
   report_peer: reportPeer,
 };

@@ -35,6 +35,7 @@ import {
 import { listRemoved } from '../../state/queries/trash.ts';
 import { history, listVersions } from '../../state/queries/version-queries.ts';
 import { listLocks } from '../../state/rules/files/locks.ts';
+import { siteOf } from '../presence/sites.ts';
 import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
@@ -160,7 +161,8 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   if (online) context.leases.heartbeat(session, epoch, details, performance.now(), pace);
   const response = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
   if (!reach) return response;
-  if (online) context.reaches.heartbeat(session, reach, performance.now());
+  const site = siteOf(caller.remote, [info.address, ...reach.addresses]);
+  if (online) context.reaches.heartbeat(session, reach, performance.now(), site);
   const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;
   const ofServer = context.server && { tunnel: context.server.hasTunnel ? context.state().gateway.url : null };
   return { ...response, ...ofServer, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };

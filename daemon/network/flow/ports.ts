@@ -108,6 +108,8 @@ export interface DataPlaneEvents {
   onShareStopped(file: FileRef, but?: Uint8Array): void;
   onFileRemoved(file: FileRef): void;
   onGroupLeft(groupId: string): void;
+  /** Called when contents of a group were purged. */
+  onPurged(groupId: string): void;
   /** Called when a peer that cannot reach this daemon requests connection reversal. */
   onReversalRequest(call: PeerCall): void;
 }
@@ -164,6 +166,11 @@ export interface TrackerPort {
     items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
     options: { signal: AbortSignal; timeoutMs?: number },
   ): Promise<LocatedBatch>;
+  /** Reports a fetch, and returns the sources to prefer; null from older trackers. A link's visitor lacks it. */
+  noteFetch?(
+    params: Omit<Params<TrackerApi, 'note_fetch'>, 'session'>,
+    options: { signal: AbortSignal; timeoutMs: number },
+  ): Promise<Result<TrackerApi, 'note_fetch'> | null>;
   /** Returns the encoded manifest, not yet checked against its hash. Selects the version as `locateFile` does. */
   getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;
   /** Reports whether this content is the listed file's, or was one of its earlier versions. */

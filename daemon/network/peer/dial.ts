@@ -30,6 +30,11 @@ const DIAL_MS_MAX = 5_000;
 const NEXT_ADDRESS_MS = 150;
 /** The delay before connection reversal starts. A reachable peer has responded by then, unless it is very distant. */
 const CALL_AFTER_MS = 700;
+/** The same delay for a peer that seems to be on the local network, although the trackers cannot dial it. */
+const NEAR_CALL_AFTER_MS = 300;
+/** Such a peer is not on the local network after all if nothing has connected by then. A relay comes later. */
+const NEAR_MS_MAX = 1_500;
+
 /** The dependencies of dialling, shared by all files. */
 export interface Dialler {
   readonly context: SecureContext;
@@ -63,6 +68,10 @@ export interface DialOptions {
   readonly isForGroup?: boolean;
   /** The connection only requests byte ranges (daemon/transfers/reader/). */
   readonly isForRanges?: boolean;
+  /** The trackers guess that the peer is at this site. The dial records whether that holds. */
+  readonly seemsNear?: boolean;
+  /** The peer is an earlier fetcher, which may have nothing yet. */
+  readonly follows?: boolean;
 }
 
 /**
@@ -99,6 +108,7 @@ class Dial {
   readonly #attempts = new Set<Attempt>();
   #nextTimer: NodeJS.Timeout | undefined;
   #callTimer: NodeJS.Timeout | undefined;
+  #nearTimer: NodeJS.Timeout | undefined;
   /** Cancels the connection reversal; null if none is pending. */
   #cancelReversal: (() => void) | null = null;
   /** The errors of the failed addresses. */
@@ -122,9 +132,29 @@ class Dial {
     this.#timer = this.#failIn(DIAL_MS_MAX);
     this.#left = addressesOf(options.peer);
     this.#tryNext();
-    const { peer, dialler } = options;
-    const isClosed = peer.reach?.open === false || dialler.reversalRequester?.wasRelayed(peer.fingerprint);
-    this.#callTimer = setTimeout(() => this.#call(), isClosed ? 0 : CALL_AFTER_MS);
+    this.#callTimer = setTimeout(() => this.#callUnlessNear(), callDelayMs(options));
+    // Pending socket events come first, so that a busy process does not blame the network.
+    if (options.seemsNear) this.#nearTimer = setTimeout(() => setImmediate(() => this.#checkNear()), NEAR_MS_MAX);
+  }
+
+  /** Whether one of the peer's addresses has accepted a TCP connection. */
+  get #isAccepted(): boolean {
+    return [...this.#attempts].some(({ socket }) => !socket.connecting);
+  }
+
+  /** Starts connection reversal, unless a local peer is only slow with its handshake. `#lost` starts it otherwise. */
+  #callUnlessNear(): void {
+    if (!this.#options.seemsNear || !this.#isAccepted) this.#call();
+  }
+
+  #checkNear(): void {
+    if (!this.#isOver && !this.#chosen && !this.#isAccepted) this.#noteNear(false);
+  }
+
+  #noteNear(isNear: boolean): void {
+    const { preferences } = this.#options.dialler.peers;
+    preferences.noteSite(isNear, performance.now());
+    if (!isNear) preferences.noteFailed(this.#options.peer.fingerprint, performance.now());
   }
 
   fail(error: MtError): void {
@@ -132,6 +162,8 @@ class Dial {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#endTries(null);
+    if (!this.#chosen && error.code !== 'CANCELLED')
+      this.#options.dialler.peers.noteUnreachable(this.#options.peer.fingerprint);
     this.#onFailed(error);
   }
 
@@ -151,6 +183,7 @@ class Dial {
     clearTimeout(this.#timer);
     clearTimeout(this.#nextTimer);
     clearTimeout(this.#callTimer);
+    clearTimeout(this.#nearTimer);
     this.#cancelReversal?.();
     for (const attempt of this.#attempts) {
       if (attempt === chosen) continue;
@@ -286,6 +319,7 @@ class Dial {
   #choose(attempt: Attempt): void {
     const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges, takesRuns } = this.#options;
     this.#chosen = attempt;
+    if (this.#options.seemsNear) this.#noteNear(!attempt.isRelayed);
     attempt.socketReader.expectsData = true;
     this.#endTries(attempt);
     this.#timer = this.#failIn(DIAL_MS_MAX);
@@ -300,6 +334,7 @@ class Dial {
       ...(this.#options.wantsSha1States?.() && { sha1_states: true }),
       ...(isForGroup && { small_files: true }),
       ...(isForRanges && { ranges: true }),
+      ...(this.#options.follows && { follows: true }),
     };
     // The peer refuses a stream that overtakes the hello, and Node defers a write that directly follows the handshake.
     attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...features }), (error) => {
@@ -329,6 +364,13 @@ class Dial {
     socketReader.connection = this.#connection;
     if (number !== undefined && number === streams?.number) streams.open(this.#connection);
     else streams?.close();
+    this.#options.dialler.peers.noteConnected(peer.fingerprint, this.#connection);
     this.#onConnected(this.#connection);
   }
+}
+
+function callDelayMs({ peer, dialler, seemsNear }: DialOptions): number {
+  if (dialler.reversalRequester?.wasRelayed(peer.fingerprint)) return 0;
+  if (peer.reach?.open !== false) return CALL_AFTER_MS;
+  return seemsNear ? NEAR_CALL_AFTER_MS : 0;
 }

@@ -4,6 +4,7 @@
 import { LRUCache } from 'lru-cache';
 import { getOrInsert, lruLimit } from '../../../codec/maps.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
+import { PreferenceHistory } from '../../sources/preference-history.ts';
 
 /** The peers that are remembered. The least recently used one is dropped. */
 export const KNOWN_PEERS_MAX = 4_096;
@@ -37,6 +38,7 @@ export interface KnownPeer {
 
 /** The speed, nearness and reachability of peers, by fingerprint. */
 export class PeerTable {
+  readonly preferences = new PreferenceHistory();
   readonly #rows = new LRUCache<string, Row>(lruLimit(KNOWN_PEERS_MAX));
 
   get(fingerprint: string, nowMs = performance.now()): KnownPeer {

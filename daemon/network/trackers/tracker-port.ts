@@ -1,9 +1,11 @@
 // Implements the data plane's `TrackerPort` (flow/ports.ts) with the tracker client and the current session.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { TrackerPort, VersionRef } from '../flow/ports.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
@@ -22,6 +24,10 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
         manifest_hash: manifestHash as Uint8Array<ArrayBuffer>,
       }));
       return client.read('locate_batch', { group_id: groupId, items: rows }, options);
+    },
+    noteFetch: async (params, options) => {
+      const isSupported = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.fetchHints;
+      return isSupported ? await client.read('note_fetch', params, options) : null;
     },
     getManifest: async (file, options) => (await client.read('get_manifest', versionParamsOf(file), options)).manifest,
     hasVersion: (file, content, options) => hasVersion(client, file, content, options),

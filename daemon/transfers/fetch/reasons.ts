@@ -52,7 +52,7 @@ export function explainStall(
     banned: sources.bannedCount,
     connected: connections.length,
     lacksSeeder: sources.lacksSeeder,
-    useful: swarm.stats.sources,
+    useful: swarm.stats.sources || Number(sources.isFollowing),
     failures: sources.failures(),
     trackers: ports.trackers.connectionError() ?? sources.locateError,
     isLocated: sources.isLocated,

@@ -1,24 +1,25 @@
-// The peer connections of one download. It dials every peer that the trackers list, except itself and banned ones, and
-// retries failures. It also renews the ticket and records why connections failed.
+// The peer connections of one download. It dials those that daemon/sources/ chooses among the peers that the trackers
+// list or prefer, and retries failures. It also renews the ticket and records why connections failed.
 
 import { isDeepStrictEqual } from 'node:util';
 import { ticketTtlMs } from '../../../codec/auth/ticket.ts';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
+import { NEIGHBOURS_MAX } from '../../../codec/limits.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { LocatedFile, VersionRef } from '../../network/flow/ports.ts';
 import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import { dial } from '../../network/peer/dial.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
+import { chooseDials, type DialCandidate } from '../../sources/neighbours.ts';
 import type { FetchContext } from './context.ts';
+import { type Demand, DownloadPreference } from './download-preference.ts';
 
-/** Connections per download. More sources add no speed. */
-const PEER_CONNECTIONS_MAX = 100;
+/** After this long without content, a download dials more peers than usual. */
+const STARVED_MS = 2_000;
 /** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
-/** The most concurrent dials. */
-const DIALS_MAX = 24;
 const RETRY_MS_MIN = 200;
 /** The longest retry delay while a source may only be restarting. */
 const RETRY_MS_SOON = 1_000;
@@ -49,6 +50,8 @@ interface Source {
   info: PeerInfo;
   /** The trackers currently list it. */
   isNamed: boolean;
+  /** Its place in the order of dialling: near peers first, those that were unreachable last, otherwise at random. */
+  readonly order: number;
   state: 'idle' | 'dialling' | 'linked';
   attempts: number;
   /** When to dial next, by performance.now(). */
@@ -97,6 +100,8 @@ export interface SourcesOptions extends ConnectionSink {
   readonly manifestHash: Uint8Array;
   /** If set, only this user's daemons are sources. */
   readonly onlyUser: string | null;
+  /** Set for a download that takes hints. A read or a repair waits for no other fetcher. */
+  readonly demand?: Demand | undefined;
   /** Called if the file has a newer version. Without it, that is an error. */
   readonly onReplaced?: (located: LocatedFile) => void;
   /** Called when the trackers refuse permanently: the file or the membership is gone. */
@@ -115,6 +120,11 @@ export class Sources {
   #renewedAtMs = -Infinity;
   #locateError: MtError | null = null;
   #pollCount = 0;
+  /** null until a holder is listed, and for a download without hints. */
+  #preference: DownloadPreference | null = null;
+  #probed: Source | undefined;
+  /** The sum over the open connections, and when it last changed. */
+  #received = { bytes: 0, atMs: performance.now() };
   readonly #timer: NodeJS.Timeout;
 
   /** @param located the trackers' response, if there is one already. */
@@ -143,6 +153,16 @@ export class Sources {
   /** Whether a peer that has not failed yet is being dialled. */
   get isConnecting(): boolean {
     return [...this.#sources.values()].some(({ state, error }) => state === 'dialling' && !error);
+  }
+
+  /** Whether the download waits for its preferred sources. It widens by itself if they do not deliver. */
+  get isFollowing(): boolean {
+    return this.#preference?.isFollowing ?? false;
+  }
+
+  /** Drops the preference, and dials the other peers too. */
+  widen(): void {
+    this.#preference?.sources.widen();
   }
 
   /** Whether a listed peer with the whole content is not connected. */
@@ -177,8 +197,15 @@ export class Sources {
     source.cancel?.(); // a direct route was being tried
     source.connection = null;
     source.state = 'idle';
-    if (source.isNamed) this.#failed(source, error);
-    else this.#sources.delete(connection.fingerprint);
+    const preference = this.#preference?.preferenceOf(connection.fingerprint);
+    if (this.#options.isBanned(connection.fingerprint)) this.#preference?.onFailed(connection.fingerprint, 'banned');
+    if (!source.isNamed && !preference) return void this.#sources.delete(connection.fingerprint);
+    this.#failed(source, error);
+
+    // A parent closes its connections when its own download ends, and then has all the rest.
+    if (preference !== 'required' || connection.receivedBytes === 0) return;
+    source.retryAtMs = 0;
+    setImmediate(() => this.#work());
   }
 
   /** Schedules an early renewal, since tickets of an older epoch expire within seconds. */
@@ -189,6 +216,7 @@ export class Sources {
   close(): void {
     clearInterval(this.#timer);
     this.#stop.abort();
+    this.#preference?.sources.close();
     for (const source of this.#sources.values()) source.cancel?.();
     this.#sources.clear();
   }
@@ -204,6 +232,7 @@ export class Sources {
       for (const fingerprint of [...this.#sources.keys()]) if (!named.has(fingerprint)) this.#forget(fingerprint);
     }
     for (const fingerprint of event.down) this.#forget(fingerprint);
+    if (event.up.some(({ fingerprint }) => !this.#sources.has(fingerprint))) this.#preference?.sources.renewSoon();
     for (const peer of event.up) this.#add(peer, true);
     this.#work();
   }
@@ -214,20 +243,7 @@ export class Sources {
     if (info.fingerprint === ownFingerprint || (onlyUser !== null && info.user_id !== onlyUser)) return;
 
     const source = this.#sources.get(info.fingerprint);
-    if (!source) {
-      this.#sources.set(info.fingerprint, {
-        info,
-        isNamed: true,
-        state: 'idle',
-        attempts: 0,
-        retryAtMs: 0,
-        error: null,
-        cancel: null,
-        connection: null,
-        mayBeDead: false,
-      });
-      return;
-    }
+    if (!source) return this.#insert(info, { isNamed: true });
 
     const before = addressesOf(source.info).map(formatAddress);
     const now = addressesOf(info).map(formatAddress);
@@ -246,12 +262,31 @@ export class Sources {
     if (hasMoved && source.state === 'dialling') source.cancel?.();
   }
 
+  #insert(info: PeerInfo, { isNamed }: Pick<Source, 'isNamed'>): void {
+    const { isNear, failedAtMs } = this.#context.dialler.peers.get(info.fingerprint);
+    this.#sources.set(info.fingerprint, {
+      info,
+      isNamed,
+      order: Math.random() - Number(isNear) + (failedAtMs === null ? 0 : 2),
+      state: 'idle',
+      attempts: 0,
+      retryAtMs: 0,
+      error: null,
+      cancel: null,
+      connection: null,
+      mayBeDead: false,
+    });
+  }
+
   /** Forgets a source that the trackers no longer list. An open connection continues until the peer closes it. */
   #forget(fingerprint: string): void {
     const source = this.#sources.get(fingerprint);
     if (!source) return;
     source.isNamed = false;
-    if (source.state === 'linked') return;
+    // An earlier fetcher is listed only once it has announced its download.
+    const isHinted = !source.info.complete && this.#preference?.preferenceOf(fingerprint);
+    if (source.state === 'linked' || isHinted) return;
+    this.#preference?.onFailed(fingerprint, 'unlisted');
     source.cancel?.();
     this.#sources.delete(fingerprint);
   }
@@ -261,20 +296,69 @@ export class Sources {
     const nowMs = performance.now();
     if (!this.#ticket || this.#isPollDue() || nowMs >= this.#renewAtMs) this.#renew();
     if (!this.#ticket) return;
-    const all = [...this.#sources.values()];
-    let dialling = all.filter(({ state }) => state === 'dialling').length;
-    const connected = all.filter(({ state }) => state === 'linked').length;
-    const mayDial = ({ state, connection, cancel, mayBeDead }: Source) =>
-      state === 'idle' || ((mayBeDead || connection?.isRelayed === true) && !cancel);
-    const due = all.filter((source) => source.retryAtMs <= nowMs && mayDial(source));
-    // Seeders first, since they have every missing piece.
-    due.sort((a, b) => Number(b.info.complete) - Number(a.info.complete));
-    for (const source of due) {
-      if (dialling >= DIALS_MAX || connected + dialling >= PEER_CONNECTIONS_MAX) return;
-      if (this.#options.isBanned(source.info.fingerprint)) continue;
-      dialling++;
-      this.#dial(source, this.#ticket);
+    this.#preference ??= this.#beginPreference();
+    if (this.#preference?.sources.isPending) return;
+
+    // An open connection is dialled again if it is relayed, or may be dead.
+    const usable = this.#usable();
+    for (const source of usable) {
+      const mayImprove = source.state === 'linked' && (source.mayBeDead || source.connection?.isRelayed);
+      if (mayImprove && !source.cancel && source.retryAtMs <= nowMs) this.#dial(source, this.#ticket);
     }
+
+    const candidates = usable.map((source) => ({
+      source,
+      state: dialStateOf(source, nowMs),
+      preference: this.#preference?.preferenceOf(source.info.fingerprint) ?? null,
+      isHolder: source.info.complete,
+      order: source.order + source.attempts,
+    }));
+    const chosen = chooseDials(candidates, {
+      others: this.#preference?.others ?? 'all',
+      neighbours: this.#options.demand?.neighbours ?? NEIGHBOURS_MAX,
+      isStarved: this.#isStarved(usable, nowMs),
+    });
+    for (const { source } of chosen) this.#dial(source, this.#ticket);
+  }
+
+  #usable(): Source[] {
+    return [...this.#sources.values()].filter(({ info }) => !this.#options.isBanned(info.fingerprint));
+  }
+
+  #isStarved(usable: readonly Source[], nowMs: number): boolean {
+    const bytes = usable.reduce((sum, { connection }) => sum + (connection?.receivedBytes ?? 0), 0);
+    const isWaiting = this.#options.demand?.isWaiting() ?? bytes === 0;
+    if (bytes !== this.#received.bytes || !isWaiting) this.#received = { bytes, atMs: nowMs };
+    return nowMs - this.#received.atMs > STARVED_MS;
+  }
+
+  /** Requests hints, once there is a holder that they could lead to. */
+  #beginPreference(): DownloadPreference | null {
+    const { file, manifestHash, demand, onlyUser } = this.#options;
+    const holders = (): PeerInfo[] =>
+      this.#usable()
+        .sort((a, b) => a.order + a.attempts - b.order - b.attempts)
+        .flatMap(({ info }) => (info.complete ? info : []));
+    if (!demand || onlyUser !== null || holders().length === 0) return null;
+    const onChange = (): void => this.#onPreferenceChanged(this.#preference!);
+    return new DownloadPreference(this.#context, { file, manifestHash, demand, holders, onChange });
+  }
+
+  #onPreferenceChanged(preference: DownloadPreference): void {
+    for (const { peer } of preference.hinted)
+      if (!this.#sources.has(peer.fingerprint)) this.#insert(peer, { isNamed: false });
+
+    // Under a preference, the connection of an ended probe goes, and so does a dial to a replaced parent.
+    for (const [fingerprint, source] of this.#sources) {
+      if (preference.preferenceOf(fingerprint)) continue;
+      if (!source.isNamed) this.#forget(fingerprint);
+      if (preference.others !== 'none') continue;
+      source.cancel?.();
+      if (source === this.#probed || source.connection?.isRelayed) source.connection?.close();
+      source.error = null;
+    }
+    this.#probed = this.#sources.get(preference.sources.probed?.fingerprint ?? '');
+    this.#work();
   }
 
   #isPollDue(): boolean {
@@ -300,6 +384,7 @@ export class Sources {
     } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
+    const hinted = this.#preference?.hinted.find((other) => other.peer.fingerprint === peer.fingerprint);
 
     // An open connection stays in use while a direct route is tried.
     const mayRelay = source.state !== 'linked' || (source.mayBeDead && source.connection?.isRelayed === true);
@@ -320,7 +405,9 @@ export class Sources {
         isForRanges,
         takesRuns,
         wantsSha1States: this.#options.wantsSha1States,
-        isBulk: isBulk && this.#sources.size === 1,
+        isBulk: isBulk && this.#isOnlySource(source),
+        seemsNear: hinted?.near ?? false,
+        follows: hinted?.peer.complete === false,
       },
       (connection) => {
         source.cancel = null;
@@ -330,6 +417,7 @@ export class Sources {
         source.error = null;
         source.attempts = 0;
         source.retryAtMs = performance.now() + BETTER_MS;
+        this.#preference?.onConnected(connection);
         onConnected(connection);
       },
       (error) => {
@@ -340,8 +428,14 @@ export class Sources {
         }
         source.state = 'idle';
         this.#failed(source, error);
+        this.#preference?.onFailed(peer.fingerprint, error);
       },
     );
+  }
+
+  #isOnlySource(source: Source): boolean {
+    if (this.#preference?.others !== 'none') return this.#sources.size === 1;
+    return this.#preference.hinted.length === 1 && source !== this.#probed;
   }
 
   #failed(source: Source, error: MtError): void {
@@ -392,4 +486,9 @@ export class Sources {
     for (const peer of located.peers) this.#add(peer, false);
     onTicket(located.ticket);
   }
+}
+
+function dialStateOf({ state, retryAtMs }: Source, nowMs: number): DialCandidate['state'] {
+  if (state === 'idle') return retryAtMs <= nowMs ? 'due' : 'backoff';
+  return state === 'linked' ? 'connected' : 'dialling';
 }

@@ -136,6 +136,7 @@ function daemon(directory: string, addresses: Address[]) {
     onRevoked: ({ userId }: { userId: string }) => heard.push(`revoked ${userId}`),
     onEpoch: (group: string, epoch: number) => heard.push(`epoch ${group} ${epoch}`),
     onShareStopped: () => {},
+    onPurged: () => {},
     onFileRemoved: ({ fileName }: { fileName: string }) => heard.push(`removed ${fileName}`),
     onGroupLeft: (group: string) => heard.push(`left ${group}`),
     onReversalRequest: () => {},

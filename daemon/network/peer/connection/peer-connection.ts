@@ -60,6 +60,8 @@ export interface ConnectionOwner {
   onExtension?(connection: PeerConnection, detail: ExtensionMessage): void;
   /** Receives saved SHA-1 states, which are valid only during the call. */
   onSha1States?(states: Uint8Array): void;
+  /** Receives a source's own progress with a batch. */
+  onComing?(number: number, bytes: number): void;
   onTicket?(connection: PeerConnection, ticket: Uint8Array): void;
   /** Called when content arrives: possibly part of a block, or the sum of several reads. */
   onContent?(connection: PeerConnection, bytes: number): void;
@@ -112,6 +114,9 @@ export class PeerConnection {
    */
   neighbourKey: string;
   owner: ConnectionOwner | null = null;
+  /** The content that has arrived, and the progress that the peer last reported for its own download. */
+  receivedBytes = 0;
+  comingBytes = 0;
   /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
   /** For an upload connection: the expiry (Unix ms) and group epoch of the dialler's ticket. */
@@ -187,6 +192,11 @@ export class PeerConnection {
       }
       case 'states':
         return this.owner?.onSha1States?.(decodePeerFrame(type, payload)[0]);
+      case 'coming': {
+        const [number, bytes] = decodePeerFrame(type, payload);
+        this.comingBytes = bytes;
+        return this.owner?.onComing?.(number, bytes);
+      }
       case 'describe':
       case 'outline':
       case 'parts':
@@ -240,13 +250,19 @@ export class PeerConnection {
     else if (type === 'outline') this.#sendFrame(type, [piece, detail.bytes]);
     else if (type === 'confirm') this.#sendFrame(type, [piece, detail.copies]);
     else if (type === 'confirmed') this.#sendFrame(type, [piece, detail.answers]);
-    else if (type === 'batch') this.#sendFrame(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
+    else if (type === 'batch')
+      this.#sendFrame(type, [piece, detail.ticket, detail.hashes, detail.wanted, detail.follows ?? false]);
     else this.#sendFrame(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
   }
 
   /** Sends saved SHA-1 states. A peer that has not requested them may close the connection. */
   sendSha1States(states: Uint8Array): void {
     this.#sendFrame('states', [states]);
+  }
+
+  /** Reports this daemon's own progress to a follower. Any other peer may close the connection. */
+  sendComing(number: number, bytes: number): void {
+    this.#sendFrame('coming', [number, bytes]);
   }
 
   /** Presents a renewed ticket before the old one expires. */

@@ -19,6 +19,7 @@ export type ExtensionMessage =
       readonly ticket: Uint8Array;
       readonly hashes: Uint8Array;
       readonly wanted: Uint8Array;
+      readonly follows?: boolean | undefined;
     };
 /** Byte ranges of a piece as [offset, size], in ascending order. */
 export type PieceRanges = readonly (readonly [number, number])[];
@@ -33,7 +34,7 @@ export function notificationFrame(message: NotificationMessage): Buffer {
 
 /** Decodes a peer frame into a message for the piece exchange policy. */
 export function toMessage(
-  type: Exclude<PeerFrameType, 'ping' | 'pong' | 'refused' | 'ticket' | 'states' | ExtensionMessage['type']>,
+  type: Exclude<PeerFrameType, 'ping' | 'pong' | 'refused' | 'ticket' | 'states' | 'coming' | ExtensionMessage['type']>,
   payload: Buffer,
 ): PieceMessage {
   switch (type) {
@@ -89,8 +90,8 @@ export function toExtensionMessage(type: ExtensionMessage['type'], payload: Buff
     return { type, piece, copies };
   }
   if (type === 'batch') {
-    const [piece, ticket, hashes, wanted] = decodePeerFrame(type, Buffer.from(payload));
-    return { type, piece, ticket, hashes, wanted };
+    const [piece, ticket, hashes, wanted, follows] = decodePeerFrame(type, Buffer.from(payload));
+    return { type, piece, ticket, hashes, wanted, follows };
   }
   const [piece, bytes] = decodePeerFrame(type, payload);
   return { type, piece, bytes: Uint8Array.from(bytes) };

@@ -159,6 +159,7 @@ export class SocketReader {
     if (bytes === 0) return;
     this.#unreportedBytes = 0;
     this.#isLimited = connection.owner?.isContentLimited === true;
+    connection.receivedBytes += bytes;
     connection.owner?.onContent?.(connection, bytes);
   }
 

@@ -6,29 +6,48 @@ import { closeSync, constants, fstatSync, openSync, readSync, realpathSync } fro
 import { isMtError } from '../../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../../../codec/system/files/open-files.ts';
-import { RECORD_HEADER_SIZE, type RecordHeader, writeRecordHeader } from '../../../../codec/tracker/batch.ts';
+import {
+  RECORD_HEADER_SIZE,
+  RECORD_POSITION_SIZE,
+  type RecordHeader,
+  writeRecordHeader,
+} from '../../../../codec/tracker/batch.ts';
 import { attributesOf } from '../../../base/system/attributes.ts';
 import { PathResolver } from '../../../base/system/directory-handle.ts';
 import { isErrno, transientError } from '../../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
+import { hexOf } from '../../../base/system/hex.ts';
 import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { LocalCopy } from '../../../storage/local-content/holder.ts';
+import type { IncomingContents, IncomingFetch } from '../../flow/incoming.ts';
 
 /** The time slice. Commands and other transfers wait at most this long, plus one file. */
 const SLICE_MS = 4;
+/** How often the holders are searched for a file that is being installed. */
+const LOOKUP_MS = 200;
 const ABSENT: RecordHeader = { sizeBytes: 0, modifiedAtMs: 0, isExecutable: false };
 
 interface OpenFile {
-  readonly fd: number;
+  /** A descriptor, or the bytes of a file that has just arrived. */
+  readonly source: number | Buffer;
   readonly header: RecordHeader;
   position: number;
+}
+
+/** A requested content that has not been sent. */
+interface Unsent {
+  readonly position: number;
+  readonly manifestHash: Uint8Array;
+  /** For a follower: this daemon's own fetch of the content. */
+  readonly own: { readonly fetch: IncomingFetch; readonly hash: string; lookUpAtMs: number } | null;
 }
 
 export class BatchReader {
   readonly #copies: LocalCopies;
   readonly #groupId: string;
-  readonly #hashes: readonly Uint8Array[];
-  #next = 0;
+  readonly #incoming: IncomingContents | null;
+  readonly #unsent = new Set<Unsent>();
+  readonly #ownFetches = new Set<IncomingFetch>();
   /** The file whose header was written and whose content is not complete. */
   #file: OpenFile | null = null;
   /**
@@ -37,39 +56,73 @@ export class BatchReader {
    */
   #root: { readonly path: string; readonly fd: number; readonly descent: PathResolver } | null = null;
 
-  constructor(copies: LocalCopies, groupId: string, hashes: readonly Uint8Array[]) {
+  /** @param incoming set for a follower, who waits for the contents that this daemon is still fetching. */
+  constructor(
+    copies: LocalCopies,
+    groupId: string,
+    hashes: readonly Uint8Array[],
+    incoming: IncomingContents | null = null,
+  ) {
     this.#copies = copies;
     this.#groupId = groupId;
-    this.#hashes = hashes;
+    this.#incoming = incoming;
+    for (const [position, manifestHash] of hashes.entries()) {
+      const fetch = incoming?.find(groupId, hexOf(manifestHash)) ?? null;
+      if (fetch) this.#ownFetches.add(fetch);
+      this.#unsent.add({ position, manifestHash, own: fetch && { fetch, hash: hexOf(manifestHash), lookUpAtMs: 0 } });
+    }
   }
 
   get isDone(): boolean {
-    return this.#file === null && this.#next === this.#hashes.length;
+    return this.#file === null && this.#unsent.size === 0;
   }
 
-  /** Writes the next part of the stream. @returns its size, at least 1 unless the batch is done. */
+  /** The progress of the fetches that a follower waits for. */
+  get comingBytes(): number {
+    return [...this.#ownFetches].reduce(
+      (sum, { progressBytes }) => Math.min(Number.MAX_SAFE_INTEGER, sum + progressBytes),
+      0,
+    );
+  }
+
+  /** Writes the next part of the stream. @returns its size; 0 if all remaining files have yet to arrive here. */
   fill(into: Buffer): number {
     const endMs = performance.now() + SLICE_MS;
-    let at = 0;
     try {
-      do {
-        if (!this.#file) {
-          if (this.isDone || at + RECORD_HEADER_SIZE > into.length) break;
-          this.#file = this.#open(this.#hashes[this.#next++]!);
-          writeRecordHeader(into, at, this.#file?.header ?? ABSENT);
-          at += RECORD_HEADER_SIZE;
-        }
-        if (this.#file) at += this.#read(this.#file, into.subarray(at));
-      } while (at < into.length && performance.now() < endMs);
+      let at = this.#file ? this.#read(this.#file, into) : 0;
+      for (const unsent of this.#unsent) {
+        const isFull = at + RECORD_POSITION_SIZE + RECORD_HEADER_SIZE > into.length;
+        if (isFull || (at > 0 && performance.now() >= endMs)) break;
+        const file = this.#find(unsent);
+        if (file === 'coming') continue;
+
+        this.#unsent.delete(unsent);
+        this.#file = file;
+        if (this.#incoming) at = into.writeUInt16BE(unsent.position, at);
+        writeRecordHeader(into, at, file?.header ?? ABSENT);
+        at += RECORD_HEADER_SIZE;
+        if (file) at += this.#read(file, into.subarray(at));
+      }
+      return at;
     } finally {
       this.#closeRoot();
     }
-    return at;
   }
 
   close(): void {
-    this.#next = this.#hashes.length;
+    this.#unsent.clear();
     this.#closeFile();
+  }
+
+  #find({ manifestHash, own }: Unsent): OpenFile | 'coming' | null {
+    if (!own) return this.#open(manifestHash);
+    const state = this.#incoming!.stateOf(own.fetch, own.hash);
+    if (state === 'absent') return this.#open(manifestHash);
+    if (typeof state === 'object')
+      return { source: state.bytes, header: { ...state.attributes, sizeBytes: state.bytes.length }, position: 0 };
+    if (state === 'coming' || performance.now() < own.lookUpAtMs) return 'coming';
+    own.lookUpAtMs = performance.now() + LOOKUP_MS;
+    return this.#open(manifestHash) ?? 'coming';
   }
 
   #read(file: OpenFile, into: Buffer): number {
@@ -77,7 +130,11 @@ export class BatchReader {
     let done = 0;
     try {
       for (let count = 1; done < size && count > 0; done += count) {
-        count = readSync(file.fd, into, done, size - done, file.position + done);
+        const { source, position } = file;
+        count =
+          typeof source === 'number'
+            ? readSync(source, into, done, size - done, position + done)
+            : source.copy(into, 0, position);
       }
     } catch (error) {
       if (!isErrno(error)) throw error;
@@ -127,7 +184,7 @@ export class BatchReader {
   }
 
   #closeFile(): void {
-    if (this.#file) closeSync(this.#file.fd);
+    if (typeof this.#file?.source === 'number') closeSync(this.#file.source);
     this.#file = null;
   }
 }
@@ -147,7 +204,7 @@ function openSmall(pathOf: () => string | null, expected: FileIdentity): OpenFil
     fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     const stats = fstatSync(fd, { bigint: true });
     if (!stats.isFile() || !sameFile(identityOf(stats), expected)) return 'changed';
-    const opened = { fd, header: { sizeBytes, ...attributesOf(stats) }, position: 0 };
+    const opened = { source: fd, header: { sizeBytes, ...attributesOf(stats) }, position: 0 };
     fd = null;
     return opened;
   } catch (error) {

@@ -1,22 +1,28 @@
 // Sends the batches that one connection has requested (codec/tracker/batch.ts). They are interleaved block by block, so
 // that a single file does not wait behind a large batch. A block is read only when the socket can take it.
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
 import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
+import { PROGRESS_REPORT_MS } from '../../flow/incoming.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
 import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import type { BatchReader } from './batch-reader.ts';
 
-type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
+type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter' | 'incoming'>;
 
 export class BatchSender {
   readonly #connection: PeerConnection;
   readonly #resources: SendResources;
   /** The batches by number, in round-robin order. `reader` is null while the ticket is being checked. */
   readonly #batches = new Map<number, { reader: BatchReader | null }>();
+  /** The batches of a follower whose next file has not arrived here. */
+  readonly #awaiting = new Set<BatchReader>();
+  /** Runs while the connection has a follower's batch. */
+  #followerTimer: NodeJS.Timeout | null = null;
   #isSending = false;
 
   constructor(connection: PeerConnection, resources: SendResources) {
@@ -48,6 +54,33 @@ export class BatchSender {
 
   close(): void {
     for (const number of this.#batches.keys()) this.cancel(number);
+    this.#stopReports();
+  }
+
+  /** Sets a batch aside until a file arrives, and reports this daemon's progress meanwhile. */
+  #await(reader: BatchReader): void {
+    this.#awaiting.add(reader);
+    this.#resources.incoming.listeners.add(this.#wake);
+    this.#followerTimer ??= setInterval(() => this.#report(), PROGRESS_REPORT_MS).unref();
+  }
+
+  readonly #wake = (): void => {
+    if (this.#awaiting.size === 0) return;
+    this.#awaiting.clear();
+    this.#send().catch((error: unknown) => this.#connection.fail(error));
+  };
+
+  #report(): void {
+    for (const [number, { reader }] of this.#batches)
+      if (reader?.comingBytes) this.#connection.sendComing(number, reader.comingBytes);
+    this.#wake();
+    if (this.#batches.size === 0) this.#stopReports();
+  }
+
+  #stopReports(): void {
+    clearInterval(this.#followerTimer ?? undefined);
+    this.#followerTimer = null;
+    this.#resources.incoming.listeners.delete(this.#wake);
   }
 
   async #send(): Promise<void> {
@@ -72,6 +105,12 @@ export class BatchSender {
       } catch (error) {
         buffers.release(into, userId);
         throw error;
+      }
+
+      if (size === 0) {
+        buffers.release(into, userId);
+        this.#await(reader);
+        continue;
       }
 
       // An unfinished batch goes to the end of the map, so that the batches alternate.
@@ -104,7 +143,8 @@ export class BatchSender {
   }
 
   #nextBatch(): { number: number; reader: BatchReader } | null {
-    for (const [number, { reader }] of this.#batches) if (reader) return { number, reader };
+    for (const [number, { reader }] of this.#batches)
+      if (reader && !this.#awaiting.has(reader)) return { number, reader };
     return null;
   }
 }

@@ -65,7 +65,7 @@ export class GroupConnections implements ConnectionOwner {
   async #admitBatch(
     connection: PeerConnection,
     groupId: string,
-    { ticket, hashes, wanted }: Extract<ExtensionMessage, { type: 'batch' }>,
+    { ticket, hashes, wanted, follows }: Extract<ExtensionMessage, { type: 'batch' }>,
   ): Promise<BatchReader> {
     const indexes = Bitfield.fromBytes(wanted, hashes.length / HASH_SIZE);
     if (!indexes?.count) throw new MtError('PROTOCOL', 'batch: expected one bit for each hash, at least one set');
@@ -74,7 +74,7 @@ export class GroupConnections implements ConnectionOwner {
       this.#deps.tickets.verifyBatch(ticket, { groupId, fingerprint: connection.fingerprint, hashes }),
     );
     const chosen = [...indexes.pieces()].map((index) => hashes.subarray(index * HASH_SIZE, (index + 1) * HASH_SIZE));
-    return new BatchReader(this.#deps.copies, groupId, chosen);
+    return new BatchReader(this.#deps.copies, groupId, chosen, follows ? this.#deps.resources.incoming : null);
   }
 
   /** Checks a ticket's bearer, and keeps the connection open until the ticket expires. @throws MtError FORBIDDEN */

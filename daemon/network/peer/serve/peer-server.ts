@@ -25,6 +25,7 @@ import type { PeerConnection } from '../connection/peer-connection.ts';
 import type { AdmissionGate, AdmittedPeer } from '../listener.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { Swarm } from '../swarm/swarm.ts';
+import { awaitInstalled, reportProgress } from './followers.ts';
 import { GroupConnections } from './group-connections.ts';
 import { ProofResponder } from './proof-responder.ts';
 
@@ -87,6 +88,10 @@ export class PeerServer implements AdmissionGate {
     this.#tickets.requireValid(ticket);
 
     if (hello.small_files) return this.#admitToGroup(ticket);
+    const { incoming } = this.#resources;
+    const hash = hexOf(hello.manifest_hash);
+    if (hello.follows)
+      await awaitInstalled(() => incoming.expects(file.groupId, hash) && !this.has(file, hello.manifest_hash));
     const served = this.#find(file, hello.manifest_hash) ?? (await this.#openOnce(file, hello.manifest_hash));
     const sha1States = hello.sha1_states && (await this.#sha1StatesOf(served));
 
@@ -103,6 +108,7 @@ export class PeerServer implements AdmissionGate {
         }
         if (sha1States) connection.sendSha1States(sha1States);
         served.swarm.addConnection(connection, hello.have);
+        if (hello.follows && !served.content) reportProgress(connection, () => incoming.find(file.groupId, hash));
       },
     };
   }
@@ -126,7 +132,8 @@ export class PeerServer implements AdmissionGate {
     const ticket = this.#tickets.verify(bytes, { ...file, fingerprint });
     this.#tickets.requireValid(ticket);
     const isForProof = sameBytes(ticket.manifest_hash, NO_CONTENT_HASH);
-    if (!isForProof && !this.has(file, ticket.manifest_hash)) throw notShared();
+    const isIncoming = this.#resources.incoming.find(groupId, hexOf(ticket.manifest_hash)) !== null;
+    if (!isForProof && !isIncoming && !this.has(file, ticket.manifest_hash)) throw notShared();
   }
 
   /** Reports whether all or a part of that content can be served. */
@@ -197,6 +204,7 @@ export class PeerServer implements AdmissionGate {
    * their manager.
    */
   stop(which: { groupId: string; fileName: string | null } | null, but?: Uint8Array): void {
+    this.#resources.incoming.stop(which, but && hexOf(but));
     for (const served of this.#all()) {
       if (!served.content || (but && sameBytes(but, served.manifestHash))) continue;
       const isOfGroup = which === null || served.groupId === which.groupId;

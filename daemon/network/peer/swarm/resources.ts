@@ -5,6 +5,7 @@ import { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import { SlotPool } from '../../../storage/disk/slots.ts';
 import { BackgroundLimiter } from '../../flow/background-limiter.ts';
 import { BufferPool, PIECE_BUFFERS } from '../../flow/buffer-pool.ts';
+import { IncomingContents } from '../../flow/incoming.ts';
 import { Limiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 
@@ -22,6 +23,7 @@ export interface SwarmResources {
   readonly upMeter: RateMeter;
   readonly downMeter: RateMeter;
   readonly userFiles: UserFileCounts;
+  readonly incoming: IncomingContents;
 }
 
 /**
@@ -42,6 +44,7 @@ export function makeResources(onCrash: (error: Error) => void): SwarmResources {
     upMeter: new RateMeter(),
     downMeter: new RateMeter(),
     userFiles: new UserFileCounts(),
+    incoming: new IncomingContents(),
   };
 }
 

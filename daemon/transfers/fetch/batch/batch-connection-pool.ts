@@ -1,12 +1,20 @@
 // The pool of batch connections, one per group and peer, with a backoff for peers that failed.
+
 import { isDeepStrictEqual } from 'node:util';
 import type { MtError } from '../../../../codec/errors.ts';
 import { addressesOf, type PeerInfo } from '../../../../codec/tracker/reach.ts';
+import type { RankedSource } from '../../../sources/ranking.ts';
 import type { FetchContext } from '../context.ts';
 import { BatchConnection, CHECK_MS, type ConnectionFailure } from './batch-connection.ts';
 
 /** A peer of an older release is dialled again after this, in case it was upgraded. */
 const OLDER_MS = 60_000;
+/** Loads are compared in steps of this size. Less is not worth a second connection. */
+const SPLIT_BYTES = 4 * 1024 * 1024;
+/** A smaller request measures the round trip, and not the speed. */
+const MEASURED_BYTES_MIN = 1024 * 1024;
+/** A connection that has waited this long for content is silent. */
+export const SILENT_MS = 1_000;
 
 interface Entry {
   readonly connection: BatchConnection;
@@ -38,6 +46,30 @@ export class BatchConnectionPool {
     const entry = this.#entries.get(keyOf(groupId, peer));
     if (!entry?.connection.failure || isOver(entry)) return null;
     return isDeepStrictEqual(addressesOf(entry.peer), addressesOf(peer)) ? entry.connection.failure : null;
+  }
+
+  /**
+   * Describes a peer for the ranking of sources. A responsive connection comes first, then a new one, then a silent
+   * one.
+   * @returns a function of the bytes that are about to be requested from it.
+   */
+  rank(groupId: string, peer: PeerInfo): (plannedBytes: number) => RankedSource {
+    const connection = this.find(groupId, peer);
+    const { isNear, bytesPerS } = this.#context.dialler.peers.get(peer.fingerprint);
+    const isPrompt = connection?.isConnected === true && connection.stalledMs < SILENT_MS;
+    const penalty = isPrompt ? 0 : connection?.stalledMs ? 4 : 1;
+    const requestedBytes = connection?.pendingBytes ?? 0;
+    return (plannedBytes) => {
+      // A slow peer's load counts sooner: a step takes it at most half a second.
+      const stepBytes = Math.min(SPLIT_BYTES, (bytesPerS ?? Number.POSITIVE_INFINITY) / 2);
+      const steps = penalty + Math.floor((requestedBytes + plannedBytes) / stepBytes);
+      return { isNear: isNear === true, bytesPerS, pendingBytes: steps * stepBytes };
+    };
+  }
+
+  /** Records the speed of a finished request to a holder. */
+  noteSpeed({ fingerprint }: PeerInfo, sample: { readonly bytes: number; readonly ms: number }): void {
+    if (sample.bytes >= MEASURED_BYTES_MIN) this.#context.dialler.peers.noteSpeed(fingerprint, sample);
   }
 
   open(groupId: string, peer: PeerInfo, openers: ConstructorParameters<typeof BatchConnection>[2]): BatchConnection {

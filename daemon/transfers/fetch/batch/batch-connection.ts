@@ -9,7 +9,7 @@ import type { VersionRef } from '../../../network/flow/ports.ts';
 import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
 import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
 import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-connection.ts';
-import { dial } from '../../../network/peer/dial.ts';
+import { type DialOptions, dial } from '../../../network/peer/dial.ts';
 import type { FetchContext } from '../context.ts';
 import type { RecordParser } from './record-parser.ts';
 
@@ -31,6 +31,9 @@ export interface SourceRequest {
   readonly wanted: Uint8Array;
   readonly sizeBytes: number;
   readonly parser: RecordParser;
+  /** Called as content arrives, and with the source's reports of its own progress. */
+  readonly onReceived: (bytes: number) => void;
+  readonly onComing: (bytes: number) => void;
   /** Called once, unless the request is cancelled. null: every record came. */
   readonly onEnd: (failure: ConnectionFailure | null) => void;
 }
@@ -44,7 +47,7 @@ export interface ConnectionFailure {
   readonly error: MtError;
 }
 
-type Opener = VersionRef & { readonly manifestHash: Uint8Array };
+type Opener = VersionRef & Pick<DialOptions, 'manifestHash' | 'seemsNear'>;
 
 export class BatchConnection implements ConnectionOwner {
   /** Why the connection closed; null while it is usable. */
@@ -62,8 +65,8 @@ export class BatchConnection implements ConnectionOwner {
   #lastNumber = 0;
   #idleMs = 0;
   #block: Buffer | null = null;
-  /** The block that is being read belongs to a request. */
-  #isBlockWanted = false;
+  /** The request to which the block that is being read belongs. */
+  #reading: SourceRequest | undefined;
 
   /** @param openers files that the peer has. */
   constructor(context: FetchContext, peer: PeerInfo, openers: readonly Opener[]) {
@@ -108,7 +111,9 @@ export class BatchConnection implements ConnectionOwner {
     const isWaiting = this.#connection === null || this.#sent.size > 0;
     // A relayed connection ages while it is used too, so that its successor tries a direct route.
     this.#idleMs = isWaiting && !this.#connection?.isRelayed ? 0 : this.#idleMs + CHECK_MS;
-    if (this.isLimited) this.stalledMs = 0;
+    // An earlier fetcher is as slow as its own source. The fetch's preference check bounds that wait.
+    const isFollowing = this.#sent.size > 0 && [...this.#sent.values()].every(({ parser }) => parser.follows);
+    if (this.isLimited || isFollowing) this.stalledMs = 0;
     else if (isWaiting) this.stalledMs += CHECK_MS;
     if (this.stalledMs > STALL_MS_MAX) {
       this.close({ kind: 'unresponsive', error: new MtError('TIMEOUT', 'The peer does not answer') });
@@ -162,14 +167,21 @@ export class BatchConnection implements ConnectionOwner {
       do this.#lastNumber = (this.#lastNumber + 1) % PIECE_COUNT_MAX;
       while (this.#sent.has(this.#lastNumber));
       this.#sent.set(this.#lastNumber, request);
-      const { ticket, hashes, wanted } = request;
-      this.#connection!.sendExtension({ type: 'batch', piece: this.#lastNumber, ticket, hashes, wanted });
+      const { ticket, hashes, wanted, parser } = request;
+      this.#connection!.sendExtension({
+        type: 'batch',
+        piece: this.#lastNumber,
+        ticket,
+        hashes,
+        wanted,
+        follows: parser.follows,
+      });
     }
   }
 
   onBlock(_connection: PeerConnection, { piece, size }: BlockHeader): Buffer | null {
-    this.#isBlockWanted = this.#sent.has(piece);
-    if (!this.#isBlockWanted) return null;
+    this.#reading = this.#sent.get(piece);
+    if (!this.#reading) return null;
     this.#block ??= Buffer.allocUnsafeSlow(BLOCK_SIZE);
     return this.#block.subarray(0, size);
   }
@@ -181,6 +193,7 @@ export class BatchConnection implements ConnectionOwner {
     request.parser.push(this.#block!.subarray(0, size));
     if (!request.parser.isDone || !this.#sent.delete(piece)) return;
     this.stalledMs = 0;
+    this.#reading = undefined;
     this.#sendQueued();
     request.onEnd(null);
   }
@@ -190,9 +203,14 @@ export class BatchConnection implements ConnectionOwner {
   }
 
   onContent(connection: PeerConnection, bytes: number): void {
-    if (this.#isBlockWanted) this.stalledMs = Math.max(0, this.stalledMs - bytes / BYTES_PER_MS_MIN);
+    this.#reading?.onReceived(bytes);
+    if (this.#reading) this.stalledMs = Math.max(0, this.stalledMs - bytes / BYTES_PER_MS_MIN);
     this.#context.resources.downMeter.add(bytes);
     this.#budget.charge(connection, bytes);
+  }
+
+  onComing(number: number, bytes: number): void {
+    this.#sent.get(number)?.onComing(bytes);
   }
 
   onClose(_connection: PeerConnection, error: MtError): void {

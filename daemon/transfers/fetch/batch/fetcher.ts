@@ -3,10 +3,12 @@
 //
 // One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little,
 // and cost a ticket and round trips of its own.
+
 import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
+import { PreferredSources } from '../preferred-sources.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchConnectionPool } from './batch-connection-pool.ts';
 import { deliverFromLocalCopies } from './local.ts';
@@ -16,6 +18,14 @@ import { type BatchItem, BatchRound, type MissedItem } from './round.ts';
 const SINGLES_AT_ONCE = 16;
 /** The most bytes of items in one tracker read, so that long paths fit its frame. */
 const LOCATE_BYTES_MAX = 384 * 1024;
+/** A smaller batch takes no hints. They would cost about as many bytes as they save, and delay a lone edit. */
+const HINTED_BYTES_MIN = 16 * 1024;
+const NO_TOTALS = { receivedBytes: 0, reportedBytes: 0, probedBytes: 0, missingBytes: 0 };
+
+interface RunningRequest extends BatchRequest {
+  /** The requester's own signal, which outlasts the batch. */
+  readonly requesterSignal: AbortSignal;
+}
 
 export class BatchFetcher {
   readonly #context: FetchContext;
@@ -48,7 +58,10 @@ export class BatchFetcher {
       request.onContent(index, bytes, content);
     };
     try {
-      return await Promise.race([stopped, this.#fetch({ ...request, signal, onContent })]);
+      return await Promise.race([
+        stopped,
+        this.#fetch({ ...request, signal, onContent, requesterSignal: request.signal }),
+      ]);
     } catch (error) {
       stop.abort(error);
       throw error;
@@ -69,7 +82,7 @@ export class BatchFetcher {
     this.stop(new MtError('CANCELLED', 'The daemon is stopping'));
   }
 
-  async #fetch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
+  async #fetch(request: RunningRequest): Promise<ReadonlyMap<number, MtError>> {
     const items = request.items.map((item, index) => ({ ...item, index, manifestHash: Buffer.from(item.hash, 'hex') }));
     const { groupId, signal, searched } = request;
     const { copies } = this.#context.ports;
@@ -90,7 +103,7 @@ export class BatchFetcher {
     return errors;
   }
 
-  async #stream(request: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
+  async #stream(request: RunningRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
     const missed: MissedItem[] = [];
     for (let part of splitForLocate(items)) {
       // A ticket may expire or lose its epoch during a long transfer. One round without progress is repeated, a second
@@ -106,22 +119,52 @@ export class BatchFetcher {
     return missed;
   }
 
-  async #round(request: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
+  async #round(request: RunningRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
     const { groupId, signal, peer: onlyUser, onContent, onFetched } = request;
     const { trackers, identity } = this.#context.ports;
-    const located = await trackers.locateBatch(groupId, items, { signal });
-    return await new BatchRound({
-      groupId,
+    let round: BatchRound | null = null;
+    // The hints are requested beside the sources, so that they cost no round trip.
+    const preferred = this.#preferredSources(request, items, () => round);
+
+    try {
+      const located = await trackers.locateBatch(groupId, items, { signal });
+      round = new BatchRound({
+        groupId,
+        items,
+        located: { ...located, sources: located.sources.filter(({ peer }) => !onlyUser || peer.user_id === onlyUser) },
+        signal,
+        connections: this.#connections,
+        ownFingerprint: identity.fingerprint,
+        preferred,
+        onContent: ({ index }, bytes, content) => {
+          onFetched?.(bytes.length);
+          onContent(index, bytes, content);
+        },
+      });
+      return await round.run();
+    } finally {
+      preferred?.close();
+    }
+  }
+
+  #preferredSources(
+    request: RunningRequest,
+    items: readonly BatchItem[],
+    round: () => BatchRound | null,
+  ): PreferredSources | null {
+    if (request.peer || items.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < HINTED_BYTES_MIN) return null;
+    return new PreferredSources(this.#context, {
+      groupId: request.groupId,
       items,
-      located: { ...located, sources: located.sources.filter(({ peer }) => !onlyUser || peer.user_id === onlyUser) },
-      signal,
-      connections: this.#connections,
-      ownFingerprint: identity.fingerprint,
-      onContent: ({ index }, bytes, content) => {
-        onFetched?.(bytes.length);
-        onContent(index, bytes, content);
-      },
-    }).run();
+      signal: request.requesterSignal,
+      neighbours: 1,
+      totals: () => round()?.totals ?? NO_TOTALS,
+      isWaiting: () => !round()?.isLimited,
+      parents: () => round()?.parents ?? [],
+      otherHolder: () => round()?.otherHolder() ?? null,
+      onChange: () => round()?.onPreferenceChanged(),
+      onActivity: request.onActivity,
+    });
   }
 
   /**

@@ -1,7 +1,12 @@
 // Splits the record stream of one batch (codec/tracker/batch.ts) into files. A file within one block is not copied.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { RECORD_HEADER_SIZE, type RecordHeader, readRecordHeader } from '../../../../codec/tracker/batch.ts';
+import {
+  RECORD_HEADER_SIZE,
+  RECORD_POSITION_SIZE,
+  type RecordHeader,
+  readRecordHeader,
+} from '../../../../codec/tracker/batch.ts';
 import type { FileAttributes } from '../../../base/system/attributes.ts';
 
 /** A received file, not yet verified. `bytes` is valid only during the call that delivers it. */
@@ -10,21 +15,29 @@ export interface ReceivedFile {
   readonly attributes: FileAttributes;
 }
 
+/** Receives a record by its position among the expected files. `file` null: the source does not have it. */
+type OnRecord = (file: ReceivedFile | null, position: number) => void;
+
 export class RecordParser {
+  /** The source is still fetching the files, so they come in any order. */
+  readonly follows: boolean;
   readonly #sizes: readonly number[];
-  readonly #onRecord: (file: ReceivedFile | null) => void;
+  readonly #onRecord: OnRecord;
+  readonly #delivered = new Set<number>();
+  /** The position of the record that is being read. */
   #position = 0;
   /** A file that continues in the next block. */
   #partial: { readonly header: RecordHeader; readonly bytes: Buffer; filled: number } | null = null;
 
-  /** @param sizes of the expected files, in order. @param onRecord `file` null: the source does not have it. */
-  constructor(sizes: readonly number[], onRecord: (file: ReceivedFile | null) => void) {
+  /** @param sizes of the expected files, in order. */
+  constructor(sizes: readonly number[], onRecord: OnRecord, { follows } = { follows: false }) {
+    this.follows = follows;
     this.#sizes = sizes;
     this.#onRecord = onRecord;
   }
 
   get isDone(): boolean {
-    return this.#position === this.#sizes.length;
+    return this.#delivered.size === this.#sizes.length;
   }
 
   /** Parses the next block, and delivers the files that it completes. @throws MtError PROTOCOL */
@@ -34,9 +47,16 @@ export class RecordParser {
 
   #begin(block: Buffer, at: number): number {
     if (this.isDone) throw new MtError('PROTOCOL', 'batch: bytes after the last record');
-    const start = at + RECORD_HEADER_SIZE;
+    const start = at + (this.follows ? RECORD_POSITION_SIZE : 0) + RECORD_HEADER_SIZE;
     if (start > block.length) throw new MtError('PROTOCOL', 'batch: a block ends within a record header');
-    const header = readRecordHeader(block, at);
+    this.#position = this.follows ? block.readUInt16BE(at) : this.#delivered.size;
+    if (this.#position >= this.#sizes.length || this.#delivered.has(this.#position))
+      throw new MtError(
+        'PROTOCOL',
+        `batch: expected each of ${this.#sizes.length} files once, got file ${this.#position}`,
+      );
+
+    const header = readRecordHeader(block, start - RECORD_HEADER_SIZE);
     const { sizeBytes } = header;
     const expected = this.#sizes[this.#position]!;
     if (sizeBytes !== 0 && sizeBytes !== expected) {
@@ -62,7 +82,7 @@ export class RecordParser {
   }
 
   #deliver({ modifiedAtMs, isExecutable }: RecordHeader, bytes: Buffer): void {
-    this.#position++;
-    this.#onRecord(bytes.length === 0 ? null : { bytes, attributes: { modifiedAtMs, isExecutable } });
+    this.#delivered.add(this.#position);
+    this.#onRecord(bytes.length === 0 ? null : { bytes, attributes: { modifiedAtMs, isExecutable } }, this.#position);
   }
 }

@@ -1,24 +1,24 @@
 // Fetches items under one batch ticket. Each item is requested from one source, and from the next when that source
-// lacks it, fails, or falls behind. The first verified copy counts. No item is requested twice from the same source.
+// lacks it, fails, or falls behind. The first verified copy counts. An item with a hint comes from its preferred
+// sources alone, until that preference ends.
 
 import { hasCause, withCause } from '../../../../codec/causes/causes.ts';
 import { unreachableHoldersReason } from '../../../../codec/causes/unreached.ts';
 import { MtError, type Reason } from '../../../../codec/errors.ts';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
 import type { FetchedContent, WantedContent } from '../../../network/flow/folder-ports.ts';
 import type { LocatedBatch } from '../../../network/flow/ports.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
+import type { FetchTotals } from '../../../sources/preference-check.ts';
+import { bestSource } from '../../../sources/ranking.ts';
+import type { PreferredSources } from '../preferred-sources.ts';
 import { NoSeeders } from '../reasons.ts';
 import type { BatchConnection, ConnectionFailure, SourceRequest } from './batch-connection.ts';
-import type { BatchConnectionPool } from './batch-connection-pool.ts';
+import { type BatchConnectionPool, SILENT_MS } from './batch-connection-pool.ts';
 import { type ReceivedFile, RecordParser } from './record-parser.ts';
 import { verifiedManifest } from './verify.ts';
 
-/**
- * A source with this many more bytes to send than another one loses its preference. Less is not worth a second
- * connection.
- */
-const SPLIT_BYTES = 4 * 1024 * 1024;
 /** A request that delivers less than HEDGE_BYTES_MIN in HEDGE_MS is slow. */
 const HEDGE_MS = 1_000;
 const HEDGE_BYTES_MIN = 64 * 1024;
@@ -43,17 +43,21 @@ export interface BatchRoundOptions {
   readonly located: LocatedBatch;
   readonly connections: BatchConnectionPool;
   readonly ownFingerprint: string;
+  readonly preferred?: PreferredSources | null;
   readonly signal: AbortSignal;
   readonly onContent: (item: BatchItem, bytes: Uint8Array, content: FetchedContent) => void;
 }
 
 interface Wanted {
   readonly item: BatchItem;
+  /** Its index among the round's items. */
+  readonly at: number;
   /** Its position among the contents of the ticket. */
   readonly position: number;
   readonly pieceSize: number;
-  /** The sources not tried yet, the preferred source first. */
-  sources: PeerInfo[];
+  readonly holders: readonly PeerInfo[];
+  /** The fingerprints of the sources that have it pending, or have failed to send it. */
+  tried: string[];
   /** The number of pending requests that include it. */
   requestCount: number;
   isDone: boolean;
@@ -65,10 +69,20 @@ interface Running {
   readonly peer: PeerInfo;
   readonly connection: BatchConnection;
   readonly request: SourceRequest;
-  readonly wanted: readonly Wanted[];
-  receivedCount: number;
+  /** `parent`: a preferred source. `probe`: a holder whose speed is compared with the parents'. */
+  readonly role: 'holder' | 'parent' | 'probe';
+  /** The items whose records have not come. */
+  readonly awaited: Set<Wanted>;
   /** Bytes received since the last check for slow sources. */
   recentBytes: number;
+}
+
+/** What one call of `#assign` gives to a peer. */
+interface Plan {
+  readonly wanted: Wanted[];
+  bytes: number;
+  readonly rank: ReturnType<BatchConnectionPool['rank']>;
+  readonly failure: ConnectionFailure | null;
 }
 
 export class BatchRound {
@@ -78,6 +92,7 @@ export class BatchRound {
   readonly #hashes: Buffer;
   readonly #running = new Set<Running>();
   readonly #ended = Promise.withResolvers<MissedItem[]>();
+  readonly #totals = { receivedBytes: 0, reportedBytes: 0, probedBytes: 0 };
   #isOver = false;
 
   /** @throws MtError PROTOCOL if the tracker's response does not fit the items. */
@@ -100,9 +115,11 @@ export class BatchRound {
       }
       this.#wanted.push({
         item,
+        at,
         position: this.#wanted.length,
         pieceSize: 2 ** shift,
-        sources: sources.filter(({ has }) => has!.has(at)).map(({ peer }) => peer),
+        holders: sources.filter(({ has }) => has!.has(at)).map(({ peer }) => peer),
+        tried: [],
         requestCount: 0,
         isDone: false,
         reason: undefined,
@@ -131,10 +148,63 @@ export class BatchRound {
     }
   }
 
+  get totals(): FetchTotals {
+    const missingBytes = this.#wanted.reduce((sum, { isDone, item }) => sum + (isDone ? 0 : item.sizeBytes), 0);
+    return { ...this.#totals, missingBytes };
+  }
+
+  /** Whether this daemon's own download limit holds the round up. */
+  get isLimited(): boolean {
+    return [...this.#running].some(({ connection }) => connection.isLimited);
+  }
+
+  /** The fingerprints of the preferred sources that have a request. */
+  get parents(): string[] {
+    return [...this.#running].flatMap(({ role, peer }) => (role === 'parent' ? peer.fingerprint : []));
+  }
+
+  /** Returns an untried holder of the last item that a parent has pending. */
+  otherHolder(): PeerInfo | null {
+    const last = this.#followedItems().at(-1);
+    return last?.holders.find(({ fingerprint }) => !last.tried.includes(fingerprint)) ?? null;
+  }
+
+  /** Withdraws the requests that the new hints do not back, and begins or ends a probe. */
+  onPreferenceChanged(): void {
+    if (this.#isOver) return;
+    const { probed } = this.#options.preferred!;
+    for (const running of this.#running) {
+      const { role, peer, connection } = running;
+      const isBacked = (wanted: Wanted): boolean =>
+        this.#parentsOf(wanted).some(({ fingerprint }) => fingerprint === peer.fingerprint);
+      if (role === 'holder' || (role === 'parent' && openItems(running).every(isBacked))) continue;
+      this.#withdraw(running);
+      // Only closing discards what the holder has already written to its socket.
+      if (role === 'probe' && connection.pendingBytes === 0)
+        connection.close({ kind: 'interrupted', error: new MtError('CLOSED', 'The probe has ended') });
+    }
+
+    // The parents send the first items first, so a probe takes the second half.
+    const candidates = this.#followedItems().filter(({ holders }) => probed !== null && holders.includes(probed));
+    if (candidates.length > 0) this.#request(probed!, candidates.slice(candidates.length >> 1), 'probe');
+    this.#advance();
+  }
+
+  #followedItems(): Wanted[] {
+    return [...this.#running].filter(({ role }) => role === 'parent').flatMap(openItems);
+  }
+
+  /** Returns the only sources that an item may come from for now; none if it may come from any holder. */
+  #parentsOf({ at }: Wanted): PeerInfo[] {
+    const hint = this.#options.preferred?.hintOf(at);
+    return hint && !hint.any_holder ? hint.peers.map(({ peer }) => peer) : [];
+  }
+
   /** Cancels redundant requests, requests unassigned items, and ends the round when nothing is pending. */
   #advance(): void {
     if (this.#isOver) return;
     for (const running of this.#running) if (openItems(running).length === 0) this.#cancel(running);
+    if (this.#options.preferred?.isPending && this.#wanted.some(({ isDone }) => !isDone)) return;
     this.#assign(
       this.#wanted.filter(({ isDone, requestCount }) => !isDone && requestCount === 0),
       () => true,
@@ -153,9 +223,9 @@ export class BatchRound {
    */
   #hedge(): void {
     this.#advance();
-    if (this.#isOver) return;
-    const all = [...this.#running];
-    const isSilent = ({ connection }: Running) => connection.stalledMs >= HEDGE_MS;
+    if (this.#isOver || this.#options.preferred?.isPending) return;
+    const all = [...this.#running].filter(({ role, peer }) => role !== 'probe' && peer.complete);
+    const isSilent = ({ connection }: Running) => connection.stalledMs >= SILENT_MS;
     const coming = new Set(all.filter((running) => !isSilent(running)).flatMap(openItems));
     const late = new Set<Wanted>();
     for (const running of all) {
@@ -168,95 +238,133 @@ export class BatchRound {
     }
     this.#assign(
       this.#wanted.filter((wanted) => late.has(wanted)),
-      (peer) => !all.some((running) => running.peer === peer),
+      (peer) => !all.some((running) => running.peer.fingerprint === peer.fingerprint),
     );
   }
 
-  /** Requests each file from the least loaded of its remaining sources. */
+  /** Requests each file from the best of its untried parents, or else of its untried holders. */
   #assign(all: readonly Wanted[], mayUse: (peer: PeerInfo) => boolean): void {
     const { groupId, connections } = this.#options;
-    const plans = new Map<PeerInfo, { wanted: Wanted[]; loadBytes: number; failure: ConnectionFailure | null }>();
-    const planOf = (peer: PeerInfo) => {
-      if (!plans.has(peer)) {
-        const connection = connections.find(groupId, peer);
-        const isPrompt = connection?.isConnected === true && connection.stalledMs < HEDGE_MS;
-        // Prefer a responsive connection, then a new one, then a stalled one.
-        const loadBytes =
-          (connection?.pendingBytes ?? 0) + (isPrompt ? 0 : connection?.stalledMs ? 4 : 1) * SPLIT_BYTES;
-        plans.set(peer, { wanted: [], loadBytes, failure: connections.recentFailure(groupId, peer) });
-      }
-      return plans.get(peer)!;
+    const plans = new Map<PeerInfo, Plan>();
+    const planOf = (peer: PeerInfo): Plan =>
+      getOrInsert(plans, peer, () => ({
+        wanted: [],
+        bytes: 0,
+        rank: connections.rank(groupId, peer),
+        failure: connections.recentFailure(groupId, peer),
+      }));
+    const choose = (wanted: Wanted, peers: readonly PeerInfo[]): PeerInfo | undefined => {
+      const usable = peers.flatMap((peer) => {
+        if (wanted.tried.includes(peer.fingerprint)) return [];
+        const { failure, rank, bytes } = planOf(peer);
+        if (failure) noteFailure(wanted, peer, failure);
+        return failure || !mayUse(peer) ? [] : { ...rank(bytes), peer };
+      });
+      return bestSource(usable, wanted.item.sizeBytes)?.peer;
     };
 
-    // Loads are compared in steps of SPLIT_BYTES, so that a small batch stays with one peer.
-    const rank = (peer: PeerInfo) => Math.floor(planOf(peer).loadBytes / SPLIT_BYTES);
     for (const wanted of all) {
-      let best: PeerInfo | null = null;
-      for (const peer of wanted.sources) {
-        const { failure } = planOf(peer);
-        if (failure) noteFailure(wanted, peer, failure);
-        else if (mayUse(peer) && (!best || rank(peer) < rank(best))) best = peer;
-      }
+      const parents = this.#parentsOf(wanted);
+      // A hedged request stays among the parents. Whether to leave them is for a probe to decide.
+      const mayLeave = parents.length === 0 || wanted.requestCount === 0;
+      const best = choose(wanted, parents) ?? (mayLeave ? choose(wanted, wanted.holders) : undefined);
       if (!best) continue;
-      wanted.sources = wanted.sources.filter((peer) => peer !== best);
       planOf(best).wanted.push(wanted);
-      planOf(best).loadBytes += wanted.item.sizeBytes;
+      planOf(best).bytes += wanted.item.sizeBytes;
     }
 
-    for (const [peer, { wanted }] of plans) if (wanted.length > 0) this.#request(peer, wanted);
+    for (const [peer, { wanted }] of plans)
+      if (wanted.length > 0) this.#request(peer, wanted, wanted[0]!.holders.includes(peer) ? 'holder' : 'parent');
   }
 
-  #request(peer: PeerInfo, wanted: readonly Wanted[]): void {
-    const { groupId, connections, located } = this.#options;
-    const openers = () => wanted.map(({ item: { fileName, manifestHash } }) => ({ groupId, fileName, manifestHash }));
+  #request(peer: PeerInfo, unordered: readonly Wanted[], role: Running['role']): void {
+    const { groupId, connections, located, preferred } = this.#options;
+    const wanted = unordered.toSorted((a, b) => a.position - b.position);
+    const seemsNear =
+      preferred?.hintOf(wanted[0]!.at)?.peers.some((hinted) => hinted.peer === peer && hinted.near) ?? false;
+    const openers = () =>
+      wanted.map(({ item: { fileName, manifestHash } }) => ({ groupId, fileName, manifestHash, seemsNear }));
     const connection = connections.find(groupId, peer) ?? connections.open(groupId, peer, openers());
 
     const bits = new Bitfield(this.#wanted.length);
     for (const file of wanted) {
       bits.set(file.position);
+      file.tried.push(peer.fingerprint);
       file.requestCount++;
     }
 
     const sizes = wanted.map(({ item }) => item.sizeBytes);
+    const beganMs = performance.now();
     const request: SourceRequest = {
       ticket: located.ticket,
       hashes: this.#hashes,
       wanted: bits.toBytes(),
       sizeBytes: sizes.reduce((sum, size) => sum + size),
-      parser: new RecordParser(sizes, (file) => this.#onRecord(running, file)),
+      parser: new RecordParser(sizes, (file, at) => this.#onRecord(running, wanted[at]!, file), {
+        follows: !peer.complete,
+      }),
+      onReceived: (bytes) => {
+        this.#totals[role === 'probe' ? 'probedBytes' : 'receivedBytes'] += bytes;
+      },
+      onComing: (bytes) => {
+        this.#totals.reportedBytes = Math.max(this.#totals.reportedBytes, bytes);
+      },
       onEnd: (failure) => {
-        this.#running.delete(running);
-        for (const file of wanted.slice(running.receivedCount)) {
-          file.requestCount--;
-          if (failure) noteFailure(file, peer, failure);
-        }
-        this.#advance();
+        if (!failure && peer.complete)
+          connections.noteSpeed(peer, { bytes: request.sizeBytes, ms: performance.now() - beganMs });
+        this.#onEnd(running, failure);
       },
     };
 
-    const running: Running = { peer, connection, request, wanted, receivedCount: 0, recentBytes: 0 };
+    const running: Running = { peer, connection, request, role, awaited: new Set(wanted), recentBytes: 0 };
     this.#running.add(running);
     connection.request(request);
   }
 
-  #onRecord(running: Running, file: ReceivedFile | null): void {
-    const wanted = running.wanted[running.receivedCount++]!;
+  #onEnd(running: Running, failure: ConnectionFailure | null): void {
+    const { peer, role, awaited } = running;
+    this.#running.delete(running);
+    for (const file of awaited) {
+      file.requestCount--;
+      if (failure) noteFailure(file, peer, failure);
+    }
+    if (failure && role === 'parent')
+      this.#options.preferred!.replace(peer.fingerprint, failure.kind === 'interrupted' ? 'absent' : 'failed');
+    this.#advance();
+  }
+
+  #onRecord(running: Running, wanted: Wanted, file: ReceivedFile | null): void {
+    const { preferred, onContent } = this.#options;
+    const { user_id: user, fingerprint, complete } = running.peer;
+    running.awaited.delete(wanted);
     wanted.requestCount--;
     running.recentBytes += file?.bytes.length ?? 0;
     if (this.#isOver || wanted.isDone) return;
+
     const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
     if (!manifest) {
-      const user = running.peer.user_id;
+      if (!complete) return preferred!.replace(fingerprint, file ? 'failed' : 'absent');
       wanted.reason = withCause(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
         user,
       });
       return;
     }
+
     wanted.isDone = true;
     try {
-      this.#options.onContent(wanted.item, file.bytes, { manifest, attributes: file.attributes });
+      onContent(wanted.item, file.bytes, { manifest, attributes: file.attributes });
+      preferred?.passOn(wanted.item.hash, file);
     } catch (error) {
       this.#fail(error);
+    }
+  }
+
+  /** Cancels a request whose source has not failed, so that it may be asked again. */
+  #withdraw(running: Running): void {
+    this.#cancel(running);
+    for (const wanted of running.awaited) {
+      wanted.requestCount--;
+      wanted.tried = wanted.tried.filter((fingerprint) => fingerprint !== running.peer.fingerprint);
     }
   }
 
@@ -272,11 +380,12 @@ export class BatchRound {
   }
 }
 
-function openItems({ wanted, receivedCount }: Running): Wanted[] {
-  return wanted.slice(receivedCount).filter(({ isDone }) => !isDone);
+function openItems({ awaited }: Running): Wanted[] {
+  return [...awaited].filter(({ isDone }) => !isDone);
 }
 
-function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: ConnectionFailure): void {
+function noteFailure(wanted: Wanted, { user_id, complete }: PeerInfo, { kind, error }: ConnectionFailure): void {
+  if (!complete) return;
   const isSilent = kind === 'unresponsive' && ['TIMEOUT', 'CLOSED'].includes(error.code);
   const message = `${user_id} has this file, but did not send it: ${error.message}`;
   if (hasCause(error.reason, 'large_packets')) wanted.reason = withCause(message, 'large_packets');

@@ -233,7 +233,7 @@ export class StagedDownload {
       fresh = null;
 
       // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
-      const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
+      const reason = open.swarm.stats.sources > 0 || open.isFollowing ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
         throw new NoSeeders(wanted.fileName, reason);

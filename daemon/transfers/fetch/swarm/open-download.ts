@@ -17,6 +17,7 @@ import type { BasisFile } from '../delta/basis.ts';
 import type { BasisReferences } from '../delta/basis-references.ts';
 import { reuseLocalPieces } from '../delta/delta-transfer.ts';
 import type { OnPieceVerified } from '../delta/piece-pipeline.ts';
+import { demandOf } from '../download-preference.ts';
 import { isFileAt, openPartFile, restorePart } from '../part-file.ts';
 import { explainStall, type StallReason } from '../reasons.ts';
 import { Sources, swarmSinkOf } from '../sources.ts';
@@ -198,6 +199,11 @@ export class OpenDownload {
     return this.#sources !== null && (!this.#sources.isLocated || this.#sources.isConnecting);
   }
 
+  /** Whether it waits for its preferred sources, and can still widen to others. */
+  get isFollowing(): boolean {
+    return this.#sources?.isFollowing ?? false;
+  }
+
   /** The peers that sent content recently, and how sources are reached; null if there is none. */
   get sourcesNow(): { readonly peers: number; readonly via: 'direct' | 'relay' | null } {
     const connections = [...this.swarm.connections('download')];
@@ -224,6 +230,7 @@ export class OpenDownload {
         manifestHash,
         onlyUser: peer,
         ...swarmSinkOf(this.swarm),
+        demand: demandOf(this.swarm),
         onConnected: (connection: PeerConnection) => this.#join(connection),
         ...(kind === 'newest' && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced(newer) }),
         onRefused: (error) => this.#events.onRefused(error),

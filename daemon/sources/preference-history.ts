@@ -1,0 +1,62 @@
+// How this daemon's preferred sources have turned out lately, so that each file does not pay for the same finding.
+
+/** How long a failed source is left out of the hints, and how long a probe's result holds. */
+const FINDING_TTL_MS = 60_000;
+/** How long a daemon counts as isolated, and how long a local connection proves that it is not. */
+const ISOLATED_MS = 5 * 60_000;
+const REACHED_MS = 30 * 60_000;
+/** A source that has won a probe is probed again if it becomes this many times slower. */
+const SLOWDOWN_RATIO = 4;
+
+export class PreferenceHistory {
+  /** By fingerprint, oldest first. `bytesPerS` is the speed that a probe did not beat, or null for a failure. */
+  readonly #findings = new Map<string, { readonly atMs: number; readonly bytesPerS: number | null }>();
+  #siteReachedAtMs = Number.NEGATIVE_INFINITY;
+  #siteMissedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** Records that a source was unreachable, stalled, sent wrong bytes or lost a probe. */
+  noteFailed(fingerprint: string, nowMs: number): void {
+    this.#note(fingerprint, null, nowMs);
+  }
+
+  /** Records that a probe was no faster than this source. */
+  noteConfirmed(fingerprint: string, bytesPerS: number, nowMs: number): void {
+    if (bytesPerS > 0) this.#note(fingerprint, bytesPerS, nowMs);
+  }
+
+  /** Records whether a daemon that seemed to be at this site could be reached directly. */
+  noteSite(isReached: boolean, nowMs: number): void {
+    if (isReached) this.#siteReachedAtMs = nowMs;
+    else this.#siteMissedAtMs = nowMs;
+  }
+
+  /** Reports whether the local network seems to separate its computers, as a guest Wi-Fi does. */
+  isIsolated(nowMs: number): boolean {
+    return nowMs - this.#siteMissedAtMs < ISOLATED_MS && nowMs - this.#siteReachedAtMs > REACHED_MS;
+  }
+
+  /** Returns the sources that have failed lately, oldest first. */
+  failed(nowMs: number): string[] {
+    this.#expire(nowMs);
+    return [...this.#findings].flatMap(([fingerprint, { bytesPerS }]) => (bytesPerS === null ? fingerprint : []));
+  }
+
+  /** Returns the speed below which this source is worth a probe. */
+  probeBelow(fingerprint: string, nowMs: number): number {
+    this.#expire(nowMs);
+    return (this.#findings.get(fingerprint)?.bytesPerS ?? Number.POSITIVE_INFINITY) / SLOWDOWN_RATIO;
+  }
+
+  #note(fingerprint: string, bytesPerS: number | null, nowMs: number): void {
+    this.#expire(nowMs);
+    this.#findings.delete(fingerprint);
+    this.#findings.set(fingerprint, { atMs: nowMs, bytesPerS });
+  }
+
+  #expire(nowMs: number): void {
+    for (const [fingerprint, { atMs }] of this.#findings) {
+      if (nowMs - atMs < FINDING_TTL_MS) return;
+      this.#findings.delete(fingerprint);
+    }
+  }
+}

@@ -1,0 +1,117 @@
+// Applies the preferred sources (preferred-sources.ts) to the connections of a swarm download or a delta.
+
+import { isMtError, type MtError } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { FetchHint } from '../../../codec/tracker/fetch-hints.ts';
+import type { PeerInfo } from '../../../codec/tracker/reach.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
+import type { Swarm } from '../../network/peer/swarm/swarm.ts';
+import { type DialCandidate, type DialTerms, neighboursFor } from '../../sources/neighbours.ts';
+import type { FetchTotals } from '../../sources/preference-check.ts';
+import type { FetchContext } from './context.ts';
+import { PreferredSources } from './preferred-sources.ts';
+
+/** What a download that takes hints says about itself. */
+export interface Demand {
+  /** The number of sources that it can use at once. */
+  readonly neighbours: number;
+  /** Infinity if unknown. */
+  missingBytes(): number;
+  /** Reports whether it waits for content now. */
+  isWaiting(): boolean;
+}
+
+export function demandOf(swarm: Swarm): Demand {
+  const { piecesTotal, piecesVerified } = swarm.stats;
+  return {
+    neighbours: neighboursFor(piecesTotal - piecesVerified),
+    missingBytes: () => swarm.file.content.manifest.size - swarm.stats.bytesVerified,
+    isWaiting: () => true,
+  };
+}
+
+interface Options {
+  readonly file: FileRef;
+  readonly manifestHash: Uint8Array;
+  readonly demand: Demand;
+  /** Returns the listed holders that may be dialled, in the order of choice. */
+  holders(): PeerInfo[];
+  onChange(): void;
+}
+
+export class DownloadPreference {
+  readonly sources: PreferredSources;
+  readonly #options: Options;
+  /** The bytes of each connection that are counted in `#totals`. */
+  readonly #counted = new Map<PeerConnection, { receivedBytes: number; readonly isProbe: boolean }>();
+  readonly #totals = { receivedBytes: 0, reportedBytes: 0, probedBytes: 0 };
+
+  constructor(context: FetchContext, options: Options) {
+    const { file, manifestHash, demand, onChange } = options;
+    this.#options = options;
+    this.sources = new PreferredSources(context, {
+      groupId: file.groupId,
+      items: [{ fileName: file.fileName, hash: hexOf(manifestHash) }],
+      neighbours: demand.neighbours,
+      totals: () => this.#count(),
+      isWaiting: () => demand.isWaiting() && ![...this.#counted.keys()].some(({ isPaused }) => isPaused),
+      parents: () => (this.#parent ? [this.#parent] : []),
+      otherHolder: () => this.#otherHolder(),
+      onChange,
+    });
+  }
+
+  get hinted(): FetchHint['peers'] {
+    return this.sources.hintOf(0)?.peers ?? [];
+  }
+
+  /** Who may be dialled beside the preferred peers. */
+  get others(): DialTerms['others'] {
+    const hint = this.sources.hintOf(0);
+    if (!hint) return 'all';
+    return hint.any_holder ? 'holders' : 'none';
+  }
+
+  /** Whether the download leaves a holder unused for its preference, and so could still widen. */
+  get isFollowing(): boolean {
+    return this.sources.isPending || (this.#parent !== null && this.#otherHolder() !== null);
+  }
+
+  preferenceOf(fingerprint: string): DialCandidate['preference'] {
+    if (fingerprint === this.#parent || fingerprint === this.sources.probed?.fingerprint) return 'required';
+    return this.hinted.some(({ peer }) => peer.fingerprint === fingerprint) ? 'preferred' : null;
+  }
+
+  onConnected(connection: PeerConnection): void {
+    const isProbe = connection.fingerprint === this.sources.probed?.fingerprint;
+    this.#counted.set(connection, { receivedBytes: 0, isProbe });
+  }
+
+  /** Replaces the parent if a dial to it has failed, if it was banned, or if the trackers no longer list it. */
+  onFailed(fingerprint: string, error: MtError | 'banned' | 'unlisted'): void {
+    if (fingerprint !== this.#parent || isMtError(error, 'OVERLOADED', 'CANCELLED')) return;
+    const isAbsent = error === 'unlisted' || isMtError(error, 'NO_SUCH_SHARE', 'FORBIDDEN');
+    this.sources.replace(fingerprint, isAbsent ? 'absent' : 'failed');
+  }
+
+  get #parent(): string | null {
+    return this.others === 'none' ? this.hinted[0]!.peer.fingerprint : null;
+  }
+
+  #otherHolder(): PeerInfo | null {
+    const hinted = new Set(this.hinted.map(({ peer }) => peer.fingerprint));
+    return this.#options.holders().find(({ fingerprint }) => !hinted.has(fingerprint)) ?? null;
+  }
+
+  #count(): FetchTotals {
+    const totals = this.#totals;
+    for (const [connection, counted] of this.#counted) {
+      totals[counted.isProbe ? 'probedBytes' : 'receivedBytes'] += connection.receivedBytes - counted.receivedBytes;
+      totals.reportedBytes = Math.max(totals.reportedBytes, connection.comingBytes);
+      counted.receivedBytes = connection.receivedBytes;
+      if (!connection.isOpen) this.#counted.delete(connection);
+    }
+    return { ...totals, missingBytes: this.#options.demand.missingBytes() };
+  }
+}
