@@ -81,11 +81,10 @@ export async function finishWhole(
 
     // The steps above take a while, and the user may have edited the destination meanwhile.
     const last = await checkEarlier();
-    // For a directory, replace.ts keeps the files that were written since.
-    const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
-    const old = last === 'untouched' && differs ? 'differing' : last;
-    const keptAs = await giveFinalName(state.record, old, Boolean(unpacked?.linked.paths.length));
-    if (old === 'differing' && keptAs !== null) state.noteOldCopy(keptAs);
+    const old = last === 'untouched' && found === 'differing' ? found : last;
+    const isHardLinked = Boolean(unpacked?.linked.paths.length);
+    const keptAs = await giveFinalName(state.record, old, { isHardLinked, ctimeNs });
+    if (old !== 'edited' && keptAs !== null) state.noteOldCopy(keptAs);
 
     return { index: unpacked?.index ?? null };
   } catch (error) {
@@ -192,6 +191,8 @@ async function requireFreeName(record: DownloadRecord, earlier: EarlierVersionSt
  * Renames the finished file or directory to its destination, replacing an earlier version if allowed.
  * @param earlier what currently has that name.
  * @param isHardLinked a directory shares hard links with its basis, which must then be removed.
+ * @param ctimeNs the destination's ctime from before its content was compared. A directory's download ignores it,
+ * because replace.ts keeps the files that were written since.
  * @returns the path at which an edited old version was kept, or null.
  * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when the user has moved the
  * basis away to keep it.
@@ -199,7 +200,7 @@ async function requireFreeName(record: DownloadRecord, earlier: EarlierVersionSt
 export async function giveFinalName(
   record: DownloadRecord,
   earlier: EarlierVersionState,
-  isHardLinked = false,
+  { isHardLinked = false, ctimeNs = null }: { isHardLinked?: boolean; ctimeNs?: bigint | null } = {},
 ): Promise<string | null> {
   const isDone = await isInPlace(record);
   // A directory's part file is kept until the directory is durable.
@@ -213,22 +214,45 @@ export async function giveFinalName(
   }
 
   if (isDone) return await removePart(record).then(() => null);
-  const mustMoveAside =
-    earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
+  const old = earlier === 'untouched' ? await overwriteIfUnchanged(record, ctimeNs) : earlier;
+  if (old === 'overwritten') return null;
+
+  const mustMoveAside = old === 'differing' || (old !== null && (await lstat(record.destination)).isDirectory());
   if (mustMoveAside)
-    return await replaceDestination(record, earlier, basename(record.partPath), () =>
-      nameFile(record, { force: false }),
-    );
-  await nameFile(record, { force: record.force || earlier === 'untouched' });
+    return await replaceDestination(record, old, basename(record.partPath), () => nameFile(record, { force: false }));
+  await nameFile(record, { force: record.force });
   return null;
+}
+
+/** Renames the part file over a file that still has this ctime. Otherwise, returns the state of what is there. */
+async function overwriteIfUnchanged(
+  record: DownloadRecord,
+  ctimeNs: bigint | null,
+): Promise<'overwritten' | EarlierVersionState> {
+  const partName = basename(record.partPath);
+  const finalName = basename(record.destination);
+  return await withDownloadDirectory(record, async (directory) => {
+    await requireOwnPart(record, directory.at(partName));
+
+    // Nothing is awaited between this check and the rename, which would destroy an edit.
+    const old = lstatSync(directory.at(finalName), { bigint: true, throwIfNoEntry: false });
+    if (!old || old.ctimeNs !== ctimeNs) return 'differing';
+    if (old.isDirectory()) return 'untouched';
+    await moveIntoPlace(directory, { partName, finalName, force: true });
+    return 'overwritten';
+  });
+}
+
+async function requireOwnPart(record: DownloadRecord, path: string): Promise<void> {
+  const part = await lstat(path, { bigint: true }).catch(() => null);
+  if (part?.ino !== record.inode) throw replacedError(record.partPath);
 }
 
 async function nameFile(record: DownloadRecord, { force }: { force: boolean }): Promise<void> {
   const partName = basename(record.partPath);
   const finalName = basename(record.destination);
   await withDownloadDirectory(record, async (directory) => {
-    const part = await lstat(directory.at(partName), { bigint: true }).catch(() => null);
-    if (part?.ino !== record.inode) throw replacedError(record.partPath);
+    await requireOwnPart(record, directory.at(partName));
     if (force || !record.placement.replaces) return await moveIntoPlace(directory, { partName, finalName, force });
 
     // A tree must get no stray file. A hard link leaves one on FUSE while the part is open, and a placeholder after a

@@ -432,7 +432,7 @@ test('what somebody writes into the old directory once the new one is there is k
 test('an update that reuses files of the old directory fails if its user has moved that away', async (scene) => {
   const record = await packed(scene);
   for (const earlier of [null, 'edited'] as const) {
-    const error = await giveFinalName(record, earlier, true).catch((caught: unknown) => caught);
+    const error = await giveFinalName(record, earlier, { isHardLinked: true }).catch((caught: unknown) => caught);
     assert.instance(error, BasisChanged);
   }
   assert.not(existsSync(record.destination));
