@@ -3,8 +3,8 @@
 const files = (...names: string[]): ReadonlySet<string> => new Set(names.map((name) => `${name}.test.ts`));
 
 /**
- * End-to-end tests that run every day: one path through a folder, the gateway and a new cluster. All others are long or
- * release tests.
+ * End-to-end tests that run every day: one path through the classic commands, a folder, the gateway and a new cluster.
+ * All others are long or release tests.
  */
 const DAILY = files(
   'e2e/shares/classic-commands',
@@ -12,7 +12,10 @@ const DAILY = files(
   'e2e/gateway/gateway-flow',
   'e2e/cluster/own-cluster',
 );
-/** Files that take about three CPU seconds or more. */
+/**
+ * Files whose cost outweighs their risk. Cost alone is no reason: each promise of SECURITY.md and each mutant of
+ * sim/guards/mutants.ts must keep an everyday test, which docs/security.test.ts and sim/mutants.test.ts check.
+ */
 const LONG = files(
   'build',
   'cli/commands/commands',
@@ -44,7 +47,6 @@ const LONG = files(
   'cluster/node/server/tree',
   'cluster/program',
   'cluster/raft/chaos',
-  'cluster/state/access/attempts',
   'cluster/state/access/clients',
   'cluster/state/browse',
   'cluster/state/crowd',
@@ -55,7 +57,6 @@ const LONG = files(
   'cluster/state/queries/guest-view',
   'cluster/state/random-trees',
   'cluster/state/rewind',
-  'cluster/state/rules/files/locks',
   'cluster/state/rules/gateway/links',
   'cluster/state/rules/groups/archiving',
   'cluster/state/rules/groups/computers',
@@ -77,15 +78,11 @@ const LONG = files(
   'daemon/data-plane',
   'daemon/storage/disk/multi-buffer',
   'daemon/storage/disk/tree/tree',
-  'daemon/transfers/download/crash',
-  'daemon/transfers/download/failed-flush',
   'daemon/transfers/download/lost-parts',
   'daemon/transfers/download/sha1-states',
-  'daemon/transfers/fetch/batch/batch-guards',
   'daemon/transfers/fetch/batch/batches',
   'daemon/transfers/fetch/delta/delta-costs',
   'daemon/transfers/fetch/faulty-sources',
-  'daemon/transfers/fetch/staged/staged',
   'daemon/folder/engine/database/tree-caches',
   'daemon/gateway/acme/renewer',
   'daemon/network/peer/connection/frame-reader',
@@ -94,10 +91,6 @@ const LONG = files(
   'daemon/transfers/reader/reader',
   'daemon/transfers/shares/integrity/in-place-writer',
   'daemon/transfers/shares/integrity/share-maintenance',
-  'daemon/transfers/shares/share',
-  'daemon/network/trackers/client',
-  'daemon/network/trackers/tunnel',
-  'fuzz/fuzz',
   'gate',
   'sim/accounts/seeds',
   'sim/folder/bundles',
@@ -128,6 +121,15 @@ const LONG = files(
   'sim/folder/work-growth',
   'sim/keeper/keepers',
   'soak/cluster/plant',
+  // Cheaper files of little risk: latency, budgets of work, and tests of our own tools.
+  'cli/packaging/check-node',
+  'cluster/state/write-costs',
+  'sim/cluster/linearizability',
+  'sim/folder/lone-edits',
+  'sim/folder/work-budgets',
+  'soak/cluster/history',
+  'soak/folder/checks',
+  'subjects',
 );
 /** The tests of docs/deploy that run containers. */
 const DEPLOYMENTS = [
@@ -228,6 +230,8 @@ export const ALONE = files(
 );
 /** Begun first, so that none of them is left alone at the end. */
 export const LONGEST = files(
+  'daemon/network/trackers/client',
+  'daemon/transfers/fetch/staged/staged',
   'e2e/transfers/no-source',
   'e2e/keep-watch/keeper-loss',
   'e2e/cli/web-folder',

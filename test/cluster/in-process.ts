@@ -57,6 +57,10 @@ export class LocalCluster {
     await this.trackers.get(1)!.engine!.propose(command, { timeoutMs: 60_000 });
   }
 
+  address(number: number): string {
+    return `127.0.0.1:${this.#ports[number - 1]}`;
+  }
+
   dataDir(number: number): string {
     return join(this.dir, `t${number}`);
   }

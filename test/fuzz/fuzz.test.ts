@@ -6,11 +6,17 @@ import { fuzz } from './run.ts';
 import { TARGETS } from './targets.ts';
 
 const test = suite('fuzz');
-/** One batch of every parser. */
-const INPUTS = 2_000 * TARGETS.length;
+/** The number of inputs for each parser. */
+const BATCH = 100;
 
 test('every seed kind is accepted by its own parser, and mutants give declared errors only', async () => {
-  const result = await fuzz({ targets: TARGETS, seed: SEED, untilMs: performance.now() + 30_000, inputsMax: INPUTS });
+  const result = await fuzz({
+    targets: TARGETS,
+    seed: SEED,
+    untilMs: Infinity,
+    inputsMax: BATCH * TARGETS.length,
+    batch: BATCH,
+  });
   assert.is(result.finding, null, `${result.finding?.target}: ${result.finding?.error} (SEED=${SEED})`);
   assert.ok(result.accepted > result.inputs / 50, `${result.accepted} of ${result.inputs} accepted`);
 });

@@ -10,6 +10,7 @@ export interface FuzzOptions {
   /** Whichever comes first. */
   readonly untilMs: number;
   readonly inputsMax: number;
+  readonly batch?: number;
   readonly onProgress?: (inputs: number) => void;
 }
 
@@ -41,14 +42,15 @@ export function randomFrom(seed: number): Random {
   };
 }
 
-export async function fuzz({ targets, seed, untilMs, inputsMax, onProgress }: FuzzOptions): Promise<FuzzResult> {
+export async function fuzz(options: FuzzOptions): Promise<FuzzResult> {
+  const { targets, seed, untilMs, inputsMax, batch = BATCH, onProgress } = options;
   const random = randomFrom(seed);
   let inputs = 0;
   let accepted = 0;
   for (let turn = 0; inputs < inputsMax && performance.now() < untilMs; turn++) {
     const target = targets[turn % targets.length]!;
     const seeds = Array.from({ length: SEEDS_PER_BATCH }, () => target.seed(random));
-    for (let i = 0; i < BATCH; i++) {
+    for (let i = 0; i < batch; i++) {
       const input =
         i < SEEDS_PER_BATCH ? seeds[i]! : mutate(seeds[random(seeds.length)]!, random, seeds[random(seeds.length)]!);
       inputs++;

@@ -35,3 +35,31 @@ export function fromSchema(
     { weight: 1, arbitrary: fc.constantFrom(...any) },
   );
 }
+
+/**
+ * Returns one value that the schema accepts, without optional fields and with one item in each list.
+ * @param fields the values of fields with these names, where they fit. Any other takes null or the first candidate.
+ */
+export function exampleOf(
+  schema: Node,
+  fields: Readonly<Record<string, unknown>>,
+  candidates: readonly unknown[],
+  field = '',
+): unknown {
+  const of = (part: Node, name = field) => exampleOf(part, fields, candidates, name);
+  const { type, entries, item, items, options } = schema;
+  if (field in fields && v.is(schema, fields[field])) return fields[field];
+  if (type === 'optional') return undefined;
+  if (type === 'literal') return schema.literal;
+  if (options) return type === 'picklist' ? options[0] : of(options[0]);
+  if (items) return items.map((part: Node) => of(part));
+  if (item) return [of(item)];
+  if (entries) {
+    const pairs = Object.keys(entries).map((name) => [name, of(entries[name], name)]);
+    return Object.fromEntries(pairs.filter(([, value]) => value !== undefined));
+  }
+
+  const fitting = [null, ...candidates].find((value) => v.is(schema, value));
+  if (fitting === undefined) throw new Error(`no candidate fits the field "${field}"`);
+  return fitting;
+}

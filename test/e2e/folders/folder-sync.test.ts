@@ -1,3 +1,4 @@
+import { chmodSync, statSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { expectEverywhere, Scene } from '../../harness/folders.ts';
@@ -12,8 +13,10 @@ test(
     await world.startTrackers();
     const scene = new Scene(world, 'lab', await world.people('ann', 'bob'));
     const [a, b] = await scene.pair({ 'docs/plan.txt': 'one', 'docs/old.txt': 'old', '.env': 'hidden', empty: null });
+    chmodSync(a.path('docs/plan.txt'), 0o600);
     b.write({ 'docs/plan.txt': 'two' });
     await a.untilHas('docs/plan.txt', 'two');
+    for (const path of ['docs/plan.txt', '.mt-kept/lab']) safety.is(statSync(a.path(path)).mode & 0o077, 0, path);
 
     a.remove('docs/old.txt');
     a.rename('docs', 'notes');

@@ -1,10 +1,11 @@
-// Previews of a local file that the group does not have.
-import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+// Previewing and opening a local file.
+import { mkdtempDisposableSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { servableOnDisk } from '../../../../cli/desktop/web/content.ts';
+import { openDocument, servableOnDisk } from '../../../../cli/desktop/web/content.ts';
+import { failsWith } from '../../../harness/fails-with.ts';
 
 const test = suite('cli/desktop/web content');
 
@@ -22,6 +23,14 @@ test('a file that is overwritten while it is served gives none of its new bytes'
   const reading = (await servableOnDisk(path)).read({ first: 0, length }, overwrite, new AbortController().signal);
   const error = await reading.catch((thrown) => thrown).finally(() => rmSync(dir, { recursive: true }));
   assert.equal([error?.message, /^a+$/.test(served)], ['The file has changed', true]);
+});
+
+test('a program is not opened, also under the name of a document', async () => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'mt-open-'));
+  for (const [name, text] of Object.entries({ 'run.exe': '', 'run.desktop': '', 'plan.pdf': '#!/bin/sh\n' })) {
+    writeFileSync(join(dir.path, name), text);
+    await failsWith('FORBIDDEN', openDocument(join(dir.path, name)));
+  }
 });
 
 test.run();

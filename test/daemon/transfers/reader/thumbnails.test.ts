@@ -1,9 +1,12 @@
-// The parts of thumbnails that need no decoder. test/e2e/gateway/thumbnails.test.ts has the others.
+// The parts of thumbnails that need no gateway. test/e2e/gateway/thumbnails.test.ts has the others.
 import { PassThrough, Readable } from 'node:stream';
+import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMostlyPictures } from '../../../../codec/http/pictures.ts';
+import { ThumbnailDecoder } from '../../../../daemon/transfers/reader/thumbnail-decoder.ts';
 import { readFrames, writeFrame } from '../../../../daemon/transfers/reader/thumbnail-frames.ts';
+import { blackPng } from '../../../harness/pictures.ts';
 
 const test = suite('thumbnails');
 
@@ -36,6 +39,21 @@ test('a directory is a grid if most of it is pictures', () => {
       .split(' ')
       .map((name) => ({ path: name.replace('/', ''), kind: name.endsWith('/') ? 'directory' : 'file' }));
     assert.is(isMostlyPictures(entries), isGrid, names);
+  }
+});
+
+test('a picture with too many pixels, a damaged one and a crash of the decoder each cost one thumbnail', async () => {
+  const decoder = new ThumbnailDecoder(pino({ level: 'silent' }));
+  const picture = blackPng(10, 10);
+  try {
+    assert.is(await decoder.decode(blackPng(11_000, 11_000)), null);
+    assert.is(await decoder.decode(picture.subarray(0, 20)), null);
+    assert.ok(await decoder.decode(picture));
+    process.kill(decoder.pid!, 'SIGKILL');
+    assert.is(await decoder.decode(picture), null);
+    assert.ok(await decoder.decode(picture));
+  } finally {
+    decoder.close();
   }
 });
 

@@ -120,7 +120,7 @@ test('a batch is sent only under a ticket for exactly its contents, holder and g
     const idle = await openLink(scene, granted);
     const { socket, seen } = await openLink(scene, granted);
     socket.write(frame);
-    await until(`case ${number} ends the link`, () => seen.isClosed);
+    await until(`case ${number} ends the link`, () => seen.isClosed || seen.content.length > 0);
     assert.not(idle.seen.isClosed, `case ${number} was ended by its silence`);
     idle.socket.destroy();
     assert.match(seen.refusal, refusal, `case ${number}`);

@@ -1,0 +1,343 @@
+// The guards of uploading, serving and downloading, through the control sockets of whole daemons and a real tracker.
+// The three suites share one file, because loading the programs costs more than their tests.
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import { mock } from 'node:test';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { nullOn } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
+import { failsWith } from '../../harness/fails-with.ts';
+import { Leecher } from '../../harness/hostile-leecher.ts';
+import { safety } from '../../harness/safety.ts';
+import { until } from '../../harness/until.ts';
+import { LocalTeam } from '../local-team.ts';
+
+/** SECURITY.md promises 5 s, which e2e/security/thrown-out measures. This only keeps a failure short. */
+const CUT_OFF = { timeoutMs: 15_000 };
+
+const team = await LocalTeam.start();
+const ann = await team.member('ann');
+const bob = await team.member('bob');
+
+const uploading = suite('guards of an upload');
+const serving = suite('guards of a seeder');
+const downloading = suite('guards of a download');
+for (const test of [uploading, serving, downloading]) test.before.each(() => team.nextGroup());
+downloading.after(() => team.close());
+
+const group = () => ({ group_id: team.groupId });
+const file = (file_name: string) => ({ ...group(), file_name });
+const listed = async () => (await bob.call('list_files', group())).files.map(({ file_name }) => file_name);
+
+/** Overwrites the start of a file and restores its mtime, as `touch -r` does. */
+function editInvisibly(path: string, text: string): void {
+  const { atime, mtime } = fs.statSync(path);
+  fs.writeFileSync(path, text, { flag: 'r+' });
+  fs.utimesSync(path, atime, mtime);
+}
+
+/** Gives a file an mtime that `editInvisibly` can restore to the nanosecond. */
+function withWholeTime(path: string): string {
+  fs.utimesSync(path, 1_000_000, 1_000_000);
+  return path;
+}
+
+uploading('a missing path, a socket, a symlink in a directory and a backup with the key are refused', async () => {
+  await failsWith('PATH_NOT_FOUND', ann.upload('missing'));
+  await failsWith('INVALID_ARGUMENT', ann.upload('', { path: ann.daemon.socket }));
+
+  ann.write('album/photo', 'photo');
+  fs.symlinkSync(ann.write('secret', 'secret'), ann.path('album/link'));
+  await failsWith('INVALID_ARGUMENT', ann.upload('album'));
+
+  const backup = Buffer.alloc(KEY_BACKUP_HEAD_SIZE);
+  backup.write('SQLite format 3');
+  backup.writeUInt32BE(KEY_BACKUP_ID, KEY_BACKUP_HEAD_SIZE - 4);
+  await failsWith('INVALID_ARGUMENT', ann.publish('notes', backup));
+  safety.equal(await listed(), []);
+});
+
+/** Runs an action when Ann's daemon has hashed its next upload. */
+function afterHashing(action: () => unknown): void {
+  const { hasher } = ann.daemon.context;
+  const { hash } = hasher;
+  hasher.hash = async (request) => {
+    hasher.hash = hash;
+    const manifest = await hasher.hash(request);
+    await action();
+    return manifest;
+  };
+}
+
+uploading('a file or directory that changes while it is hashed is not published', async () => {
+  const changes: [name: string, change: () => unknown][] = [
+    ['album/plan', () => ann.write('album/plan', 'longer than before')],
+    ['album/plan', () => fs.renameSync(ann.write('other', 'other'), ann.path('album/plan'))],
+    ['album', () => ann.write('album/added', 'added')],
+  ];
+  for (const [name, change] of changes) {
+    ann.write('album/plan', 'plan');
+    afterHashing(change);
+    await failsWith('INVALID_ARGUMENT', ann.upload(name));
+  }
+  safety.equal(await listed(), []);
+});
+
+uploading("a user who logs in on another user's daemon gets neither its upload nor its shares", async () => {
+  await ann.publish('shared', 'shared');
+  afterHashing(async () => {
+    await ann.call('logout', {});
+    await ann.call('login', { user_id: 'bob', password: 'secret' });
+  });
+  try {
+    await failsWith('NOT_LOGGED_IN', ann.publish('plan', 'plan'));
+    safety.equal(await ann.call('show_shares', {}), { shares: [] });
+  } finally {
+    await ann.call('logout', {});
+    await ann.login();
+  }
+});
+
+uploading('other content of the same size takes no listed name, and is not shared', async () => {
+  await ann.publish('plan', 'first');
+  bob.write('plan', 'other');
+  await failsWith('FILE_EXISTS', bob.upload('plan'));
+  await failsWith('FORBIDDEN', bob.upload('plan', { replace: true }));
+  const { shares } = await bob.call('show_shares', {});
+  safety.not(shares.some(({ group_id }) => group_id === team.groupId));
+
+  ann.write('plan', 'again');
+  await failsWith('FILE_EXISTS', ann.upload('plan'));
+});
+
+uploading('a version that the uploader has not seen is replaced only with force', async () => {
+  await ann.call('allow_edits', { ...group(), everyone: true });
+  await ann.publish('plan', 'first');
+  await bob.download('plan');
+  await ann.publish('plan', 'second');
+  await failsWith('VERSION_CONFLICT', bob.publish('plan', 'from the first'));
+  assert.is((await bob.upload('plan', { replace: true, force: true })).version, 3);
+});
+
+/** Adds a member whose program ignores the trackers' events, so that only the seeder can end its transfers. */
+async function stubbornMember(fileName = 'plan') {
+  const name = `eve-${team.groupId}`;
+  const client = await (await team.cluster.client(1)).signUp(name);
+  await client.command('join_group', group());
+  await ann.call('accept_request', { ...group(), user_id: name });
+  const { ticket, file: located } = await client.read('locate_file', file(fileName));
+  const hello = { ...file(fileName), manifest_hash: located.manifest_hash, ticket };
+  const dial = async (more = {}) => {
+    const leecher = new Leecher({ to: ann.daemon.address, identity: client.identity, hello: { ...hello, ...more } });
+    await until('the seeder has answered', () => leecher.isIn || leecher.isClosed);
+    return leecher;
+  };
+  return { name, client, dial };
+}
+
+type Ending = [title: string, end: (eve: Awaited<ReturnType<typeof stubbornMember>>) => unknown, refusal: RegExp];
+
+const ENDINGS: Ending[] = [
+  ['remove_member', ({ name }) => ann.call('remove_member', { ...group(), user_id: name }), /revoked/],
+  ["the peer's leave_group", ({ client }) => client.command('leave_group', group()), /revoked/],
+  ["the peer's logout", ({ client }) => client.command('logout', {}), /revoked/],
+  ['revoke_session', ({ client }) => client.command('revoke_session', { target: client.session }), /revoked/],
+  ['stop_share', () => ann.call('stop_share', file('plan')), /no longer shared/],
+  ["the seeder's leave_group", () => ann.call('leave_group', group()), /no longer shared/],
+  ["the seeder's logout", () => ann.call('logout', {}), /no longer shared/],
+  ['an edit of the shared file', () => ann.write('plan', 'not published'), /no longer shared/],
+];
+for (const [title, end, refusal] of ENDINGS) {
+  serving(`${title} ends a connection, and the old ticket opens no other`, async () => {
+    await ann.publish('plan', randomBytes(1_000));
+    const eve = await stubbornMember();
+    const leecher = await eve.dial();
+    await until('it is served', () => leecher.contentBytes > 0);
+    try {
+      await end(eve);
+      await until('the connection has ended', () => leecher.isClosed, CUT_OFF);
+      safety.match(leecher.refusal?.message ?? '', refusal);
+      safety.not((await eve.dial()).isIn);
+    } finally {
+      await ann.login();
+    }
+  });
+}
+
+serving('a shared file that was edited, or swapped for a symlink or a similar file, is not served', async () => {
+  const secret = () => withWholeTime(ann.write('secret', 'hush'));
+  const changes = [
+    () => ann.write('plan', 'edit'),
+    () => fs.renameSync(secret(), ann.path('plan')),
+    () => {
+      fs.symlinkSync(secret(), ann.path('link'));
+      fs.renameSync(ann.path('link'), ann.path('plan'));
+    },
+  ];
+  for (const change of changes) {
+    await team.nextGroup();
+    withWholeTime(ann.write('plan', 'plan'));
+    await ann.upload('plan');
+    const eve = await stubbornMember();
+    change();
+    safety.is((await eve.dial()).refusal?.code, 'NO_SUCH_SHARE');
+  }
+});
+
+serving("a ticket of one group does not open the seeder's copy in another", async () => {
+  await ann.publish('plan', 'only for the first group');
+  await team.nextGroup();
+  await bob.publish('plan', 'only for the first group');
+  safety.is((await (await stubbornMember()).dial()).refusal?.code, 'NO_SUCH_SHARE');
+});
+
+downloading('a file, a symlink or a directory at the destination is kept, and force follows no symlink', async () => {
+  await ann.publish('plan', 'plan');
+  const own = bob.write('own', 'own');
+  fs.symlinkSync(own, bob.path('link'));
+  fs.symlinkSync(bob.path('absent'), bob.path('dangling'));
+  bob.write('plan/inner', 'inner');
+  for (const name of ['own', 'link', 'dangling', ''])
+    await failsWith('DESTINATION_EXISTS', bob.download('plan', { destination: bob.path(name) }));
+  await failsWith('DESTINATION_EXISTS', bob.download('plan', { force: true }));
+  safety.equal(fs.readdirSync(bob.path()).sort(), ['dangling', 'link', 'own', 'plan']);
+
+  await bob.download('plan', { destination: bob.path('link'), force: true });
+  safety.equal(
+    ['link', 'own', 'plan/inner'].map((name) => bob.read(name)),
+    ['plan', 'own', 'inner'],
+  );
+});
+
+downloading("a user's file with the part file's name is kept", async () => {
+  await ann.publish('plan', 'plan');
+  bob.write('plan.part', 'own');
+  await bob.download('plan');
+  safety.equal([bob.read('plan'), bob.read('plan.part')], ['plan', 'own']);
+});
+
+downloading("another member's hidden file in a directory does not arrive as a hidden file", async () => {
+  const name = fileNameOfPath('project/.profile');
+  await ann.publish(name, 'script');
+  await bob.download(name);
+  safety.equal(fs.readdirSync(bob.path()), [name]);
+});
+
+downloading('a new file gets the umask of the command, and an update keeps the mode', async () => {
+  const mode = () => fs.statSync(bob.path('plan')).mode & 0o777;
+  await ann.publish('plan', 'first');
+  await bob.download('plan', { umask: 0o027 });
+  safety.is(mode(), 0o640);
+
+  fs.chmodSync(bob.path('plan'), 0o400);
+  await ann.publish('plan', 'second');
+  await bob.download('plan', { umask: 0 });
+  safety.equal([bob.read('plan'), mode()], ['second', 0o400]);
+});
+
+downloading('an update refuses an edited copy, and a directory with an added file', async () => {
+  ann.write('album/photo', 'first');
+  await ann.upload('album');
+  await ann.publish('plan', 'first');
+  for (const name of ['plan', 'album']) await bob.download(name);
+  bob.write('plan', 'edited');
+  bob.write('album/own', 'own');
+  ann.write('album/photo', 'second');
+  await ann.upload('album', { replace: true });
+  await ann.publish('plan', 'second');
+
+  for (const name of ['plan', 'album'])
+    for (const update of [false, true]) await failsWith('DESTINATION_EXISTS', bob.download(name, { update }));
+  safety.equal([bob.read('plan'), bob.read('album/own')], ['edited', 'own']);
+  await bob.download('album', { force: true });
+  safety.equal([bob.read('album/photo'), bob.read('album.old/own')], ['second', 'own']);
+});
+
+/** Gives Bob a shared copy of the file's first version. */
+async function shareFirstVersion(name: string, content: string | Buffer): Promise<void> {
+  await ann.publish(name, content);
+  withWholeTime(bob.write(name, content));
+  await bob.upload(name);
+}
+
+downloading('an edit that kept size and mtime is not up to date, is kept, and enters no new version', async () => {
+  const first = randomBytes(2_000_000);
+  await shareFirstVersion('plan', first);
+  editInvisibly(bob.path('plan'), 'edit');
+  await failsWith('DESTINATION_EXISTS', bob.download('plan', { update: true }));
+
+  await ann.publish('plan', Buffer.concat([first, Buffer.from('more')]));
+  const { bytes_fetched } = await bob.download('plan');
+  assert.ok(bytes_fetched! < first.length / 2, 'the copy is the basis of a delta');
+  safety.ok(bob.read('plan') === ann.read('plan'));
+  safety.is(bob.read('plan.old').slice(0, 4), 'edit');
+});
+
+/**
+ * Downloads a file, and runs `act` as if the user were quicker than one of the daemon's awaited `lstat` calls.
+ * @param moment the number of that call, among those about this name.
+ * @returns false if the download had put the file in place before that moment.
+ */
+async function downloadBeside(name: string, moment: number, act: () => void): Promise<boolean> {
+  const inode = () => fs.statSync(bob.path(name), { throwIfNoEntry: false })?.ino;
+  const before = inode();
+  const { lstat } = fs.promises;
+  let count = 0;
+  const spy = mock.method(fs.promises, 'lstat', (...args: Parameters<typeof lstat>) => {
+    if (String(args[0]).includes(name) && inode() === before && ++count === moment) act();
+    return lstat(...args);
+  });
+  syncBuiltinESMExports();
+  try {
+    const result = await bob.download(name).catch(nullOn('DESTINATION_EXISTS'));
+    if (!result) await bob.call('cancel_download', file(name)).catch(nullOn('NO_SUCH_DOWNLOAD'));
+    return count >= moment;
+  } finally {
+    spy.mock.restore();
+    syncBuiltinESMExports();
+  }
+}
+
+const WRITES: Record<string, { isUpdate: boolean; write: (path: string, text: string) => void }> = {
+  'a file that appears at the destination': { isUpdate: false, write: fs.writeFileSync },
+  'an edit of the old version': { isUpdate: true, write: fs.writeFileSync },
+  'an edit that keeps size and mtime': { isUpdate: true, write: editInvisibly },
+};
+for (const [what, { isUpdate, write }] of Object.entries(WRITES)) {
+  downloading(`${what} survives, at whichever moment of the download it is made`, async () => {
+    const lost: number[] = [];
+    let moment = 1;
+    for (; ; moment++) {
+      const name = `plan-${moment}.txt`;
+      if (isUpdate) await shareFirstVersion(name, `the first version of ${name}`);
+      await ann.publish(name, `the second version of ${name}`);
+      if (!(await downloadBeside(name, moment, () => write(bob.path(name), 'own work')))) break;
+      const kept = fs.readdirSync(bob.path()).filter((other) => other.startsWith(name));
+      if (!kept.some((other) => bob.read(other).startsWith('own work'))) lost.push(moment);
+    }
+    assert.ok(moment > 3, 'the calls were observed');
+    safety.equal(lost, [], `of ${moment - 1} moments`);
+  });
+}
+
+downloading("a subdirectory's update keeps an edited file, also with force", async () => {
+  const request = { ...group(), path: 'site', destination: bob.path(), detach: false, peer: null, update: true };
+  const download = (force: boolean) => bob.call('download_subdirectory', { ...request, force });
+  await ann.publish(fileNameOfPath('site/page'), 'first');
+  await download(false);
+  bob.write('site/page', 'edited');
+  await ann.publish(fileNameOfPath('site/page'), 'second');
+
+  await failsWith('DESTINATION_EXISTS', download(false));
+  safety.is(bob.read('site/page'), 'edited');
+  const { fetched } = await download(true);
+  safety.equal([bob.read('site/page'), fs.readFileSync(join(fetched!.kept_in!, 'page'), 'utf8')], ['second', 'edited']);
+});
+
+uploading.run();
+serving.run();
+downloading.run();
