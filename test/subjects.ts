@@ -41,6 +41,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     cluster: ['cluster/main.ts', 'trackers under faults'],
     firm: ['folder/firm-stories.ts', 'two groups on one computer'],
     folders: ['folder/main.ts', 'synced folders under faults'],
+    'guard-mutants': ['guards/main.ts', 'broken guards, which the everyday tests must catch'],
     private: ['folder/private-stories.ts', 'ignored and private files'],
     'private-mutants': ['folder/private-mutants.ts', 'known leaks, which the stories must catch'],
     swarm: ['swarm/main.ts', 'the choice of pieces'],

@@ -1,4 +1,4 @@
-// Puts known bugs into a copy of the sources, one at a time, and runs a simulator there until a seed fails.
+// Puts known bugs into a copy of the sources, one at a time, and runs a simulator or a test there until it fails.
 import { spawn } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ export interface Mutant extends Edit {
 export interface Simulator {
   /** What it needs, below the project's root. */
   readonly copied: readonly string[];
-  /** Prints `seed N FAILED: …` or `pinned actions FAILED: …` for the first failure. */
+  /** Prints `seed N FAILED: …`, `pinned actions FAILED: …` or `its test FAILED: …` for the first failure. */
   readonly script: string;
   readonly args: readonly string[];
   /** The flag that tells the script the mutant's name. */
@@ -50,7 +50,8 @@ function editsOf(mutant: Mutant): Edit[] {
   return mutant.also ? [mutant, mutant.also] : [mutant];
 }
 
-function fits({ file, find }: Edit): boolean {
+/** Reports whether the edit's text stands exactly once in its file. */
+export function fits({ file, find }: Edit): boolean {
   return existsSync(join(ROOT, file)) && readFileSync(join(ROOT, file), 'utf8').split(find).length === 2;
 }
 
@@ -59,7 +60,7 @@ async function huntIn(copy: string, mutants: readonly Mutant[], simulator: Simul
   for (const mutant of mutants) {
     const startedAt = performance.now();
     const [, catcher, violation = ''] =
-      /^(seed \d+|pinned actions) FAILED: (.*)$/m.exec(await hunt(mutant, copy, simulator)) ?? [];
+      /^(seed \d+|pinned actions|its test) FAILED: (.*)$/m.exec(await hunt(mutant, copy, simulator)) ?? [];
     const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
     // After a rename, a replacement may throw a ReferenceError, which shows nothing about the simulator.
     const isCaught = catcher !== undefined && !/\w is not defined/.test(violation);

@@ -1,0 +1,251 @@
+// Broken guards of login, upload and download. If you move or rewrite a guard, adapt its mutant, and check it with
+// `npm run sim -- guard-mutants --only NAME`.
+import type { Mutant } from '../../harness/mutants.ts';
+
+interface GuardMutant extends Mutant {
+  /** The everyday test that must fail: its file, which must import the sources, and a part of its title. */
+  readonly test: readonly [file: string, title: string];
+}
+
+const TRACKER = 'cluster/node/server/access';
+const TRANSFERS = 'daemon/transfers/guards';
+const DATA_PLANE = 'daemon/data-plane-guards';
+const ADMISSION = 'daemon/network/peer/auth/admission';
+const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
+const LOGINS = 'cluster/node/server/logins';
+
+export const MUTANTS: readonly GuardMutant[] = [
+  // Accounts and sessions.
+  {
+    name: 'any password logs in',
+    file: 'cluster/node/server/passwords.ts',
+    find: '!timingSafeEqual(hash, stored.hash)',
+    replace: 'false',
+    test: [TRACKER, 'only the current password'],
+  },
+  {
+    name: 'create_user accepts a taken name',
+    file: 'cluster/state/rules/accounts/accounts.ts',
+    find: 'tx.state.users.has(user_id)',
+    replace: 'false',
+    test: [TRACKER, 'only the current password'],
+  },
+  {
+    name: 'wrong passwords are not counted',
+    file: 'cluster/state/rules/accounts/accounts.ts',
+    find: 'countFailure(tx.state, attempt);',
+    replace: '',
+    test: [LOGINS, 'their guesses are throttled'],
+  },
+  {
+    name: 'a session works under any key',
+    file: 'cluster/state/access/guards.ts',
+    find: 'session?.daemon.fingerprint === actor.fingerprint',
+    replace: 'session',
+    test: [TRACKER, 'a session under another'],
+  },
+  {
+    name: 'logout keeps the session',
+    file: 'cluster/state/rules/accounts/accounts.ts',
+    find: "endSession(tx, tx.session(), 'logout');",
+    replace: '',
+    test: [TRACKER, 'a session after its logout'],
+  },
+
+  // Groups and tickets.
+  {
+    name: 'any member manages the group',
+    file: 'cluster/state/access/guards.ts',
+    find: 'if (isGroupManager(group, user)) return;',
+    replace: 'return;',
+    test: [TRACKER, 'a member cannot manage'],
+  },
+  {
+    name: "a non-member gets a file's ticket",
+    file: 'cluster/state/queries/locating.ts',
+    find: 'requireMember(group, daemon);',
+    replace: '',
+    test: [TRACKER, 'every method about a group refuses'],
+  },
+  {
+    name: "a non-member gets a batch's ticket",
+    file: 'cluster/node/server/locate-batch.ts',
+    find: 'requireMember(group, daemon);',
+    replace: '',
+    test: [TRACKER, 'every method about a group refuses'],
+  },
+  {
+    name: 'the table of rights forbids nothing',
+    file: 'cluster/state/access/rights.ts',
+    find: 'cell !== no',
+    replace: 'true',
+    test: [TRACKER, 'a reader may send only'],
+  },
+
+  // Uploading.
+  {
+    name: 'a file that changed during hashing is published',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'await source.requireUnchanged();',
+    replace: '',
+    test: [TRANSFERS, 'changes while it is hashed'],
+  },
+  {
+    name: 'a backup with the cluster key is published',
+    file: 'daemon/transfers/shares/upload-source.ts',
+    find: 'isKeyBackup(head.buffer)',
+    replace: 'false',
+    test: [TRANSFERS, 'a backup with the key'],
+  },
+  {
+    name: 'an upload passes to the next user who logs in',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: 'this.#shares.session?.userId !== userId',
+    replace: 'false',
+    test: [TRANSFERS, 'a user who logs in on another'],
+  },
+  {
+    name: 'an upload replaces a version that its user has not seen',
+    file: 'daemon/transfers/shares/upload.ts',
+    find: "mode === 'force' ? null",
+    replace: 'true ? null',
+    test: [TRANSFERS, 'the uploader has not seen'],
+  },
+
+  // Serving.
+  {
+    name: "a ticket's signature is ignored",
+    file: 'codec/auth/ticket.ts',
+    find: 'verify(null, signed, key, signature)',
+    replace: 'true',
+    test: [ADMISSION, 'only the right ticket'],
+  },
+  {
+    name: 'an expired ticket is admitted',
+    file: 'codec/auth/ticket.ts',
+    find: 'nowMs > grant.expires_at',
+    replace: 'false',
+    test: [ADMISSION, 'only the right ticket'],
+  },
+  {
+    name: 'a stolen ticket is admitted',
+    file: 'daemon/network/peer/auth/ticket-check.ts',
+    find: 'ticket.fingerprint !== fingerprint',
+    replace: 'false',
+    test: [ADMISSION, 'only the right ticket'],
+  },
+  {
+    name: "a batch's ticket opens any content",
+    file: 'daemon/network/peer/auth/ticket-check.ts',
+    find: 'sameBytes(ticket.contents, contentsDigest(expected.hashes))',
+    replace: 'true',
+    test: [BATCHES, 'a batch is sent only'],
+  },
+  {
+    name: 'a connection outlives its ticket',
+    file: 'daemon/network/peer/auth/ticket-check.ts',
+    find: 'this.#identity.nowMs() > ticket.expiresAtMs',
+    replace: 'false',
+    test: [DATA_PLANE, 'an expired ticket'],
+  },
+  {
+    name: 'a removed member stays connected',
+    file: 'daemon/network/peer/serve/peer-server.ts',
+    find: 'if (isMeant(connection, groupId))',
+    replace: 'if (false)',
+    test: [TRANSFERS, 'remove_member'],
+  },
+  {
+    name: 'a changed file is served',
+    file: 'daemon/storage/disk/piece-file.ts',
+    find: 'sameFile(identityOf(stat), expected)',
+    replace: 'true',
+    test: [TRANSFERS, 'a shared file that was edited'],
+  },
+  {
+    name: 'a changed small file is served',
+    file: 'daemon/network/peer/serve/batch-reader.ts',
+    find: '!sameFile(identityOf(stats), expected)',
+    replace: 'false',
+    test: [DATA_PLANE, 'a batch sends no byte'],
+  },
+  {
+    name: 'a seeder dials back for anybody',
+    file: 'daemon/network/peer/nat/reversal-responder.ts',
+    find: 'check(call);',
+    replace: '',
+    test: [DATA_PLANE, 'dials back only'],
+  },
+
+  // Downloading.
+  {
+    name: "a manifest's hash is ignored",
+    file: 'daemon/transfers/fetch/locating.ts',
+    find: 'Buffer.compare(manifestHash(manifest), located.file.manifest_hash)',
+    replace: '0',
+    test: [DATA_PLANE, 'a manifest that does not match'],
+  },
+  {
+    name: "a piece's hash is ignored",
+    file: 'daemon/storage/disk/piece-jobs.ts',
+    find: '!hasSha256(bytes, job.sha256)',
+    replace: 'false',
+    test: [DATA_PLANE, 'a corrupt piece of'],
+  },
+  {
+    name: "a small file's hash is ignored",
+    file: 'daemon/transfers/fetch/batch/verify.ts',
+    find: 'hash === expected',
+    replace: 'true',
+    test: [DATA_PLANE, 'a corrupt small file'],
+  },
+  {
+    name: "a local copy's hash is ignored",
+    file: 'daemon/transfers/fetch/batch/local.ts',
+    find: 'hashed?.hash !== item.hash',
+    replace: 'false',
+    test: [DATA_PLANE, 'a corrupt small file'],
+  },
+  {
+    name: 'the whole-file SHA-1 is ignored',
+    file: 'daemon/transfers/download/finish.ts',
+    find: 'Buffer.compare(digest, manifest.sha1)',
+    replace: '0',
+    test: [DATA_PLANE, 'whose SHA-1 does not'],
+  },
+  {
+    name: 'a file that appears during a download is overwritten',
+    file: 'daemon/storage/disk/into-place.ts',
+    find: 'if (force)',
+    replace: 'if (true)',
+    test: [TRANSFERS, 'a file that appears at the destination'],
+  },
+  {
+    name: 'an update overwrites an edit that kept size and mtime',
+    file: 'daemon/transfers/download/old-content.ts',
+    find: '!sha256.digest().equals(pieceSha256(manifest, piece))',
+    replace: 'false',
+    test: [TRANSFERS, 'an edit that kept size and mtime'],
+  },
+  {
+    name: 'an update overwrites an edit that is made while it finishes',
+    file: 'daemon/transfers/download/finish.ts',
+    find: 'old.ctimeNs !== ctimeNs',
+    replace: 'false',
+    test: [TRANSFERS, 'an edit of the old version'],
+  },
+  {
+    name: "an update deletes a directory's added file",
+    file: 'daemon/transfers/download/newer-version.ts',
+    find: '!share.tree || ',
+    replace: 'true || ',
+    test: [TRANSFERS, 'a directory with an added file'],
+  },
+  {
+    name: "an update resets the file's mode",
+    file: 'daemon/transfers/download/finish.ts',
+    find: 'await setFinalPermissions(state.record, open.file.fd);',
+    replace: '',
+    test: [TRANSFERS, 'an update keeps the mode'],
+  },
+];
