@@ -12,6 +12,7 @@ import { unknownCommand } from './help/unknown-command.ts';
 import { usageError } from './help/usage-error.ts';
 import { hasFlag } from './input/arguments.ts';
 import { escapeForTerminal } from './render/escape.ts';
+import { MultilineError } from './render/multiline-error.ts';
 import { withSlashes } from './render/paths.ts';
 import { print } from './render/screen.ts';
 
@@ -96,7 +97,9 @@ function reportError(thrown: unknown, { json }: { json: boolean }): number {
 
 /** Formats an error's message and suggestion. Each line is escaped, because it may contain names that peers chose. */
 function sentence(error: MtError): string {
-  return [asSentence(error.message), ...(error.suggestion ? [error.suggestion] : [])]
+  const advice = error instanceof MultilineError ? error.lines : error.suggestion || [];
+  return [asSentence(error.message), advice]
+    .flat()
     .map((line) => escapeForTerminal(withSlashes(line)))
     .join('\n');
 }

@@ -11,6 +11,7 @@ import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
 import {
   computerLabelOf,
+  LATE_THEFT_STEPS,
   otherGroupsSentence,
   returnConditionText,
   revokedAppPasswordLines,
@@ -20,10 +21,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 
 const STEPS_AFTER_RETIREMENT = [
   'A computer that is already retired cannot be reported as stolen. Take these steps instead:',
-  '  mt change_password',
-  '  mt invitations      # then mt revoke_invitation for each',
-  '  mt link <group_id>  # then --revoke for each of yours',
-  'Ask whoever invited you to revoke that invitation too.',
+  ...LATE_THEFT_STEPS,
 ];
 const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen. That cannot be added afterwards.';
 

@@ -13,7 +13,7 @@ const COLUMNS = [
 
 export default class Sessions extends BaseCommand<'sessions'> {
   static override description =
-    'Lists the computers where you are logged in. You can log out of any of them from here with mt revoke_session.';
+    'Lists the computers where you are logged in. You can log out of any of them from here with mt revoke_session. For a lost one, use mt computers --forget NAME --stolen.';
   static override examples = ['mt sessions'];
   static override errors = READ_ERRORS;
   static override subject = 'ACCOUNT' as const;

@@ -1,8 +1,8 @@
 // The table of computers, and choosing one by its id or name.
 import type { ComputerRow } from '../../codec/control/computer-api.ts';
-import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import { describeAppPassword, presenceOf } from '../render/computers.ts';
+import { MultilineError } from '../render/multiline-error.ts';
 import { type Column, table } from '../render/table.ts';
 import { formatTime } from '../render/units.ts';
 
@@ -63,11 +63,10 @@ export function chooseComputer(
   if (byId || named.length === 1) return byId ?? named[0]!;
 
   if (named.length === 0) {
-    throw new MtError(
-      'NO_SUCH_COMPUTER',
-      `No computer has the id or name "${printable(typed)}"`,
-      [`${hint}List them with: ${listCommand}`, ...ifUnlisted].join('\n'),
-    );
+    throw new MultilineError('NO_SUCH_COMPUTER', `No computer has the id or name "${printable(typed)}"`, [
+      `${hint}List them with: ${listCommand}`,
+      ...ifUnlisted,
+    ]);
   }
 
   const choices = named.map((computer) => {
@@ -78,9 +77,8 @@ export function chooseComputer(
         : `last seen ${formatTime(computer.last_seen)}`;
     return `  ${forgetCommand} ${computer.computer_id}  # ${computer.user_id}, ${seen}`;
   });
-  throw new MtError(
-    'INVALID_ARGUMENT',
-    `${named.length} computers have the name "${printable(typed)}"`,
-    ['Name one by its id:', ...choices].join('\n'),
-  );
+  throw new MultilineError('INVALID_ARGUMENT', `${named.length} computers have the name "${printable(typed)}"`, [
+    'Name one by its id:',
+    ...choices,
+  ]);
 }

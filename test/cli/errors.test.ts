@@ -293,6 +293,13 @@ testOrSkip(test, 'after su, no daemon is looked for in the runtime directory of 
   assert.match(named.stderr, 'belongs to another user');
 });
 
+test('the steps for a stolen computer that is already retired are printed on separate lines', async () => {
+  await withServer({ list_computers: () => ({ computers: [] }) }, async ({ socketPath }) => {
+    const { stderr } = await errorOf(['computers', '--forget', 'laptop', '--stolen'], socketPath);
+    assert.match(stderr, /instead:\n {2}mt change_password\n/);
+  });
+});
+
 test('a silent daemon: a read times out, a change has an unknown outcome', async () => {
   await withServer({ list_groups: hangs, create_group: hangs }, async (server) => {
     const [read, change] = await Promise.all([
