@@ -13,7 +13,7 @@ import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { requireTopFolderLocation, tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
-import { syncWholeDisk } from '../../../codec/system/process/syncfs.ts';
+import { syncRecursively } from '../../../codec/system/process/syncfs.ts';
 import { wrap } from '../../render/text.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { type RunningDaemonInfo, requireNoServerData, restoreServer } from '../backup.ts';
@@ -132,7 +132,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
     replaceFileSync(join(progress, 'copy'), copy.id, { isDurable: true });
     const groups: RestoredGroup[] = [];
     for (const group of job.document.groups) groups.push(await restoreGroup(job, inventory, group));
-    await syncWholeDisk(directory);
+    await syncRecursively(directory);
 
     const steps = isFilesOnly ? [] : await installServer(job, variables.RESTIC_REPOSITORY!);
     rmSync(join(progress, 'copy'));
@@ -205,7 +205,7 @@ async function restoreFolder(
       if (!isMtError(error, 'INTEGRITY')) throw error;
       job.warn(`${error.message}.`);
     });
-    await syncWholeDisk(unpublished);
+    await syncRecursively(unpublished);
     replaceFileSync(fetched, '', { isDurable: true });
   }
 

@@ -30,6 +30,11 @@ export function isFailedFlush(error: unknown): boolean {
   );
 }
 
+/** Rethrows an error, unless the entry cannot be flushed at all, like a directory on some network file systems. */
+export function unlessUnsupported(error: unknown): void {
+  if (!NOT_ATTEMPTED.includes(errnoOf(error))) throw error;
+}
+
 /** Flushes the file at a path to disk with fsync, blocking the thread. */
 export function syncFileSync(path: string): void {
   using file = openDescriptor(path, FSYNC_OPEN_FLAGS);

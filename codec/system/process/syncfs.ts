@@ -1,13 +1,17 @@
 // Flushes a whole file system, which Node cannot: through the C library, or else through another process.
 import { execFile } from 'node:child_process';
 import { constants, fstatSync } from 'node:fs';
+import { open, readdir } from 'node:fs/promises';
 import { constants as osConstants } from 'node:os';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { orNull } from '../../or-null.ts';
 import { openDescriptor } from '../base/descriptor.ts';
+import { errnoOf } from '../base/errno.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
-import { isFailedFlush } from '../files/durable.ts';
+import { mayBeRemote } from '../files/disks.ts';
+import { FSYNC_OPEN_FLAGS, isFailedFlush, syncDirectory, unlessUnsupported } from '../files/durable.ts';
 import { loadLibc } from './libc.ts';
 
 /** What `sync` prints for the errors of syncfs(2), with glibc or musl. */
@@ -22,11 +26,12 @@ const lastSyncfs = new Map<number, Promise<unknown>>();
 
 /**
  * Flushes the whole file system of `path` with syncfs(2).
- * @returns false if this system cannot, and each file needs its own fsync.
+ * @returns false if this system or file system cannot, and each file needs its own fsync.
  * @throws NodeJS.ErrnoException if data could not be written.
  */
 export async function syncWholeDisk(path: string): Promise<boolean> {
-  if (SYSTEM !== 'linux') return false;
+  // FUSE and some network file systems report success without asking their server to flush.
+  if (SYSTEM !== 'linux' || mayBeRemote(path)) return false;
   const libc = loadLibc();
   if (!libc) return await runSyncProgram(path);
 
@@ -43,6 +48,30 @@ export async function syncWholeDisk(path: string): Promise<boolean> {
   const error = Object.assign(new Error(`${code}: syncfs '${path}'`), { code, syscall: 'syncfs' });
   if (isFailedFlush(error)) throw error;
   return false;
+}
+
+/** Makes a directory and all that is below it durable. @throws NodeJS.ErrnoException if data could not be written. */
+export async function syncRecursively(directory: string): Promise<void> {
+  if (!(await syncWholeDisk(directory))) await syncEachBelow(directory);
+}
+
+async function syncEachBelow(directory: string): Promise<void> {
+  for (const entry of await readdir(directory, { withFileTypes: true })) {
+    const path = join(directory, entry.name);
+    if (entry.isDirectory()) await syncEachBelow(path).catch(unlessUnreachable);
+    else if (entry.isFile()) await syncFile(path).catch(unlessUnreachable);
+  }
+  await syncDirectory(directory).catch(unlessUnsupported);
+}
+
+/** Also ignores an entry that has gone, or whose name is not UTF-8. */
+function unlessUnreachable(error: unknown): void {
+  if (errnoOf(error) !== 'ENOENT') unlessUnsupported(error);
+}
+
+async function syncFile(path: string): Promise<void> {
+  await using file = await open(path, FSYNC_OPEN_FLAGS);
+  await file.sync();
 }
 
 /** As `syncWholeDisk`, through coreutils. It is the fallback, because a fork makes this process's pages fault again. */

@@ -7,7 +7,7 @@ import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeTree, type Tree } from '../../../codec/content/tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { FSYNC_OPEN_FLAGS, HAS_DIRECTORY_SYNC } from '../../../codec/system/files/durable.ts';
+import { FSYNC_OPEN_FLAGS, HAS_DIRECTORY_SYNC, unlessUnsupported } from '../../../codec/system/files/durable.ts';
 import { syncWholeDisk } from '../../../codec/system/process/syncfs.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
@@ -230,7 +230,10 @@ async function syncEach(root: DirectoryHandle, tree: Tree): Promise<void> {
   if (HAS_DIRECTORY_SYNC) paths.push('.');
   await forEachConcurrently(paths, 2, async (path) => {
     const handle = await root.openFile(path, FSYNC_OPEN_FLAGS);
-    await handle.sync().finally(() => handle.close());
+    await handle
+      .sync()
+      .catch(unlessUnsupported)
+      .finally(() => handle.close());
   });
 }
 

@@ -20,10 +20,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isFailedFlush } from '../../../../codec/system/files/durable.ts';
 import { loadLibc } from '../../../../codec/system/process/libc.ts';
-import { runSyncProgram, syncWholeDisk } from '../../../../codec/system/process/syncfs.ts';
+import { runSyncProgram, syncRecursively, syncWholeDisk } from '../../../../codec/system/process/syncfs.ts';
 import { openDaemonDatabase, syncDatabase, withoutFsync } from '../../../../daemon/storage/database/database.ts';
 import { PieceFile, SYNC_INTERVAL_MS } from '../../../../daemon/storage/disk/piece-file.ts';
 import { openUpload } from '../../../../daemon/transfers/shares/upload-source.ts';
+import { whyNoUnmappableDisk, withBindfs } from '../../../harness/mount.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { makeTree, pictureOf } from '../../../harness/trees.ts';
 import { until } from '../../../harness/until.ts';
@@ -192,6 +193,24 @@ testOrSkip(
     assert.is(await loadLibc()!.syncfs(-1), constants.errno.EBADF);
     mock.method(loadLibc()!, 'syncfs', async () => constants.errno.ENOSYS);
     assert.is(await syncWholeDisk(bob.dir), false);
+  },
+);
+
+testOrSkip(
+  test,
+  'on FUSE, where syncfs does nothing, each entry is flushed',
+  await whyNoUnmappableDisk(),
+  ({ bob }) => {
+    const disk = join(bob.dir, 'fuse');
+    return withBindfs(disk, [], async () => {
+      makeTree(join(disk, 'top'), { a: 'a', 'sub/b': 'b' });
+      const sync = mock.method(handles, 'sync');
+      await syncRecursively(disk);
+      assert.is(sync.mock.callCount(), 5);
+
+      sync.mock.mockImplementationOnce(() => Promise.reject(Object.assign(new Error(), { code: 'EIO' })));
+      assert.is(await syncRecursively(disk).catch((error) => error.code), 'EIO');
+    });
   },
 );
 
