@@ -20,7 +20,7 @@ Removed files and earlier versions stay in the archive, the hidden directory .mt
 
 --room is a quota. Files with the fewest copies are fetched first. When the quota is reached, archived versions are evicted first, then files that at least two other computers have. A last copy is never evicted.
 
-Run the command again to change a limit. With another directory it moves the folder there, also to another disk; a synced folder stays two-way.`;
+Run the command again to change the limits; one that you leave out is removed. With another directory it moves the folder there with its limits, also to another disk; a synced folder stays two-way.`;
   static override examples = [
     'mt keep lab /srv/lab',
     { description: 'In at most 500 GB:', command: 'mt keep lab /srv/lab --room 500G' },
@@ -59,14 +59,18 @@ Run the command again to change a limit. With another directory it moves the fol
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Keep);
     const undoDays = flags['undo-days'] === undefined ? null : parseUndoDays(flags['undo-days']);
-    const kept = await this.rpc('keep', {
+    const request = {
       group_id: requireId('group', args.group_id),
       path: this.absolutePath(args.directory),
       room: flags.room === undefined ? null : quotaOf(flags.room),
       copies: flags.copies === undefined ? null : parseCount('--copies', flags.copies, { max: COUNT_MAX }),
       versions: flags.versions === undefined ? 0 : parseCount('--versions', flags.versions, { min: 0, max: COUNT_MAX }),
       ...(undoDays !== null && { undo_days: undoDays, yes: flags.yes === true }),
-    });
+    };
+    let kept = await this.rpc('keep', request);
+    // In a request that moves the folder, 0 stands for a flag that was left out.
+    if (flags.versions !== undefined && kept.versions !== request.versions)
+      kept = await this.rpc('keep', { ...request, room: kept.room, copies: kept.copies });
 
     if (undoDays !== null && kept.undo_days !== undoDays) {
       throw new MtError(

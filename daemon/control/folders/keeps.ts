@@ -32,9 +32,9 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
       return {
         group_id,
         directory: folder.record.path,
-        room,
-        copies,
-        versions,
+        room: folder.record.keep.roomBytes,
+        copies: folder.record.keep.copies,
+        versions: folder.record.keep.versions,
         ...(folder.record.keep.undoDays && { undo_days: folder.record.keep.undoDays }),
         new_keep: isNew,
         ...(ended && { ended }),

@@ -130,7 +130,7 @@ export class Modes {
     });
   }
 
-  /** Starts or changes a keeper. Without `undoDays`, the folder's period stays. @throws MtError */
+  /** Starts or changes a keeper. Without `undoDays`, its period stays, and a move keeps all limits. @throws MtError */
   keep(
     groupId: string,
     typed: string,
@@ -147,7 +147,9 @@ export class Modes {
       const fromDays = before?.record.keep.undoDays ?? UNDO_DAYS_MIN;
       const toDays = options.undoDays ?? fromDays;
       if (!isConfirmed) requireNotShorter({ fromDays, toDays });
-      const keep = { ...options, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
+      const isMoved = before !== undefined && before.record.path !== directory.path;
+      const limits = isMoved ? withFormerLimits(options, before.record.keep) : options;
+      const keep = { ...limits, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
 
       // Keeping does not end the publishing of a folder that is synced or watched.
       const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
@@ -494,6 +496,14 @@ export class Modes {
 function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
   const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
+}
+
+function withFormerLimits(given: KeepOptions, former: KeepOptions): KeepOptions {
+  return {
+    roomBytes: given.roomBytes ?? former.roomBytes,
+    copies: given.copies ?? former.copies,
+    versions: given.versions || former.versions,
+  };
 }
 
 /** Publishes what a watch has from a time without membership. It has no `--confirm`, so a repeated `mt watch` does. */

@@ -39,6 +39,22 @@ function untilCopies(daemon: Daemon, count: number): Promise<unknown> {
 }
 
 test(
+  'a keeper that moves keeps the limits that the command does not name',
+  inLab(['ann'], async ({ ann }) => {
+    const limitsAfter = async (...words: string[]) => {
+      const { room, copies, versions } = await ann.ok('keep', 'lab', ...words);
+      await ann.ok('wait', 'lab');
+      return { room, copies, versions };
+    };
+    const limits = { room: 2 ** 20, copies: 2, versions: 3 };
+    await limitsAfter('first', '--room', '1M', '--copies', '2', '--versions', '3');
+    assert.equal(await limitsAfter('second'), limits);
+    assert.equal(await limitsAfter('third', '--copies', '1', '--versions', '0'), { ...limits, copies: 1, versions: 0 });
+    assert.equal(await limitsAfter('third'), { room: null, copies: null, versions: 0 });
+  }),
+);
+
+test(
   "a keeper leaves its user's files behind, and overwrites nothing in the new directory",
   inLab(['ann', 'bob'], async ({ ann, bob }) => {
     await start(ann, bob, 'keep');
