@@ -87,7 +87,9 @@ const LEFTOVERS = [
   // DataWeave scripts have the ending of AutoCAD's lock files. Their projects use Maven's layout.
   ...['!**/src/main/**/*.dwl', '!**/src/test/**/*.dwl'],
 ];
-const MAY_BE_LEFTOVER = new RegExp(LEFTOVERS.map(expressionOf).join('|'));
+/** A keeper takes whatever the group has, but its own computer's metadata must not keep a deleted directory alive. */
+const KEEPER_LEFTOVERS = [...OS_METADATA, ...OS_METADATA_DIRECTORIES];
+const MAY_BE_LEFTOVER = new RegExp([...LEFTOVERS, ...OS_METADATA].map(expressionOf).join('|'));
 const CACHED_DIRECTORIES_MAX = 1_000;
 
 /** The settings and pattern lists from which a folder's ignore rules are built. */
@@ -147,7 +149,7 @@ export class IgnoreRules {
     const junk = junkOf(sources);
     const hidden = hiddenOf(sources);
     const custom = [...group, ...sources.local];
-    const leftovers = sources.mode === 'receive' ? [] : LEFTOVERS;
+    const leftovers = leftoversOf(sources.mode);
 
     this.#sources = sources;
     const { kept = [] } = sources;
@@ -287,8 +289,12 @@ function defaultsMatcher(defaults: readonly string[], custom: readonly string[])
   ]);
 }
 
-export function isLeftoverRule(rule: string): boolean {
-  return LEFTOVERS.includes(rule);
+export function isLeftoverRule(rule: string, mode: Mode): boolean {
+  return leftoversOf(mode).includes(rule);
+}
+
+function leftoversOf(mode: Mode): readonly string[] {
+  return mode === 'receive' ? KEEPER_LEFTOVERS : LEFTOVERS;
 }
 
 let junkMatcher: Matcher | undefined;

@@ -257,17 +257,34 @@ const CHANGES: Record<string, (ann: Desk) => void> = {
   },
 };
 for (const [what, change] of Object.entries(CHANGES)) {
-  play(`OS metadata keeps no directory that another member ${what}`, { 'd/f': 'f', 'e/g': 'g' }, async (script) => {
-    const { sim, ann, bob } = script;
-    put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/Icon\r': LITTER_TEXT, 'e/Thumbs.db': LITTER_TEXT });
-    put(bob, { 'd/@eaDir/f/SYNOFILE_THUMB_M.jpg': LITTER_TEXT, 'd/.@__thumb/s100f': LITTER_TEXT });
-    await sim.rest();
-    change(ann);
-    await sim.rest();
-    const kept = Object.entries(bob.content()).filter(([path, text]) => text !== LITTER_TEXT && !path.includes('@'));
-    assert.equal(Object.fromEntries(kept), ann.content());
-  });
+  for (const mode of ['two-way', 'receive'] as const)
+    play(
+      `OS metadata keeps no directory that a member ${what} (${mode})`,
+      { 'd/f': 'f', 'e/g': 'g' },
+      async (script) => {
+        const { sim, ann, bob } = script;
+        await bob.configure({ mode });
+        put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/Icon\r': LITTER_TEXT, 'e/Thumbs.db': LITTER_TEXT });
+        put(bob, { 'd/@eaDir/f/SYNOFILE_THUMB_M.jpg': LITTER_TEXT, 'd/.@__thumb/s100f': LITTER_TEXT });
+        await sim.rest();
+        change(ann);
+        await sim.rest();
+        const kept = Object.entries(bob.content()).filter(
+          ([path, text]) => text !== LITTER_TEXT && !path.includes('@'),
+        );
+        assert.equal(Object.fromEntries(kept), ann.content());
+      },
+    );
 }
+
+play('a keeper still receives the OS metadata that the group has', { 'd/f': 'f' }, async ({ sim, ann, bob }) => {
+  await bob.configure({ mode: 'receive' });
+  put(bob, { 'd/@eaDir/own': LITTER_TEXT });
+  await ann.configure({ localRules: ['!@eaDir', '!Thumbs.db'] });
+  put(ann, { 'd/@eaDir/shared': 'shared', 'd/Thumbs.db': 'thumbs' });
+  await sim.rest();
+  assert.equal(texts(bob), [LITTER_TEXT, 'f', 'shared', 'thumbs']);
+});
 
 play('OS metadata stays beside another ignored file', { 'd/f': 'f' }, async ({ sim, ann, bob }) => {
   put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/draft.tmp': 'draft', 'd/._dir/x': 'x' });

@@ -367,7 +367,8 @@ class Batch {
     // A move may have brought the base to a path that the scanner did not read.
     if (base && row.local?.kind === 'ignored') scanner.requestDeep(row.path);
     // Such a rule spares the entries that the group has, and another member has published this path.
-    if (row.remote && row.local?.kind === 'ignored' && isLeftoverRule(rule)) scanner.requestDeep(row.path);
+    if (row.remote && row.local?.kind === 'ignored' && isLeftoverRule(rule, workspace.record.mode))
+      scanner.requestDeep(row.path);
     if (workspace.exclusions.privateFiles.review(row)) scanner.requestDeep(row.path);
   }
 

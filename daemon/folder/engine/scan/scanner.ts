@@ -24,7 +24,7 @@ import { unconfirmedBase } from '../../core/reconcile.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
-import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { isLeftoverRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { resolveNames } from '../../rules/spellings.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { Bundles } from '../bundles/bundles.ts';
@@ -430,6 +430,12 @@ export class Scanner {
     if (local) workspace.waitingEntries.onFound(row, local);
     else keepMarkIfIgnored(workspace, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
+
+    // The group has published a directory that a default rule ignored, and its entries were ignored along with it.
+    const wasLeftover = row.local?.kind === 'ignored' && isLeftoverRule(row.local.note, workspace.record.mode);
+    if (wasLeftover && local?.kind === 'directory')
+      for (const { path, state } of [...workspace.trees.below(row.path)])
+        if (state === 'ignored') workspace.trees.setState(path, 'dirty');
 
     // A removal may wait for this refused name (strays.ts), and no event may have reported where it is now.
     const isStrayGone = row.local?.kind === 'problem' && !local && !workspace.fullScan.isRunning;
