@@ -33,6 +33,8 @@ export interface RetentionStatus {
   readonly isOverLimit?: boolean;
   /** Chosen because its file has too many versions. */
   readonly isThinned?: boolean;
+  /** The user has removed the whole group from this computer. */
+  readonly isFreed?: boolean;
   /** Another archived file has the content, unchanged, and no program has that one open for writing. */
   readonly hasDuplicate?: boolean;
   /** Other daemons have just confirmed their copies, and the log has accepted the eviction. */
@@ -74,6 +76,7 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
   if (file.isPurged) return 'purged';
   if (file.hasDuplicate && file.handle === null) return 'duplicate';
   if (file.isLinkEnded && retiredAtMs === null && !file.isPinned) return 'link ended';
+  if (file.isFreed && file.isProven && retiredAtMs !== 0 && !file.isKeptVersion) return 'held elsewhere';
 
   const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > retentionMsOf(file);
   if (retiredAtMs === null || file.isPinned) {

@@ -36,6 +36,11 @@ export function isSelectedWhole(path: string, { only, skip }: Selection): boolea
   return (only.length === 0 || only.some(covers)) && !skip.some((entry) => covers(entry) || isBelow(entry, path));
 }
 
+/** Reports whether the selection leaves out the whole group, as after `mt free GROUP /`. */
+export function selectsNothing({ only, pinned = [] }: Selection): boolean {
+  return only.length === 1 && only[0] === NO_PATH && pinned.length === 0;
+}
+
 /** Returns the selection's own paths and their ancestors. Below any other path, all entries are selected or none is. */
 export function anchorPathsOf({ only, skip, pinned = [], awaited = [] }: StoredSelection): Set<string> {
   const paths = new Set<string>();

@@ -101,6 +101,11 @@ export class Engine {
     return this.#tasks.isBusy;
   }
 
+  /** Whether a collection of the archive is due, or is waiting for proof. */
+  get isCollecting(): boolean {
+    return this.#maintenance.isCollectionDue || this.#deps.evictor.isBusy;
+  }
+
   /** Whether the folder's files are being moved to another directory. */
   get isMoving(): boolean {
     return this.#move.isPending;

@@ -64,8 +64,9 @@ export class FreeOperation {
       await nextCheck(engine, waiting);
       if (engine.record.isPaused) return;
       const archived = this.#hasRowInProgress() ? null : engine.view.evictions((path) => this.#before.has(path));
-      if (archived === 'none') return;
-      if (stall.hasLasted(waiting.trackerError() !== null || archived === 'waiting')) return;
+      // Freeing the whole group also evicts its earlier versions.
+      if (archived === 'none' && !(this.#paths.includes('') && engine.isCollecting)) return;
+      if (stall.hasLasted(waiting.trackerError() !== null || archived === 'waiting' || archived === 'none')) return;
     }
   }
 

@@ -1,6 +1,6 @@
 // A group is archived and reopened, with real programs. test/sim/folder/archive-stories.ts varies these cases.
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import { ArchivingNotifier } from '../../../cli/desktop/archivings.ts';
@@ -56,6 +56,23 @@ runSideBySide('archived groups', [
       await expectEverywhere([ann], FILES);
       await bob.ok('sync', '--confirm');
       await new Folder(dan, scene.group, dan.path('top', scene.group)).untilHas('plan', 'his notes');
+    },
+  },
+  {
+    name: 'freeing a whole group also frees the earlier versions that another computer has',
+    async run(scene) {
+      const [ann, bob] = await scene.pair({ plan: 'plan', draft: 'draft' });
+      const archivedAt = (folder: Folder) =>
+        readdirSync(folder.path(`.mt-kept/${scene.group}`)).filter((name) => /^[\da-f]{64}-/.test(name));
+      await ann.ok('remove_file', 'draft');
+      await expectEverywhere([ann, bob], { plan: 'plan' });
+      assert.is(archivedAt(bob).length, 1);
+      await ann.ok('archive_group', '--yes');
+
+      await bob.ok('free', '/');
+      assert.equal(archivedAt(bob), []);
+      await ann.member.mt('free', scene.group, '/');
+      safety.is(archivedAt(ann).length, 1);
     },
   },
   {

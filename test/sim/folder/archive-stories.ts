@@ -111,6 +111,9 @@ async function loseLastCopies(stage: Stage, store: Desk): Promise<void> {
 async function removeFromComputer(stage: Stage, store: Desk): Promise<void> {
   const { firm, home, top } = stage;
   const { ann, bob } = home;
+  const earlier = ann.content()[`${top}/b`]!;
+  firm.save(ann, `${top}/b`);
+  await firm.rest();
   const before = ann.content();
   await bob.configure({ localRules: ['key'] });
   firm.disturb();
@@ -129,6 +132,8 @@ async function removeFromComputer(stage: Stage, store: Desk): Promise<void> {
   const left = Object.values(bob.content()).filter(Boolean);
   firm.require(isDeepStrictEqual(new Set(left), firm.barred), `bob is left with: ${left}`);
   firm.require(isDeepStrictEqual(store.content(), before), 'the store lacks a file');
+  firm.require(store.archived().includes(earlier), 'the store lacks an earlier version');
+  firm.require(bob.archived().length === 0, `bob's archive is left with: ${bob.archived()}`);
 }
 
 /** Syncs a new directory with the files that the episodes expect. @returns its name. */

@@ -6,6 +6,7 @@ import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { mtimeMsOf } from '../../core/entries.ts';
 import type { RetentionStatus } from '../../core/retention.ts';
 import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } from '../../core/retention.ts';
+import { selectsNothing } from '../../core/selection.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { isRecovered } from '../archive/archive.ts';
 import { dropEndedLinkCopies } from '../archive/link-copies.ts';
@@ -55,8 +56,12 @@ export async function collectArchive(deps: Deps): Promise<void> {
   // The limit applies to what is left once the files with another reason are gone.
   const staying = judged.filter((candidate) => !destroyer.wouldDestroy(candidate.file, candidate, nowMs));
   const over = new Set(quota ? [] : chooseOverLimit(deps, staying, nowMs));
+  const isFreed = record.isActive && selectsNothing(record.selection);
   await evictor.evict(
-    judged.map((candidate) => ({ file: candidate.file, standing: { ...candidate, isOverLimit: over.has(candidate) } })),
+    judged.map((candidate) => ({
+      file: candidate.file,
+      standing: { ...candidate, isFreed, isOverLimit: over.has(candidate) },
+    })),
   );
 
   const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));

@@ -4,6 +4,7 @@
 import { VERSION_RETENTION_MS } from '../../../../codec/limits.ts';
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../../codec/time.ts';
 import { longTermPauseMs } from '../../core/retention.ts';
+import { selectsNothing } from '../../core/selection.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Loop } from './loop.ts';
 
@@ -119,7 +120,12 @@ export class Maintenance {
    */
   expediteCollection(): void {
     this.#collectCostMs = 0;
-    if (this.#workspace.archived.hasEvicted()) this.#collectSoon(0);
+    const { archived, record } = this.#workspace;
+    if (archived.hasEvicted() || selectsNothing(record.selection)) this.#collectSoon(0);
+  }
+
+  get isCollectionDue(): boolean {
+    return this.#workspace.clock.monotonicMs() >= this.#collectAtMs;
   }
 
   onLinkEnded(): void {
