@@ -3,8 +3,11 @@
 import { getOrInsert } from '../../../codec/maps.ts';
 import { pathWithin } from '../disk/root.ts';
 import type { Sibling } from '../engine/engine.ts';
+import type { FolderSettings } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 
+export type Relation = 'sibling' | 'predecessor';
+type Placement = Pick<FolderSettings, 'record' | 'nested'>;
 type Lists = Readonly<Record<'siblings' | 'predecessors', readonly Sibling[]>>;
 
 export class Siblings {
@@ -17,12 +20,11 @@ export class Siblings {
     this.#folders = folders;
     return getOrInsert(this.#lists, folderId, () => {
       const own = folders.find(({ record }) => record.id === folderId);
-      const others = folders.filter((other) => own && !covers(own, other) && !covers(other, own));
-      const ended = folders.filter((other) => own && precedes(other, own));
-      return {
-        siblings: others.map(({ engine }) => engine.asSibling),
-        predecessors: ended.map(({ engine }) => engine.asSibling),
-      };
+      const related = (relation: Relation): Sibling[] =>
+        folders
+          .filter((other) => own && other !== own && relationOf(own.view.settings, other.view.settings) === relation)
+          .map(({ engine }) => engine.asSibling);
+      return { siblings: related('sibling'), predecessors: related('predecessor') };
     });
   }
 
@@ -32,16 +34,21 @@ export class Siblings {
   }
 }
 
-/** Whether `former` is another group's ended folder that had the directory of `present`. */
-function precedes(former: Folder, present: Folder): boolean {
-  return !former.record.isActive && former.record.groupId !== present.record.groupId && covers(former, present);
+/**
+ * Decides what another folder is to this one. Entries can move between siblings. A predecessor is an ended folder at,
+ * above or below this one's directory, whose private files are here without a move.
+ * @returns null for an active folder that shares entries with this one. Each then follows its own rules.
+ */
+export function relationOf(own: Placement, other: Placement): Relation | null {
+  if (!covers(own, other) && !covers(other, own)) return 'sibling';
+  return other.record.isActive ? null : 'predecessor';
 }
 
 /** Whether one folder also scans the other's directory, so that both see an entry that has not moved. */
-function covers(outer: Folder, inner: Folder): boolean {
+function covers(outer: Placement, inner: Placement): boolean {
   if (outer.record.path === inner.record.path) return true;
   // The inner folder's marker keeps the outer one out. Once it is deleted, the inner one's private files must wait.
   if (inner.record.mode !== 'send') return false;
   const path = pathWithin(outer.record.path, inner.record.path);
-  return path !== null && !outer.view.settings.nested.includes(path);
+  return path !== null && !outer.nested.includes(path);
 }

@@ -284,6 +284,45 @@ runSideBySide('own actions', [
     },
   },
   {
+    name: "the private files of an ended watch wait in another group's folder above it, also a second time",
+    async run(scene) {
+      const { cat, annOther, catOther } = await twoGroups(scene, {});
+      const work = new Folder(cat.member, catOther.group, `${cat.root}-work`);
+      await cat.ok('ignore', '*.key', '--local');
+      const waiting: string[] = [];
+      for (const name of ['first', 'second']) {
+        await catOther.ok('unsync');
+        work.write({ [`scans/${name}`]: name, [`scans/${name}.key`]: `${name} key` });
+        await cat.member.ok('watch', work.path('scans'), cat.group);
+        await cat.untilHas(name, name);
+        await cat.member.ok('unwatch', work.path('scans'));
+
+        await work.ok('sync', work.root, '--yes');
+        await annOther.untilHas(`scans/${name}`, name);
+        waiting.push(`uncovered scans/${name}.key`);
+        await untilWaiting(work, ...waiting);
+      }
+      safety.equal(await annOther.listed(), ['scans/first', 'scans/second']);
+    },
+  },
+  {
+    name: 'a moved file that is saved anew in a paused folder before --undo waits there',
+    async run(scene) {
+      const { cat, annOther, catOther } = await twoGroups(scene, { salaries: 'salaries' });
+      await catOther.ok('sync', '--pause');
+      renameSync(cat.path('salaries'), catOther.path('salaries'));
+      await untilWaiting(cat, 'moved salaries');
+      catOther.write({ 'salaries.tmp': 'new salaries', note: 'note' });
+      catOther.rename('salaries.tmp', 'salaries');
+      await cat.ok('sync', '--undo');
+
+      await catOther.ok('sync', '--resume');
+      await annOther.untilHas('note', 'note');
+      await untilWaiting(catOther, 'moved_in salaries');
+      safety.equal(await annOther.listed(), ['note']);
+    },
+  },
+  {
     name: "a NAS's thumbnails are deleted with their directory",
     async run(scene) {
       const [ann, bob] = await scene.pair({ 'photos/a.jpg': 'a', plan: 'plan' });

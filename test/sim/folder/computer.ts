@@ -4,10 +4,12 @@ import Database from 'better-sqlite3';
 import { conflictOriginalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
 import { FolderDb } from '../../../daemon/folder/engine/database/folder-db.ts';
+import type { Sibling } from '../../../daemon/folder/engine/engine.ts';
 import { Engine } from '../../../daemon/folder/engine/engine.ts';
 import type { Clock } from '../../../daemon/folder/ports/clock.ts';
 import type { FolderTrackers } from '../../../daemon/folder/ports/trackers.ts';
 import { DEFAULT_SETTINGS, type FolderRecord } from '../../../daemon/folder/rules/settings.ts';
+import { type Relation, relationOf } from '../../../daemon/folder/service/siblings.ts';
 import { tokenOf } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 import { FileSystem, type Node } from './file-system.ts';
@@ -194,9 +196,8 @@ export class Computer {
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,
-        // Every simulated group is named `g`, but the sibling's is another one.
-        siblings: () =>
-          this.#sibling?.engine ? [Object.assign(this.#sibling.engine.asSibling, { groupId: 'other' })] : [],
+        siblings: () => this.#related('sibling'),
+        predecessors: () => this.#related('predecessor'),
         sharedDisk: new SharedDisk(),
       },
     );
@@ -288,6 +289,16 @@ export class Computer {
       await engine.configure({ record, nested: [], isStore: this.isStore }, isNamed);
       if (this.engine === engine) this.record = record;
     });
+  }
+
+  #related(relation: Relation): Sibling[] {
+    const other = this.#sibling?.engine;
+    if (!other) return [];
+    // Every simulated group is named `g`, but the sibling's is another one.
+    const groupId = 'other';
+    const own = { record: (this.engine ?? this).record, nested: [] };
+    const isRelated = relationOf(own, { record: { ...other.record, groupId }, nested: [] }) === relation;
+    return isRelated ? [Object.assign(other.asSibling, { groupId })] : [];
   }
 
   /** What the scheduler may do on this computer now. */

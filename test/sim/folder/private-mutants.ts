@@ -50,8 +50,10 @@ const FIRM_BUGS: readonly Bug[] = [
   ['a folder forgets its former root', 25, `${ENGINE}/private/crossings`, 'this.#formerRoots.all.get(asRoot)', 'undefined'],
   ['what a reader has moved in is published', 8, `${ENGINE}/private/waiting-entries`, 'sibling.hasHad(found)', 'false'],
   ["a reader's move is scanned as a member's", 44, `${ENGINE}/private/waiting-entries`, 'db.progress.wasReader', 'this.#workspace.policy.isReader'],
-  ['the copy of an undone move is published', 9, `${ENGINE}/private/confirmations`, 'this.#entries.undoneMoves.add(base!.local);', ''],
+  ['the copy of an undone move is published', 9, `${ENGINE}/private/confirmations`, 'this.#entries.undoneMoves.add(level);', ''],
   ['a new file in such a copy is published', 57, `${ENGINE}/private/undone-moves`, '[row, ...directories]', '[row]'],
+  ['such a copy is published after a save', 81, `${ENGINE}/private/undone-moves`, ', ...traced]', ']'],
+  ['an ended watch below a folder has no private files', 19, 'daemon/folder/service/siblings', 'other.record.isActive ?', 'covers(own, other) ?'],
   ["a later guest's feed has purged paths", 10, 'cluster/state/queries/tree-queries', '{ ...request, hiddenUntil }', '{ ...request, hiddenUntil: 0 }'],
   ["a guest's computer confirms a copy", 11, 'cluster/state/tree/confirmers', 'if (daemon.user.isGuest) return false;', '', { file: 'cluster/state/tree/holding.ts', find: 'isGuestComputer(holder) ||', replace: '' }],
 ];

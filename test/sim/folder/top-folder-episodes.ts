@@ -25,7 +25,11 @@ async function moveWholeFolder(stage: Stage): Promise<void> {
   await firm.choose({ 'mt unsync': () => bob.configure({ isActive: false }), 'it still syncs': async () => {} });
   if (!isSeen) firm.barred.add(firm.save(bob, path));
 
-  await firm.choose({ dragged: () => dragFolder(stage), 'synced with the other group': () => syncWithOther(stage) });
+  await firm.choose({
+    dragged: () => dragFolder(stage),
+    'synced with the other group': () => syncWithOther(stage),
+    'an ended watch below the other folder': () => syncAroundWatch(stage),
+  });
   firm.require(`${top}/a` in home.ann.content(), 'invariant 2: moving a whole folder has deleted its files');
 }
 
@@ -39,6 +43,22 @@ async function syncWithOther({ firm, home, other, top }: Stage): Promise<void> {
     await firm.rest();
   }
   firm.require(`${top}/a` in other.ann.content(), 'invariant 5: the other files of a reused directory do not sync');
+}
+
+/** The directory was a watch, which has no marker. Bob syncs the directory above it with the other group. */
+async function syncAroundWatch({ firm, home: { bob }, other, top }: Stage): Promise<void> {
+  const { path } = bob.computer.record;
+  const name = firm.newName();
+  await other.bob.configure({ isActive: false });
+  await bob.configure({ mode: 'send', isActive: false, path: `${other.bob.computer.record.path}/${name}` });
+  other.bob.computer.fs.add(name, takeDirectory(bob.computer));
+  sh(other.bob, `rm ${name}/${PRIVATE_DIRECTORY}`);
+  other.bob.computer.configure({ isActive: true }, true);
+  await firm.rest();
+  firm.require(`${name}/${top}/a` in other.ann.content(), 'invariant 5: the other files of a former watch do not sync');
+
+  bob.computer.configure({ mode: 'two-way', isActive: true, path }, true);
+  await firm.rest();
 }
 
 /** Bob drags the directory into the other group's, and deletes its marker as the status advises. */
@@ -129,12 +149,28 @@ async function undoMove(stage: Stage): Promise<void> {
 
   await dropByMistake(stage, to);
   await firm.rest();
+  await workOnCopy(stage);
   await undo(stage);
-  firm.disturb();
-  await firm.rest();
+  await workOnCopy(stage);
   reopen();
   await firm.rest();
   await handleWaitingFiles(stage);
+}
+
+/** Bob goes on working with a file that he has moved by mistake. A save may give it a new inode. */
+async function workOnCopy({ firm, other }: Stage): Promise<void> {
+  for (let count = firm.prng.int(0, 3); count > 0; count--) {
+    const { path } = firm.prng.pick(firm.barredFiles().filter(({ group }) => group === other));
+    firm.disturb();
+    // Only a folder that scans the file can connect a new name with a new inode.
+    const mayRename = other.bob.computer.record.isPaused && !path.endsWith('draft');
+    firm.choose<unknown>({
+      'bob saves the copy': () => firm.barred.add(firm.save(other.bob, path)),
+      'the copy stays': () => {},
+      ...(mayRename && { 'bob renames the copy': () => firm.move(other, path, other, firm.newName()) }),
+    });
+    await firm.rest();
+  }
 }
 
 /** Moves a file or directory into the other group's folder. That group must not get it. */

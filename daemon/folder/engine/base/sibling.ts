@@ -25,11 +25,13 @@ export type Reception = 'published' | 'pending' | 'refused';
 export interface Sibling {
   readonly folderId: string;
   readonly groupId: string;
+  /** The inode of its directory, when that was last verified. */
+  readonly rootInode: string | undefined;
   /** Changes whenever `receptionOf` may have another result. */
   readonly version: string;
   /** False if `receptionOf` could only find published entries. */
   readonly hasUnpublished: boolean;
-  /** The identity keys of the entries whose move out of this folder the user has undone, with the Unix ms of that. */
+  /** The identity and place keys of the entries whose move out of this folder was undone, with the Unix ms of that. */
   readonly undoneMoves: ReadonlyMap<string, number>;
   /** Whether the entry is in this folder, or has just left it. */
   hasHad(entry: Local): boolean;
@@ -39,8 +41,12 @@ export interface Sibling {
   receptionOf(entry: Local): Reception | null;
   /** Whether the folder has the entry under a name that it ignores or cannot read. */
   excludes(entry: Local): boolean;
-  /** Reads identity keys from the disk: in its ignored directories, or everywhere if it has ended or failed. */
-  searchUnscanned(): ReadonlySet<string>;
+  /** Reads paths by identity key from the disk: in its ignored directories, or everywhere if it has ended or failed. */
+  searchUnscanned(): ReadonlyMap<string, string>;
+  /** The paths at which its scans have last seen this inode. */
+  pathsOf(inode: string): string[];
+  /** Reads the identity key of the entry at a path from the disk. */
+  identityAt(path: string): string | null;
   /** @returns null if the folder has never had this directory, or has forgotten it. */
   originOf(directory: Local): (Origin & { readonly entries: readonly PrivateEntry[] }) | null;
   /** The rule that would have kept an entry of that directory private. */

@@ -177,8 +177,10 @@ export class Confirmations {
   undoMoves(): number {
     const { trees } = this.#workspace;
     const rows = trees.withProblem().filter(isMovedAway);
-    for (const { path, base, marks } of rows.flatMap((row) => this.#missingLevels(row))) {
-      this.#entries.undoneMoves.add(base!.local);
+    const levels = new Map(rows.flatMap((row) => this.#missingLevels(row)).map((level) => [level.path, level]));
+    for (const level of levels.values()) {
+      const { path, base, marks } = level;
+      this.#entries.undoneMoves.add(level);
       trees.update(path, { base: unconfirmedBase(base!), marks: { ...marks, movedTo: undefined }, state: 'dirty' });
     }
     return rows.length;

@@ -105,6 +105,12 @@ export class Crossings {
 
     const ofOtherGroups = this.#sources.filter((source) => source.groupId !== record.groupId);
     this.#takeOver('', directoryEntry(root, ''), ofOtherGroups);
+
+    // A directory that this folder knew before it ended may have been a watch since.
+    for (const predecessor of this.#workspace.predecessors) {
+      const rows = predecessor.rootInode ? this.#workspace.trees.withInode(predecessor.rootInode) : [];
+      for (const { path, local } of rows) if (local?.kind === 'directory') this.#takeOver(path, local, [predecessor]);
+    }
     delete db.progress.isRootNew;
   }
 

@@ -9,6 +9,10 @@ export function identityKey(entry: Local | Stat): string {
   return `/${entry.inode}/${birth === '' || birth === NO_BIRTH || entry.kind === 'link' ? fallback : birth}`;
 }
 
+export function inodeOfKey(key: string): string {
+  return key.split('/')[1]!;
+}
+
 /** The identity of a folder's root, as `progress.root` stores it. */
 export function rootKey(root: Pick<Stat, 'inode' | 'birth'> | null): string {
   return `${root?.inode} ${root?.birth}`;

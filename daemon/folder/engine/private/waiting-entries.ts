@@ -78,7 +78,7 @@ export class WaitingEntries {
 
   /** Ends the wait of an entry that is confirmed, or has nothing to publish. */
   release({ path, local }: Row): void {
-    if (local) this.undoneMoves.release(local);
+    this.undoneMoves.release({ path, local });
     for (const key of this.#isEmpty ? [] : keysOf(path, local)) {
       this.#meanwhile.delete(key);
       this.#others.delete(key);

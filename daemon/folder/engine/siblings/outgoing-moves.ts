@@ -13,7 +13,10 @@ import type { Sibling } from '../base/sibling.ts';
 import { identityKey } from '../private/identity.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-type WorkspacePart = Pick<Workspace, 'clock' | 'exclusions' | 'groupId' | 'pause' | 'siblings' | 'trees'>;
+type WorkspacePart = Pick<
+  Workspace,
+  'clock' | 'exclusions' | 'groupId' | 'pause' | 'siblings' | 'trees' | 'waitingEntries'
+>;
 
 type Verdict =
   | { readonly outcome: 'publish' }
@@ -28,7 +31,7 @@ export class OutgoingMoves {
   readonly #groupIds = new Set<string>();
   #checkedVersion = '';
   /** The results of `searchUnscanned` by folder id. They serve until a scan finds another entry gone. */
-  readonly #unscanned = new Map<string, ReadonlySet<string>>();
+  readonly #unscanned = new Map<string, ReadonlyMap<string, string>>();
   #searchedForMs = 0;
 
   constructor(workspace: WorkspacePart) {
@@ -48,6 +51,7 @@ export class OutgoingMoves {
     this.#groupIds.add(verdict.groupId);
     this.#checkedVersion = '';
     if (verdict.outcome === 'pending') return 'pending';
+    this.#trace(row);
     const { trees, groupId } = this.#workspace;
     const problem = { code: 'NEEDS_ATTENTION', ...because('moved_away', { group: groupId, to: verdict.groupId }) };
     trees.update(row.path, { state: 'problem', problem, marks: { ...row.marks, movedTo: verdict.groupId } });
@@ -63,11 +67,21 @@ export class OutgoingMoves {
       const row = trees.get(path);
       // The guard may have held the deletion while its verdict was pending.
       const isHeld = row.base && !row.local && ['waiting', 'problem', 'held'].includes(row.state);
+      if (isHeld && row.marks.movedTo) this.#trace(row);
       if (isHeld && isSameVerdict(before, this.#judge(row))) continue;
       this.#held.delete(path);
       if (isHeld) trees.setState(path, 'dirty');
     }
     if (this.#held.size === 0) this.#groupIds.clear();
+  }
+
+  /** Records where a refused entry is now, so that `--undo` can make it wait there. */
+  #trace(row: Row): void {
+    const key = identityKey(row.base!.local);
+    const [unscanned] = [...this.#unscanned].flatMap(([folderId, paths]) =>
+      paths.has(key) ? { folderId, path: paths.get(key)!, key } : [],
+    );
+    this.#workspace.waitingEntries.undoneMoves.traces.follow(row, row.marks.movedTo ? undefined : unscanned);
   }
 
   #judge(row: Row): Verdict {

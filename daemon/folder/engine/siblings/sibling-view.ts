@@ -32,6 +32,10 @@ export class SiblingView implements Sibling {
     this.#scanner = scanner;
   }
 
+  get rootInode(): string | undefined {
+    return this.#workspace.db.progress.root?.split(' ')[0];
+  }
+
   get version(): string {
     const { trees, fullScanCount } = this.#workspace;
     return [trees.changeCount, fullScanCount, this.#isScanning, this.#mayPublish, this.#isWorking].join();
@@ -71,14 +75,24 @@ export class SiblingView implements Sibling {
   }
 
   excludes(entry: Local): boolean {
-    const workspace = this.#workspace;
     const path = this.#scanner.excluded.pathOf(entry.inode);
-    if (path === undefined || !this.#isScanning) return false;
-    const stat = orNull(() => workspace.disk.stat(workspace.diskPath(path)));
-    return stat !== null && identityKey(stat) === identityKey(entry);
+    return path !== undefined && this.#isScanning && this.identityAt(path) === identityKey(entry);
   }
 
-  searchUnscanned(): ReadonlySet<string> {
+  pathsOf(inode: string): string[] {
+    const paths = this.#workspace.trees.withInode(inode).map(({ path }) => path);
+    const excluded = this.#scanner.excluded.pathOf(inode);
+    return excluded === undefined ? paths : [...paths, excluded];
+  }
+
+  identityAt(path: string): string | null {
+    const { disk } = this.#workspace;
+    const stat = orNull(() => disk.stat(this.#workspace.diskPath(path)));
+    disk.release();
+    return stat && identityKey(stat);
+  }
+
+  searchUnscanned(): ReadonlyMap<string, string> {
     const workspace = this.#workspace;
     if (this.#isScanning) return identitiesBelow(workspace, this.#scanner.excluded.directories());
     // A former watch, such as one of Downloads, does not look like a group's directory.

@@ -8,28 +8,28 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** Limits one search, so that a deletion does not cost a walk through every `node_modules`. */
 const DISK_CALLS_MAX = 2_000;
 
-/** Returns the identity keys of the entries below these directories. It searches breadth-first, up to a limit. */
+/** Returns the paths below these directories, by identity key. It searches breadth-first, up to a limit. */
 export function identitiesBelow(
   workspace: Pick<Workspace, 'disk' | 'diskPath' | 'settings'>,
   directories: readonly string[],
-): Set<string> {
+): Map<string, string> {
   const { disk, settings } = workspace;
-  const keys = new Set<string>();
+  const paths = new Map<string, string>();
   const queue = directories.slice(0, DISK_CALLS_MAX).map((path) => workspace.diskPath(path));
   let callCount = 0;
   try {
     for (const directory of queue) {
       if (fixedRuleOf(directory) || settings.nested.includes(directory.normalize())) continue;
-      if (++callCount > DISK_CALLS_MAX) return keys;
+      if (++callCount > DISK_CALLS_MAX) return paths;
       for (const name of orNull(() => disk.list(directory)) ?? []) {
-        if (++callCount > DISK_CALLS_MAX) return keys;
+        if (++callCount > DISK_CALLS_MAX) return paths;
         const path = join(directory, name);
         const stat = orNull(() => disk.stat(path));
-        if (stat) keys.add(identityKey(stat));
+        if (stat) paths.set(identityKey(stat), path);
         if (stat?.kind === 'directory') queue.push(path);
       }
     }
-    return keys;
+    return paths;
   } finally {
     disk.release();
   }
