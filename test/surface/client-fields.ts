@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bins } from '../harness/program.ts';
 
-/** Lists the exports, the error codes, and the public methods with their fields, as in `client changes.result.cursor`. */
+/** Lists the exports, error codes and methods with their fields, as in `client changes.result.cursor`. */
 export function listClientFields({ mt }: Bins): string[] {
   const file = join(mt, '../../../dist/client/index.d.ts');
   if (!existsSync(file)) return [];

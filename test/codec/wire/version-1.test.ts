@@ -18,7 +18,7 @@ test('what release 0.1.0 does not know is left out, and nothing else', () => {
   assert.is(forVersion1('whoami', whoami), whoami);
 });
 
-test('a listing loses a later field without being told of it', () => {
+test('every later field of a listing is left out for release 0.1.0', () => {
   const request = { user_id: 'bob', at: 7 };
   const listed = { requests: [{ ...request, display_name: 'Bob' }], next: 'bob', total: 2 };
   assert.equal(forVersion1('list_requests', listed), { requests: [request], next: 'bob' });
