@@ -15,7 +15,7 @@ export const STORE_HEAD_START_MS = 1_500;
 /** The most peers that a fetch can exclude from its hints. */
 export const AVOIDED_PEERS_MAX = 32;
 /** The most hints in one response, so that it fits a frame. */
-export const HINTS_MAX = 64;
+export const HINTS_MAX = 48;
 
 const hintSchema = v.strictObject({
   /** The items that it applies to, as a bitfield over the request's, highest bit first. */

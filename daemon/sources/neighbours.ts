@@ -7,6 +7,8 @@ const PIECES_PER_NEIGHBOUR = 8;
 const UNRESTRICTED_MIN = 8;
 /** The most connections of a fetch that gets nothing from its usual number. */
 const STARVED_MAX = 100;
+/** A file of few pieces dials only its parent for this long. On a fast network, it has arrived by then. */
+const PARENT_ONLY_MS = 500;
 /** The most concurrent dials. */
 const DIALS_MAX = 24;
 
@@ -24,6 +26,8 @@ export interface DialTerms {
   /** Who may be dialled beside the preferred peers. */
   readonly others: 'none' | 'holders' | 'all';
   readonly neighbours: number;
+  /** The time since the fetch got its hints. */
+  readonly elapsedMs: number;
   /** The fetch has waited for content for a while, and has got none. */
   readonly isStarved: boolean;
 }
@@ -40,6 +44,8 @@ export function chooseDials<C extends DialCandidate>(candidates: readonly C[], t
     preference !== null || isStarved || terms.others === 'all' || (terms.others === 'holders' && isHolder);
   const due = candidates.filter((peer) => peer.state === 'due' && isEligible(peer)).sort((a, b) => a.order - b.order);
   const required = due.filter(({ preference }) => preference === 'required');
+  const isSmall = terms.neighbours < UNRESTRICTED_MIN;
+  if (terms.others === 'none' && isSmall && terms.elapsedMs < PARENT_ONLY_MS) return required;
   const optional = due.filter(({ preference }) => preference !== 'required');
 
   const active = candidates.filter(({ state }) => state === 'dialling' || state === 'connected');

@@ -62,13 +62,14 @@ export class PreferenceCheck {
 
   /** The speed of the preferred sources, including what they report to be on its way. */
   get bytesPerS(): number {
-    return (1_000 * this.#growthOf(progressOf)) / WINDOW_MS;
+    const [oldest] = this.#window;
+    return oldest ? (1_000 * progressBetween(oldest, this.#window.at(-1)!)) / WINDOW_MS : 0;
   }
 
   /** Takes the totals of one check. It is not called while the fetch itself holds the transfer up. */
   step(totals: FetchTotals, terms: ProbeTerms): 'trusting' | 'probing' | 'failed' {
     this.#nowMs += PREFERENCE_CHECK_MS;
-    if (progressOf(totals) > progressOf(this.#window.at(-1) ?? totals)) this.#progressAtMs = this.#nowMs;
+    if (progressBetween(this.#window.at(-1) ?? totals, totals) > 0) this.#progressAtMs = this.#nowMs;
     if (this.#window.push(totals) > WINDOW_MS / PREFERENCE_CHECK_MS + 1) this.#window.shift();
 
     if (this.#nowMs - this.#progressAtMs > STALL_MS_MAX) return 'failed';
@@ -83,15 +84,19 @@ export class PreferenceCheck {
     if (!this.#probe) return false;
     const { from, bytesPerS } = this.#probe;
     const elapsedMs = Math.max(PREFERENCE_CHECK_MS, this.#nowMs - from.atMs);
-    const preferredBytes = Math.max((bytesPerS * elapsedMs) / 1_000, progressOf(totals) - progressOf(from.totals));
+    const preferredBytes = Math.max((bytesPerS * elapsedMs) / 1_000, progressBetween(from.totals, totals));
     return totals.probedBytes - from.totals.probedBytes > Math.max(PROBE_BYTES_MIN, PROBE_SPEED_RATIO * preferredBytes);
   }
 
-  #isProbeDue({ missingBytes }: FetchTotals, { isIndirect, belowBytesPerS }: ProbeTerms): boolean {
+  #isProbeDue(
+    { missingBytes, receivedBytes, reportedBytes }: FetchTotals,
+    { isIndirect, belowBytesPerS }: ProbeTerms,
+  ): boolean {
     // An indirect follower gives its parent the time to find a better source first.
     if (this.#nowMs - this.#trustedAtMs <= (isIndirect ? 2 : 1) * WINDOW_MS) return false;
-    const reported = this.#growthOf(({ reportedBytes }) => reportedBytes);
-    const keepsUp = reported > 0 && 2 * this.#growthOf(({ receivedBytes }) => receivedBytes) >= reported;
+    const oldest = this.#window[0]!;
+    const reported = reportedBytes - oldest.reportedBytes;
+    const keepsUp = reported > 0 && 2 * (receivedBytes - oldest.receivedBytes) >= reported;
     const { bytesPerS } = this;
     // A trickle is probed all the same, since the parent may have made its reports up.
     if (isIndirect && keepsUp && bytesPerS > PROBE_BYTES_MIN) return false;
@@ -112,12 +117,11 @@ export class PreferenceCheck {
     this.#trustedAtMs = this.#nowMs;
     return 'trusting';
   }
-
-  #growthOf(measure: (totals: FetchTotals) => number): number {
-    return this.#window.length === 0 ? 0 : measure(this.#window.at(-1)!) - measure(this.#window[0]!);
-  }
 }
 
-function progressOf({ receivedBytes, reportedBytes }: FetchTotals): number {
-  return Math.max(receivedBytes, Math.min(reportedBytes, receivedBytes + UNDELIVERED_BYTES_MAX));
+/** Returns the bytes that have arrived between two checks, or that have reached the sources, whichever is more. */
+function progressBetween(before: FetchTotals, after: FetchTotals): number {
+  const credited = ({ receivedBytes, reportedBytes }: FetchTotals): number =>
+    Math.min(reportedBytes, receivedBytes + UNDELIVERED_BYTES_MAX);
+  return Math.max(after.receivedBytes - before.receivedBytes, credited(after) - credited(before));
 }

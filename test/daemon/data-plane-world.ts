@@ -325,10 +325,11 @@ export class DataPlaneWorld {
       const holders = listed.filter(isUsable).map(({ fingerprint }) => participant(fingerprint));
       const plan = planSources(note, { holders, fetchers: notes.filter(isUsable), others: [] }, neighbours);
       const peers = plan.peers.map(({ fingerprint }) => {
+        const complete = listed.some((peer) => peer.fingerprint === fingerprint);
         const { user, address } = this.daemons.find(({ identity }) => identity.fingerprint === fingerprint)!;
         return {
           near: false,
-          peer: { user_id: user, fingerprint, address, complete: false, reach: { addresses: [] } },
+          peer: { user_id: user, fingerprint, address, complete, reach: { addresses: [] } },
         };
       });
       const hint = { any_holder: plan.usesAnyHolder, indirect: plan.isIndirect, peers };

@@ -10,6 +10,8 @@
 const LARGE_SWARM_NEIGHBOURS = 16;
 /** The fewest holders at the site that are named, so that a slow one can be replaced. */
 const NEAR_HOLDERS_MIN = 3;
+/** The most holders at other sites that are named for a small content. */
+const FAR_HOLDERS_MAX = 6;
 
 /** A daemon that has or fetches a content. */
 export interface Participant {
@@ -112,7 +114,17 @@ function planAcrossSites<P extends Participant>(
   if (store) return { usesAnyHolder: false, isIndirect: false, peers: withMesh(own, [store], mesh, neighbours) };
   // The later fetchers get everything from the store, so they have nothing for it.
   const partners = own.isStore && position === 0 ? others : mesh;
-  return { usesAnyHolder: true, isIndirect: false, peers: withMesh(own, [], partners, neighbours - 1) };
+  const parents = neighbours < LARGE_SWARM_NEIGHBOURS ? oneForEachSite(own, holders) : [];
+  const peers = withMesh(own, parents, partners, parents.length + neighbours - 1);
+  return { usesAnyHolder: parents.length === 0, isIndirect: false, peers };
+}
+
+/** Returns a few holders at different sites. A second one behind the same line would add only handshakes to it. */
+function oneForEachSite<P extends Participant>(own: P, holders: readonly P[]): P[] {
+  const bySite = Map.groupBy(sample(own, holders, holders.length), ({ site }) => site);
+  // An isolated desk reaches its own site only through a relay.
+  if (bySite.size > 1) bySite.delete(own.site);
+  return [...bySite.values()].slice(0, FAR_HOLDERS_MAX).map(([first]) => first!);
 }
 
 /** Returns the store if it began to fetch the content before `own`. Such a content is new. */

@@ -334,6 +334,11 @@ export class Engine {
     return this.#tasks.change(() => {});
   }
 
+  /** Returns a verified large file that waits in the staging area. It is no copy, and gives no proof. */
+  stagedWith(hash: string): { readonly diskPath: string; readonly manifest: Uint8Array } | null {
+    return this.#deps.fetcher.stagedWith(hash);
+  }
+
   /** Rechecks the files with this content, after one did not match `view.holdings`. */
   reportChanged(hash: string): void {
     const { holdings, scanner, archive } = this.#deps;

@@ -3,6 +3,8 @@
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileRef } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { NamedFolderFiles } from '../../network/flow/folder-ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
@@ -21,8 +23,10 @@ export class ServedContents implements Holder, NamedFolderFiles {
   }
 
   *find({ groupId, manifestHash, absentFrom }: ContentKey, purpose: CopyPurpose): Generator<LocalCopy> {
-    for (const folder of this.#offering(groupId, purpose))
+    for (const folder of this.#offering(groupId, purpose)) {
       if (folder.disk.root !== absentFrom) yield* copiesIn(folder, hexOf(manifestHash));
+      if (purpose === 'peer') yield* stagedIn(folder, hexOf(manifestHash));
+    }
   }
 
   *bundles(groupId: string): Generator<LocalCopy> {
@@ -81,4 +85,15 @@ function* copiesIn(folder: Folder, hash: string): Generator<LocalCopy> {
     };
     if (signal.aborted) return;
   }
+}
+
+/** Yields a download that is verified and not installed yet, so that the next fetcher need not wait for that. */
+function* stagedIn({ disk, engine, signal }: Folder, hash: string): Generator<LocalCopy> {
+  const staged = signal.aborted ? null : engine.stagedWith(hash);
+  if (!staged) return;
+  const path = join(disk.root, staged.diskPath);
+  const stats = orNull(() => lstatSync(path, { bigint: true }));
+  if (!stats?.isFile()) return;
+  const within = { root: disk.root, relative: staged.diskPath };
+  yield { ...identityOf(stats), path, within, manifest: () => staged.manifest, report: () => {} };
 }

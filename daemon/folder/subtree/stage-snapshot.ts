@@ -51,12 +51,13 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
   const { root, progress, transfers, modes, lock } = staging;
   const tree = join(root, STAGED_TREE);
   makeDirectory(tree);
-  const write = (file: SnapshotEntry, bytes: Uint8Array): void => {
+  const write = (file: SnapshotEntry, bytes: Uint8Array, manifest: Uint8Array): void => {
     lock.checkBeforeCreating();
     writeFileSync(join(tree, file.path), bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
     applyNewModes(join(tree, file.path), modes);
     setTime(join(tree, file.path), file);
     progress.complete(file);
+    offer(file, { manifest, tree: null }, staging);
   };
   const fetch = async (files: readonly SnapshotEntry[]): Promise<void> => {
     const { small = [], large = [] } = Object.groupBy(contentsOf(files, sourceOf), (content) =>
@@ -149,7 +150,7 @@ function offer(entry: SnapshotEntry, { manifest, tree }: Described, staging: Sta
   const hash = hexOf(entry.hash!);
   const identity = identityOf(lstatSync(path, { bigint: true }));
   staging.offers.peer.set(hash, { ...identity, sizeBytes: entry.size, path, hash, manifest, tree });
-  staging.onAnnounced(sourceOf(entry), entry.hash!);
+  if (!isSmall(entry)) staging.onAnnounced(sourceOf(entry), entry.hash!);
 }
 
 /**

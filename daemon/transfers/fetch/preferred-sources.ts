@@ -25,6 +25,8 @@ const HEAD_START_POLLS_MAX = 10;
 const RENEWALS = { minMs: 2 * PREFERENCE_CHECK_MS, maxMs: FETCH_NOTE_TTL_MS / 3 };
 /** After this many failed parents, the fetch widens. */
 const REPLANS_MAX = 3;
+/** A check that is this late shows that the CPU holds the fetch up. Only every third such check counts. */
+const LATE_MS = 40;
 
 let lastFetchNumber = 0;
 
@@ -64,6 +66,8 @@ export class PreferredSources {
   #requestCount = 0;
   #renewAtMs = Number.POSITIVE_INFINITY;
   #renewedAtBytes = 0;
+  #checkedAtMs = performance.now();
+  #lateCount = 0;
 
   constructor(context: FetchContext, options: PreferredSourcesOptions) {
     this.#context = context;
@@ -163,11 +167,7 @@ export class PreferredSources {
 
     const [after] = result?.hints ?? [];
     if (!before || !after || this.#isWide) return;
-    const parent = before.any_holder ? [] : before.peers.slice(0, 1);
-    const others = after.peers.filter(({ peer }) => peer.fingerprint !== parent[0]?.peer.fingerprint);
-    this.#hints = [
-      { ...before, peers: [...parent, ...others].slice(0, Math.max(before.peers.length, this.#options.neighbours)) },
-    ];
+    this.#hints = [{ ...before, peers: mergePeers(before.peers, after.peers, this.#options.neighbours) }];
     this.#options.onChange();
   }
 
@@ -197,6 +197,8 @@ export class PreferredSources {
 
   #onCheck(): void {
     const nowMs = performance.now();
+    const isSkipped = nowMs - this.#checkedAtMs > PREFERENCE_CHECK_MS + LATE_MS && ++this.#lateCount % 3 !== 0;
+    this.#checkedAtMs = nowMs;
     const totals = this.#options.totals();
     this.#incoming.progressBytes = Math.max(totals.receivedBytes + totals.probedBytes, totals.reportedBytes);
     if (this.isPending) return;
@@ -209,7 +211,7 @@ export class PreferredSources {
     // Another fetch may have found out that a parent is unreachable or slow.
     const failed = this.#history.failed(nowMs).find((fingerprint) => parents.includes(fingerprint));
     if (failed !== undefined && !this.#avoided.has(failed)) this.replace(failed, 'absent');
-    else if (this.#options.isWaiting()) this.#checkParents(parents, totals, nowMs);
+    else if (this.#options.isWaiting() && (this.probed || !isSkipped)) this.#checkParents(parents, totals, nowMs);
   }
 
   #checkParents(parents: readonly string[], totals: FetchTotals, nowMs: number): void {
@@ -243,4 +245,15 @@ export class PreferredSources {
     const { groupId, items } = this.#options;
     this.#context.log.debug({ group: groupId, file: items[0]?.fileName, files: items.length, ...fields }, message);
   }
+}
+
+/** Returns a hint's first peer, followed by the peers of its renewal. At another site, one holder stays enough. */
+function mergePeers(before: FetchHint['peers'], after: FetchHint['peers'], neighbours: number): FetchHint['peers'] {
+  const isFarHolder = ({ peer, near }: FetchHint['peers'][number]): boolean => peer.complete && !near;
+  const hasSameSites = after.filter(isFarHolder).length <= before.filter(isFarHolder).length;
+  const others = hasSameSites
+    ? [...before.filter(isFarHolder), ...after.filter((hinted) => !isFarHolder(hinted))]
+    : after;
+  const merged = new Map([...before.slice(0, 1), ...others].map((hinted) => [hinted.peer.fingerprint, hinted]));
+  return [...merged.values()].slice(0, Math.max(after.length, neighbours));
 }

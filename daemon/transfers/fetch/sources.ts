@@ -122,6 +122,7 @@ export class Sources {
   #pollCount = 0;
   /** null until a holder is listed, and for a download without hints. */
   #preference: DownloadPreference | null = null;
+  #firstDialAtMs: number | null = null;
   #probed: Source | undefined;
   /** The sum over the open connections, and when it last changed. */
   #received = { bytes: 0, atMs: performance.now() };
@@ -298,6 +299,7 @@ export class Sources {
     if (!this.#ticket) return;
     this.#preference ??= this.#beginPreference();
     if (this.#preference?.sources.isPending) return;
+    this.#firstDialAtMs ??= nowMs;
 
     // An open connection is dialled again if it is relayed, or may be dead.
     const usable = this.#usable();
@@ -316,6 +318,7 @@ export class Sources {
     const chosen = chooseDials(candidates, {
       others: this.#preference?.others ?? 'all',
       neighbours: this.#options.demand?.neighbours ?? NEIGHBOURS_MAX,
+      elapsedMs: nowMs - this.#firstDialAtMs,
       isStarved: this.#isStarved(usable, nowMs),
     });
     for (const { source } of chosen) this.#dial(source, this.#ticket);

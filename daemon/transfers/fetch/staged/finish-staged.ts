@@ -8,6 +8,7 @@ import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { decodeTree } from '../../../../codec/content/tree.ts';
 import { syncDirectory } from '../../../../codec/system/files/durable.ts';
+import { awaitReceivers } from '../../../network/peer/serve/followers.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { syncTree, unpackTree } from '../../../storage/disk/unpack.ts';
@@ -34,7 +35,7 @@ export async function areKeptPiecesIntact({ file, unhashed }: OpenDownload, disk
 /** Flushes and closes the download, and durably renames its part file to the destination. */
 export async function finishFile({ destination, partPath }: FetchTarget, open: OpenDownload): Promise<void> {
   const { ino } = await open.file.stat();
-  await open.file.sync();
+  await Promise.all([open.file.sync(), awaitReceivers(open.swarm, performance.now() - open.openedAtMs)]);
   await open.close();
   await inStaging(dirname(destination), async (place) => {
     const part = place.at(basename(partPath));

@@ -58,6 +58,7 @@ export class OpenDownload {
   /** The pieces of an earlier run that this one has not hashed. */
   readonly unhashed: readonly number[];
   readonly swarm: Swarm;
+  readonly openedAtMs = performance.now();
   /** For a directory: the pieces that are referenced in its basis. */
   references: BasisReferences | null = null;
   /** The file's attributes as reported by a source; null if none did. */

@@ -124,6 +124,27 @@ test('locate_batch names who has which content, under one ticket for exactly the
   safety.is(await codeOf(eve.read('locate_batch', { group_id, items: [] })), 'NOT_MEMBER');
 });
 
+test('fetchers at three trackers are referred to each other in the order of their notes', async () => {
+  const ann = await user(1, 18_001);
+  const fetchers = [await user(1, 18_002), await user(2, 18_003), await user(3, 18_004)];
+  const group_id = await group(ann, ...fetchers);
+  const bytes = manifest(200_000);
+  await ann.command('share_file', { group_id, file_name: 'plan', manifest: bytes });
+  const items = [{ file_name: 'plan', manifest_hash: new Uint8Array(manifestHash(bytes)) }];
+
+  const parents: string[] = [];
+  for (const fetcher of fetchers) {
+    // A follower responds without hints if the leader is slow.
+    await until('the tracker responds with a hint', async () => {
+      const note = { group_id, items, fetch: 1, neighbours: 1, avoid: [], isolated: false };
+      const { hints } = await fetcher.read('note_fetch', note);
+      return hints.length > 0 && parents.push(hints[0]!.peers[0]!.peer.user_id) > 0;
+    });
+  }
+
+  assert.equal(parents, [ann.name, fetchers[0]!.name, fetchers[1]!.name]);
+});
+
 test("a session is refused under another daemon's key", async () => {
   const ann = await user(1);
   const thief = await (await cluster.client(2)).register();
