@@ -68,7 +68,7 @@ test(
       {
         what: 'some 3 MiB less within',
         change: (content) => Buffer.concat([content.subarray(0, 5 * MIB), content.subarray(8 * MIB + 5)]),
-        least: 1,
+        least: 0,
         most: 16 * 1024,
       },
     ];

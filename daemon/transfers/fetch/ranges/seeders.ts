@@ -96,8 +96,14 @@ export class Seeders {
     this.#context = context;
     this.#options = options;
     this.#budget = new DownloadBudget(context.resources.downLimiter);
-    // The hellos differ, so that a seeder keeps a read and a delta of one content apart.
-    const hello = purpose === 'read' ? { isForRanges: true, takesRuns: true } : { have: () => this.#fullBitfield() };
+    const demand = {
+      neighbours: 1,
+      missingBytes: () => this.#missingBytes(),
+      isWaiting: () => this.#jobs().length > 0,
+    };
+    // Only a delta waits for other fetchers. The hellos differ too, so that a seeder keeps the two connections apart.
+    const terms =
+      purpose === 'read' ? { isForRanges: true, takesRuns: true } : { demand, have: () => this.#fullBitfield() };
     const onTicket = (ticket: Uint8Array): void => {
       for (const { connection } of this.#connections.values()) connection.sendTicket(ticket);
     };
@@ -105,7 +111,7 @@ export class Seeders {
     const events = { onConnected, onTicket, onRefused };
     this.#sources = new Sources(
       context,
-      { file, manifestHash, onlyUser: peer, isBanned, ...hello, ...events },
+      { file, manifestHash, onlyUser: peer, isBanned, ...terms, ...events },
       located,
     );
   }
@@ -207,6 +213,17 @@ export class Seeders {
     return bestSource(able, responseSizeOf(job));
   }
 
+  /** Returns the unfinished requests, whether sent or not. */
+  #jobs(): Job[] {
+    return [...this.#connections.values()].flatMap((seeder) => seeder.requests).concat(this.#queue);
+  }
+
+  /** Estimates what a delta still needs. A piece whose signatures are awaited may be entirely new. */
+  #missingBytes(): number {
+    const { pieceSize } = this.#options.manifest;
+    return this.#jobs().reduce((sum, job) => sum + (job.ranges ? responseSizeOf(job) : pieceSize), 0);
+  }
+
   #check(): void {
     const nowMs = performance.now();
     for (const seeder of [...this.#connections.values()]) {
@@ -214,8 +231,13 @@ export class Seeders {
       if (seeder.connection.isPaused) seeder.progressAtMs = nowMs;
       else if (this.#isFarBehind(seeder, nowMs)) seeder.abandon(nowMs);
     }
-    const requested = [...this.#connections.values()].flatMap((seeder) => seeder.requests);
-    const late = new Set([...requested, ...this.#queue].filter((job) => this.#isLate(job, nowMs)));
+
+    // A preferred source may still be fetching the pieces itself. `Sources` ends that wait if it does not pay.
+    const jobs = this.#jobs();
+    if (this.#sources.isFollowing) for (const job of jobs) job.progressAtMs = nowMs;
+    const stalled = jobs.filter((job) => this.#stalledMs(job, nowMs) > job.stallTimeoutMs / 2);
+    if (stalled.length > 0) this.#sources.widen();
+    const late = new Set(stalled.filter((job) => this.#stalledMs(job, nowMs) > job.stallTimeoutMs));
     if (late.size > 0) this.#fail(late, nowMs);
     this.#dispatch();
   }
@@ -227,11 +249,12 @@ export class Seeders {
     return other !== null && isFarBehind(progress, other);
   }
 
-  #isLate(job: Job, nowMs: number): boolean {
+  /** Returns for how long no seeder of the request's piece has made progress. */
+  #stalledMs(job: Job, nowMs: number): number {
     for (const seeder of this.#connections.values()) {
       if (seeder.has(job)) job.progressAtMs = Math.max(job.progressAtMs, seeder.progressAtMs);
     }
-    return nowMs - job.progressAtMs > job.stallTimeoutMs;
+    return nowMs - job.progressAtMs;
   }
 
   #fail(late: ReadonlySet<Job>, nowMs: number): void {

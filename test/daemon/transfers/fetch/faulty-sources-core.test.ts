@@ -1,10 +1,15 @@
 // The everyday part of the table of faulty-sources.ts: each way and each fault at least once.
-import { runCases } from './faulty-sources.ts';
+import { suite } from 'uvu';
+import { addCases } from './faulty-sources.ts';
 
-runCases([
-  { way: 'delta', fault: 'slow' },
-  { way: 'delta', fault: 'lying' },
-  { way: 'reader', fault: 'frozen' },
-  { way: 'swarm', fault: 'vanishing' },
-  { way: 'batch', fault: 'lying' },
+const test = suite('faulty sources, core');
+
+addCases(test, [
+  { way: 'delta', fault: 'slow', role: 'holder' },
+  { way: 'delta', fault: 'lying', role: 'preferred source' },
+  { way: 'reader', fault: 'frozen', role: 'holder' },
+  { way: 'swarm', fault: 'vanishing', role: 'preferred source' },
+  { way: 'batch', fault: 'lying', role: 'preferred source' },
 ]);
+
+test.run();

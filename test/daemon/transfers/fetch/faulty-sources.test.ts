@@ -1,4 +1,12 @@
 // The whole table of faulty-sources.ts. `CASE=delta` runs the cases with that word in their title.
-import { FAULTS, runCases, WAYS } from './faulty-sources.ts';
+import { suite } from 'uvu';
+import { addCases, FAULTS, ROLES, WAYS } from './faulty-sources.ts';
 
-runCases(WAYS.flatMap((way) => FAULTS.map((fault) => ({ way, fault }))));
+const test = suite('faulty sources');
+
+addCases(
+  test,
+  ROLES.flatMap((role) => WAYS.flatMap((way) => FAULTS.map((fault) => ({ role, way, fault })))),
+);
+
+test.run();

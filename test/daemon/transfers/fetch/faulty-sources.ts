@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { suite } from 'uvu';
+import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WantedContent } from '../../../../daemon/network/flow/folder-ports.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
@@ -17,8 +17,10 @@ import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.t
 
 export const WAYS = ['swarm', 'batch', 'delta', 'reader'] as const;
 export const FAULTS = ['slow', 'frozen', 'lying', 'vanishing'] as const;
+export const ROLES = ['holder', 'preferred source'] as const;
 
 interface Case {
+  readonly role: (typeof ROLES)[number];
   readonly way: (typeof WAYS)[number];
   readonly fault: (typeof FAULTS)[number];
 }
@@ -31,18 +33,16 @@ const SLOW_BYTES_PER_S = 20_000;
 const FREEZES_AT_BYTES = 20_000;
 const DEADLINE_MS = 60_000;
 
-/** Runs each case as a test. */
-export function runCases(cases: readonly Case[]): void {
-  const test = suite('faulty sources');
+/** Adds each case as a test. */
+export function addCases(test: Test, cases: readonly Case[]): void {
   for (const row of cases) {
-    const title = `a ${row.way} beside a ${row.fault} holder gets its content from a good one`;
+    const title = `a ${row.way} beside a ${row.fault} ${row.role} gets its content from a good holder`;
     if (title.includes(process.env.CASE ?? '')) test(title, () => fetchBesideFault(row));
   }
-  test.run();
 }
 
 /** Fetches beside a faulty source, and checks the content, who sent it, and how much was fetched. */
-export async function fetchBesideFault({ way, fault }: Case): Promise<void> {
+export async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
   const world = new DataPlaneWorld();
   const faulty = await world.daemon('faulty');
   const good = await world.daemon('good');
@@ -60,6 +60,7 @@ export async function fetchBesideFault({ way, fault }: Case): Promise<void> {
     });
     if (fault === 'slow') faulty.plane.limits({ up: SLOW_BYTES_PER_S, down: null });
     if (fault === 'frozen' || fault === 'vanishing') faultyWire.stallsAt = FREEZES_AT_BYTES;
+    if (role === 'preferred source') prefer(receiver, faulty);
     goodWire.stallsAt = 0;
 
     const recover = async (): Promise<void> => {
@@ -82,8 +83,23 @@ export async function fetchBesideFault({ way, fault }: Case): Promise<void> {
   }
 }
 
+/**
+ * Makes the trackers name this holder as the receiver's only source, until it asks to avoid it. A reader takes no hints,
+ * so the holder is also known as very fast.
+ */
+function prefer({ fetching }: TestDaemon, { user, address, identity: { fingerprint } }: TestDaemon): void {
+  const peer = { user_id: user, fingerprint, address, complete: true, reach: { addresses: [] } };
+  const items = new Uint8Array(BATCH_FILES).fill(0xff);
+  const hint = { items, any_holder: false, indirect: false, peers: [{ peer, near: false }] };
+  fetching.ports.trackers.noteFetch = async ({ avoid }) => ({
+    wait: false,
+    hints: avoid.includes(fingerprint) ? [] : [hint],
+  });
+  fetching.dialler.peers.noteSpeed(fingerprint, { bytes: NEW_BYTES, ms: 10 });
+}
+
 /** Puts a relay in front of a daemon's port. */
-export async function behindWire(daemon: TestDaemon): Promise<Relay> {
+async function behindWire(daemon: TestDaemon): Promise<Relay> {
   const [port] = await freePorts(1);
   const real = daemon.address;
   daemon.address = { host: '127.0.0.1', port: port! };
