@@ -24,6 +24,11 @@ export function pathOfFileName(fileName: string): string {
   return names.every(isValidFileName) ? names.join('/') : fileName;
 }
 
+/** Reports whether a flat file name is `outer` itself, or is in the directory of that flat name. */
+export function isNameWithin(fileName: string, outer: string): boolean {
+  return fileName === outer || fileName.startsWith(outer + SEPARATOR);
+}
+
 /** Returns why a group cannot have this path, or null if the path is valid. */
 export function pathProblem(path: string): string | null {
   if (path.length > TREE_PATH_BYTES_MAX / 3 && encoder.encode(path).length > TREE_PATH_BYTES_MAX) {

@@ -133,7 +133,7 @@ class PeerDataPlane implements DataPlane {
       mapPath: ({ id }) => join(maps, `${id}.map`),
     };
 
-    this.#manager = new DownloadManager(this.#downloading);
+    this.#manager = new DownloadManager(this.#downloading, this);
     this.#staged = new StagedDownloads({ ...this.fetching, serving: this.#serving }, join(dirname(db.name), 'staging'));
     this.#batches = new BatchFetcher(this.fetching, this.#staged);
   }

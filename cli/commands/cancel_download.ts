@@ -7,8 +7,10 @@ import { escapeForTerminal } from '../render/escape.ts';
 export default class CancelDownload extends BaseCommand<'cancel_download'> {
   static override description = `Cancels a download.
 
-The part that was fetched is deleted. A complete download only leaves the list: its file stays on the disk.`;
-  static override examples = ['mt cancel_download lab node.tar'];
+The part that was fetched is deleted. A complete download only leaves the list: its file stays on the disk.
+
+A directory's name cancels all downloads in it.`;
+  static override examples = ['mt cancel_download lab node.tar', 'mt cancel_download lab photos/'];
   static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...DAEMON_ERRORS, 'INVALID_NAME', 'NO_SUCH_DOWNLOAD'] as const;
   static override subject = 'FILES' as const;

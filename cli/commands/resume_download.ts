@@ -5,8 +5,10 @@ import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class ResumeDownload extends BaseCommand<'resume_download'> {
-  static override description = 'Continues a download that was paused or that failed.';
-  static override examples = ['mt resume_download lab node.tar'];
+  static override description = `Continues a download that was paused or that failed.
+
+A directory's name continues all downloads in it.`;
+  static override examples = ['mt resume_download lab node.tar', 'mt resume_download lab photos/'];
   static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [
     ...DAEMON_ERRORS,

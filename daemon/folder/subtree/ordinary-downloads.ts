@@ -6,12 +6,18 @@ import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { FEW_FILES_MAX } from '../../queue/queue.ts';
 import { statOrNull } from './inspect.ts';
 import { complete, type SubdirectoryRun } from './subdirectory-run.ts';
 import type { NamedEntry } from './write-subtree.ts';
 
-/** Each download waits for the trackers, which commit concurrent commands together. */
+/** The downloads that a waiting command has in the daemon's queue. They go on if the command is interrupted. */
 const DOWNLOADS_AT_ONCE = 8;
+
+interface Call {
+  readonly signal: AbortSignal;
+  readonly isBulk: boolean;
+}
 
 /** Downloads the files. @param onBusy called for one that is being downloaded to another place. */
 export async function downloadEach(
@@ -24,7 +30,7 @@ export async function downloadEach(
   const signal = AbortSignal.any([run.signal, failed.signal]);
   await forEachConcurrently(files, DOWNLOADS_AT_ONCE, async (file) => {
     try {
-      await place(file, run, signal);
+      await place(file, run, { signal, isBulk: files.length > FEW_FILES_MAX });
     } catch (error) {
       if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED', 'NO_SUCH_FILE', 'INTEGRITY')) {
         // Any other error would repeat for every file.
@@ -44,7 +50,7 @@ export function isObstructed({ path }: NamedEntry, { removals }: SubdirectoryRun
   return removals.get(path)?.some(({ entry, isChanged }) => isChanged || !entry.content) ?? false;
 }
 
-async function place(file: NamedEntry, run: SubdirectoryRun, signal: AbortSignal): Promise<void> {
+async function place(file: NamedEntry, run: SubdirectoryRun, call: Call): Promise<void> {
   const { installer } = run;
   let { umask } = run.request;
   if (isObstructed(file, run)) {
@@ -54,22 +60,22 @@ async function place(file: NamedEntry, run: SubdirectoryRun, signal: AbortSignal
     if (!(await installer.vacate(file.path))) return;
   }
   try {
-    await download(file, run, { signal, umask });
+    await download(file, run, { ...call, umask });
   } catch (error) {
     // The user may have written there during the transfer.
     if (!isMtError(error, 'DESTINATION_EXISTS') || !statOrNull(installer.at(file.path))) throw error;
-    if (await installer.vacate(file.path)) await download(file, run, { signal, umask });
+    if (await installer.vacate(file.path)) await download(file, run, { ...call, umask });
   }
 }
 
 async function download(
   file: NamedEntry,
   run: SubdirectoryRun,
-  { signal, umask }: { signal: AbortSignal; umask: number | undefined },
+  { umask, ...call }: Call & { umask: number | undefined },
 ): Promise<void> {
   const { progress } = run;
   const { group_id, detach, peer } = run.request;
-  signal.throwIfAborted();
+  call.signal.throwIfAborted();
   run.lock.checkBeforeCreating();
 
   const destination = join(run.directory.path, file.path);
@@ -81,7 +87,7 @@ async function download(
     progress.advance(file.path, Math.min(row.bytes_done, file.size));
     progress.downloads.set(file.path, row);
   };
-  const options = { signal, onProgress, placement: { replaces, executable: file.executable } };
+  const options = { ...call, onProgress, placement: { replaces, executable: file.executable } };
   const bytesBefore = progress.bytesDone;
   const result = await run.transfers
     .download({ ...params, no_target_directory: true }, options)
@@ -90,7 +96,7 @@ async function download(
       if (isMtError(error, 'NO_SEEDERS') && progress.bytesDone > bytesBefore) return null;
       throw error;
     });
-  if (!result) return download(file, run, { signal, umask });
+  if (!result) return download(file, run, { ...call, umask });
 
   progress.bytesFetched += result.bytes_fetched ?? 0;
   run.warning ??= result.warning;

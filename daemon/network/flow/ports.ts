@@ -36,6 +36,8 @@ export interface DownloadCallOptions {
   readonly onProgress: (row: DownloadRow) => void;
   /** Given by a caller that has examined the destination itself. */
   readonly placement?: Placement;
+  /** The download is one of many that a command starts. */
+  readonly isBulk?: boolean;
 }
 
 /** Transfer limits in bytes a second; 0 = none. */

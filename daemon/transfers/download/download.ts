@@ -6,20 +6,22 @@
 // A halt caused by the disk, or by the file's removal from its group, is retried automatically. A user's pause is not.
 
 import { rm } from 'node:fs/promises';
+import { hasCause } from '../../../codec/causes/causes.ts';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
+import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
-import type { StallReason } from '../fetch/reasons.ts';
+import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
-import { spaceToUnpack } from '../fetch/swarm/packed-tree.ts';
+import { isDirectory, spaceToUnpack } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
 import { flushFinished, recheckAndFlush } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
@@ -30,14 +32,25 @@ import { findReplaceable } from './placement.ts';
 import { locateWithdrawn, storedStallReasonOf, swarmRequestOf } from './record.ts';
 import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
+import { Admission, type Scheduler } from './scheduling.ts';
+import { fillPart } from './small-downloads.ts';
 import { DownloadState } from './state.ts';
+
+/** A download keeps its slot for this long without a source, which a peer may need to list its pieces. */
+const SOURCELESS_GRACE_MS = 1_000;
+/** A download that was parked announces itself only after this long, since it may be parked again. */
+const RETRY_ANNOUNCE_MS = 30_000;
+const RETRACT_MS_MAX = 1_000;
 
 export class Download {
   readonly #context: DownloadContext;
   readonly #state: DownloadState;
+  readonly #admission: Admission;
   #open: OpenDownload | null = null;
   /** Set after a disk error: open descriptors may stay dead when the disk returns. */
   #mustReopen = false;
+  /** The user has asked to continue even if the part file is missing or was replaced. */
+  #takesAnything = false;
   /** The verified bytes, reported while the download is not open. */
   #bytesKnown: number;
   readonly #retry = new RetryTimer(() => this.#then(() => (this.isActive ? this.#run() : this.#flushLate())));
@@ -50,17 +63,29 @@ export class Download {
   #located: LocatedFile | null;
   /** Since when no connected peer has a missing piece, by performance.now(); null while one does. */
   sourcelessSinceMs: number | null = null;
+  /** When it last had a source or was connecting, by performance.now(). */
+  #hopefulAtMs = 0;
   readonly waiters = new Waiters();
 
   /**
    * @param bytesKnown the verified bytes according to the resume map.
    * @param located the trackers' response, if the caller already has one.
    */
-  constructor(context: DownloadContext, record: DownloadRecord, bytesKnown: number, located: LocatedFile | null) {
+  constructor(
+    context: DownloadContext & { readonly scheduler: Scheduler },
+    record: DownloadRecord,
+    bytesKnown: number,
+    located: LocatedFile | null,
+  ) {
     this.#context = context;
     this.#state = new DownloadState(context, record);
     this.#bytesKnown = bytesKnown;
     this.#located = located;
+    this.#admission = new Admission(context.scheduler, {
+      record: () => this.record,
+      wake: () => this.#then(() => this.#run()),
+      fill: (bytes) => this.#fill(bytes),
+    });
   }
 
   get manifest(): Manifest {
@@ -84,9 +109,10 @@ export class Download {
     return this.#open;
   }
 
-  /** Continues from the state in the record. */
-  start(): void {
+  /** Continues from the state in the record. @param isBulk it starts together with many others. */
+  start({ isBulk }: { isBulk: boolean }): void {
     if (!this.#isStopped) return;
+    this.#admission.isBulk = isBulk;
     this.#isStopped = false;
     const { phase, settled } = this.record;
     if (this.isActive) this.#context.resources.disk.warmUp(this.record.sizeBytes);
@@ -96,17 +122,20 @@ export class Download {
   /** Closes everything and keeps the record, for a logout or shutdown. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#disconnect();
+    this.#leave();
     this.waiters.end({ error: new MtError('NOT_LOGGED_IN', 'It continues when its user logs in here again') });
     this.#then(() => this.#close());
     await this.#work;
     await this.#flushing;
   }
 
-  /** Pauses on the user's command. Verified pieces are kept, and served while this daemon runs. */
-  pause(): void {
+  /** Pauses on the user's command, and resolves once its files are closed. Verified pieces are kept. */
+  async pause(): Promise<void> {
     const { phase } = this.record;
-    if (phase === 'downloading' || phase === 'paused') this.#halt({ reasonCode: null, reason: null });
+    if (phase !== 'downloading' && phase !== 'paused') return;
+    this.#halt({ reasonCode: null, reason: null });
+    this.#then(() => this.#release());
+    await this.#work;
   }
 
   /** Takes over the verdict of a caller that has examined the destination since this download began. */
@@ -116,6 +145,7 @@ export class Download {
 
   /** Resumes at once, whatever paused it. */
   resume(force = this.record.force): void {
+    this.#admission.unpark();
     if (this.record.phase !== 'paused') return;
     this.#state.change({ force, phase: this.#state.isHalted ? 'paused' : 'downloading' });
     this.#retry.reset();
@@ -124,20 +154,23 @@ export class Download {
 
   /** Resumes on the user's command, even if the part file is missing or was replaced. */
   forceResume(): void {
-    const takesAnything = this.#state.isHalted && this.record.reasonCode === 'PATH_NOT_FOUND';
-    if (takesAnything) this.#then(() => this.#run(true));
+    this.#takesAnything = this.#state.isHalted && this.record.reasonCode === 'PATH_NOT_FOUND';
+    if (this.#takesAnything) this.#then(() => this.#run());
     else this.resume();
+  }
+
+  /** Stops fetching at once. `cancel` must follow. */
+  abort(): void {
+    this.#isStopped = true;
+    if (!this.isActive) return;
+    this.#leave();
+    this.waiters.end({ error: new MtError('CANCELLED', 'The download was cancelled') });
   }
 
   /** Cancels the download and deletes what was fetched. A finished file is kept. */
   async cancel(): Promise<void> {
-    const wasActive = this.isActive;
-    this.#isStopped = true;
-    if (wasActive) {
-      this.#disconnect();
-      this.waiters.end({ error: new MtError('CANCELLED', 'The download was cancelled') });
-      this.#then(() => this.#discard());
-    }
+    this.abort();
+    if (this.isActive) this.#then(() => this.#discard());
     await this.#work;
     await this.#flushing;
   }
@@ -145,6 +178,7 @@ export class Download {
   /** Pauses because the trackers no longer offer the file to this user. Fetched pieces are kept. */
   withdraw(error: MtError): void {
     this.#onError(error);
+    if (this.isActive) this.#admission.leave();
     this.#then(() => this.#close());
   }
 
@@ -153,7 +187,7 @@ export class Download {
     if (!this.isActive) return;
     this.#state.logError(error);
     this.#state.change({ phase: 'failed', reasonCode: error.code, reason: error.message });
-    this.#disconnect();
+    this.#leave();
     // Waiters are notified after the cleanup.
     this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
   }
@@ -174,17 +208,30 @@ export class Download {
     });
   }
 
-  /** Updates `sourcelessSinceMs`. */
+  /** Updates `sourcelessSinceMs`, and frees the slot of a download without a source. */
   noteSources(): void {
-    // Searching a large basis takes minutes, and needs no source.
-    const hasSource = this.record.phase !== 'downloading' || !this.#open || this.#open.swarm.stats.sources > 0;
-    this.sourcelessSinceMs = hasSource ? null : (this.sourcelessSinceMs ?? performance.now());
+    const open = this.#open;
+    const admission = this.#admission;
+    const nowMs = performance.now();
+    // Waiting for a turn needs no source, and neither does searching a large basis, which takes minutes.
+    const lacksSource = open?.isConnected
+      ? open.swarm.stats.sources === 0 && !admission.isFollowing
+      : admission.stall !== null || (admission.isWaiting && admission.isAlone);
+    this.sourcelessSinceMs =
+      lacksSource && this.record.phase === 'downloading' ? (this.sourcelessSinceMs ?? nowMs) : null;
+    if (!open?.isConnected) return;
+
+    if (!lacksSource) admission.onSource();
+    if (!lacksSource || (open.isConnecting && hasCause(open.stallReason(), 'connecting'))) this.#hopefulAtMs = nowMs;
+    const stall = nowMs - this.#hopefulAtMs > SOURCELESS_GRACE_MS && open.stallReason();
+    if (stall && !admission.idle()) this.#park(stall);
   }
 
   /** Returns why the download is stalled, or null. */
   reason(): StallReason | null {
     const known = storedStallReasonOf(this.record, this.#isStopped);
-    return known === undefined ? (this.#open?.stallReason() ?? null) : known;
+    if (known !== undefined) return known;
+    return this.#open?.isConnected ? this.#open.stallReason() : this.#admission.reason;
   }
 
   /** Whether it is running, or will run again by itself. */
@@ -193,17 +240,26 @@ export class Download {
   }
 
   /** Advances the download from its recorded state. A step that is blocked throws, and is retried (#onError). */
-  async #run(takesAnything = false): Promise<void> {
+  async #run(): Promise<void> {
     if (!this.isDue) return;
     if (this.#state.isWithdrawn) {
       this.#located = await locateWithdrawn(this.#context.ports.trackers, this.record);
       this.#state.clearPause();
     }
+    if (!this.isDue || !this.#admission.request(this.#located)) {
+      // The trackers' response will be out of date.
+      this.#located = null;
+      return;
+    }
+
+    const takesAnything = this.#takesAnything;
+    this.#takesAnything = false;
     if (this.record.phase === 'finishing') await restoreOldVersion(this.record);
     if (await hadFinalName(this.record)) {
       await giveFinalName(this.record, null);
       return await this.#conclude(null);
     }
+
     if (this.#open?.file.hasFailedFlush) this.#mustReopen = true;
     if (this.#open && (this.#mustReopen || !(await this.#open.isInPlace()))) await this.#closeIfLost(this.#open);
     this.#open ??= await this.#openFile(takesAnything);
@@ -212,15 +268,42 @@ export class Download {
     const toCome = (await this.#open.unallocatedBytes()) + spaceToUnpack(this.record, this.#open.references);
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
-    if (!this.isDue || this.#open.isConnected) return;
-    this.#state.clearPause();
-    this.#open.connect(this.#located);
+    // A pause may have ended the turn meanwhile.
+    if (this.isDue && !this.#open.isConnected && this.#admission.request(this.#located)) this.#connect(this.#open);
+  }
+
+  #connect(open: OpenDownload): void {
+    const located = this.#located;
     this.#located = null;
+    this.#state.clearPause();
+    this.#hopefulAtMs = performance.now();
+    if (this.#admission.isAlone && !this.#admission.idle()) this.#park(nobodyOnline(this.record.peer));
+    else open.connect(located, this.#admission.stall ? RETRY_ANNOUNCE_MS : 0);
+  }
+
+  #park(stall: StallReason): void {
+    this.#disconnect();
+    this.#admission.park(stall);
+    this.#then(() => this.#release());
+  }
+
+  /** Stores a content that a batch has brought. After a failure, opening the part file reports what is wrong. */
+  async #fill(bytes: Uint8Array): Promise<boolean> {
+    let isFilled = false;
+    this.#then(async () => {
+      isFilled = this.isDue && !this.#open && (await fillPart(this.record, bytes).catch(() => false));
+      if (!isFilled) return;
+      await rm(this.#context.mapPath(this.record), { force: true });
+      this.#state.noteFetched(bytes.length);
+    });
+    await this.#work;
+    return isFilled;
   }
 
   async #openFile(takesAnything: boolean): Promise<OpenDownload> {
     const { ports, mapPath } = this.#context;
     this.#opening = new AbortController();
+    if (!this.isDue) this.#opening.abort();
     const events = {
       takesAnything,
       onOpened: (file: PieceFile) => this.#state.noteFile(file),
@@ -236,7 +319,10 @@ export class Download {
 
     const open = await OpenDownload.open(
       this.#context,
-      swarmRequestOf(this.record, mapPath(this.record)),
+      {
+        ...swarmRequestOf(this.record, mapPath(this.record)),
+        onActivity: (activity) => this.#admission.report(activity),
+      },
       this.manifest,
       events,
       {
@@ -255,6 +341,7 @@ export class Download {
   async #follow(located: LocatedFile): Promise<void> {
     if (!this.isDue) return;
     await this.#close();
+    this.#admission.leave();
     this.#state.changeContent(await switchToNewerVersion(this.#context, this.record, located));
     this.#located = located;
     await this.#run();
@@ -273,19 +360,39 @@ export class Download {
     this.#open?.disconnect();
   }
 
+  /** Stops fetching, and leaves the queue. */
+  #leave(): void {
+    this.#disconnect();
+    this.#admission.leave();
+  }
+
+  /** Closes a download that will continue later, and notifies the trackers that it is no source until then. */
+  async #release(): Promise<void> {
+    const { ports, serving } = this.#context;
+    const { groupId, fileName, manifestHash } = this.record;
+    const open = this.#open;
+    if (!open) return;
+    await this.#closeIfLost(open).finally(() => this.#close());
+    if (!open.isAnnounced || serving.has(this.record, manifestHash)) return;
+    await ports.trackers.dropCopy({ groupId, fileName }, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
+  }
+
   #halt(why: { reasonCode: string | null; reason: string | null }): void {
     this.#state.change({ phase: 'paused', ...why });
-    this.#disconnect();
+    this.#leave();
   }
 
   /** Pauses with the reason and schedules a retry, for transient disk or tracker errors. */
   #onError(error: MtError): void {
+    this.#admission.leave();
     if (!this.isDue) return;
     const { reasonCode, reason } = this.record;
     if (reasonCode !== error.code) this.#state.logError(error);
     if (!isMtError(error, 'DISK_FULL', 'DESTINATION_EXISTS')) this.#mustReopen = true;
     if (!this.#state.isHalted || reason !== error.message)
       this.#halt({ reasonCode: error.code, reason: error.message });
+    // Opening it again at each retry would hash its pieces again.
+    if (this.#open && !this.#admission.idle()) this.#then(() => this.#release());
     this.waiters.end({ error });
     this.#retry.schedule(this.#state.isWithdrawn ? LONG_PAUSE_MS_MAX : undefined);
   }
@@ -295,12 +402,14 @@ export class Download {
     if (!this.isDue || !open?.isWhole) return;
     this.#disconnect();
     if (!(await open.isInPlace())) return await this.#run();
+    this.#admission.onWhole();
     const isCancelled = () => this.#isStopped || !this.isActive;
     const finished = await finishWhole(this.#context, this.#state, open, isCancelled);
     if (finished === 'damaged') {
       const { partPath } = this.record;
       this.#context.log.warn({ file: partPath }, 'verified pieces changed on the disk; they are fetched again');
       this.#state.change({ phase: 'downloading' });
+      this.#admission.leave();
       await this.#close();
       return await this.#run();
     }
@@ -321,17 +430,23 @@ export class Download {
     recorded.catch(() => {});
     if (open) serving.becomeShare(this.record, open.swarm, share);
     this.#state.change({ phase: 'complete' });
-    if (open) this.#flushing = this.#flush(open.file, recorded);
+    if (open) this.#flushing = this.#flush(open, recorded);
     else this.#then(() => this.#flushLate());
     this.waiters.end({ warning: await this.#state.awaitShareRecorded(recorded) });
   }
 
-  async #flush(file: PieceFile, first: Promise<unknown>): Promise<void> {
-    if (await flushFinished(this.#context, this.#state, file, first)) this.#state.change({ settled: true });
+  async #flush(open: OpenDownload, first: Promise<unknown>): Promise<void> {
+    if (await flushFinished(this.#context, this.#state, open.file, first)) this.#state.change({ settled: true });
     else if (!this.#isStopped) this.#retry.schedule(LONG_PAUSE_MS_MAX);
+
+    // The server would keep it open for some seconds, in which hundreds of such downloads can finish.
+    const isOneOfMany = this.#admission.isBulk || this.record.sizeBytes <= SMALL_FETCH_BYTES_MAX;
+    if (isOneOfMany && open.swarm.connectionCount === 0) await open.close().catch(() => {});
+    if (!this.isActive) this.#admission.leave();
   }
 
   async #flushLate(): Promise<void> {
+    this.#admission.leave();
     const found = await recheckAndFlush(this.#context, this.#state);
     if (found === 'safe') this.#state.change({ settled: true });
     if (found === 'unsure' && !this.#isStopped) this.#retry.schedule(LONG_PAUSE_MS_MAX);
@@ -352,7 +467,8 @@ export class Download {
   async #discard(): Promise<void> {
     const { ports, mapPath } = this.#context;
     await this.#close();
-    ports.shares.reportCancelled(this.record, this.record.manifestHash);
+    const wasOpened = this.record.inode !== null || isDirectory(this.record);
+    if (wasOpened) ports.shares.reportCancelled(this.record, this.record.manifestHash);
     // After PATH_NOT_FOUND, a different file may be at the part's path.
     if (this.record.reasonCode !== 'PATH_NOT_FOUND') await removePart(this.record);
     await discardStaging(this.record);

@@ -5,7 +5,11 @@ import { basename, dirname } from 'node:path';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
+import { isNameWithin } from '../../../codec/group-path.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
+import { FairQueue } from '../../../codec/service/fair-queue.ts';
+import { allSettled } from '../../base/system/concurrently.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type {
   DownloadCallOptions,
@@ -15,12 +19,13 @@ import type {
   LocatedFile,
   VersionStatus,
 } from '../../network/flow/ports.ts';
+import { FEW_FILES_MAX } from '../../queue/queue.ts';
 import type { Placement } from '../../storage/database/download-table.ts';
 import { verifiedBytes } from '../../storage/disk/resume.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { requireFreeDestination } from '../../storage/disk/unpack.ts';
 import { locate } from '../fetch/locating.ts';
-import { noSourceError } from '../fetch/reasons.ts';
+import { AWAITING_TURN, noSourceError } from '../fetch/reasons.ts';
 import { requireSupportedNames } from '../fetch/swarm/names.ts';
 import type { PieceMap } from '../fetch/swarm/piece-map.ts';
 import { chooseVersion } from './choose-version.ts';
@@ -36,15 +41,21 @@ import { Download } from './download.ts';
 import { isFinishing, isReplaced } from './newer-version.ts';
 import type { DownloadOutcome } from './outcome.ts';
 import { destinationBusyError, downloadResultOf, storedError } from './results.ts';
+import { Scheduler } from './scheduling.ts';
+import type { Transfers } from './small-downloads.ts';
 import { answerIfUpToDate } from './up-to-date.ts';
 
 const PROGRESS_MS = 200;
 /** After this long without a source, the caller gets an error. The download continues. */
 const SOURCELESS_MS_MAX = 30_000;
+/** A download that waits for its turn reports only every so often, since thousands may wait. */
+const WAITING_PROGRESS_MS = 2_000;
+/** The downloads that are created or deleted at once, in all and in one directory. Each has a directory open. */
+const DISK_JOBS = { total: 16, each: 8 };
 
 type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
 
-type Request = DownloadRequest & { readonly placement: Placement | undefined };
+type Request = DownloadRequest & { readonly placement: Placement | undefined; readonly isBulk: boolean };
 
 interface Beginning {
   readonly destination: Destination;
@@ -55,23 +66,26 @@ interface Beginning {
 }
 
 export class DownloadManager implements Managed {
-  readonly #context: DownloadContext;
+  readonly #context: DownloadContext & { readonly scheduler: Scheduler };
   /** The downloads of all users, oldest first. */
   readonly #downloads = new Map<string, Download>();
+  /** The same downloads, by `destinationKey`. */
+  readonly #byDestination = new Map<string, Download[]>();
+  readonly #diskJobs = new FairQueue(DISK_JOBS);
   /** Downloads being started: a second call for the same file waits for the first one's checks. */
   readonly #starting = new Map<string, Promise<unknown>>();
   /** Runs only while a download is due. */
   #timer: Ticker | null = null;
   #userId: string | null = null;
 
-  constructor(context: DownloadContext) {
-    this.#context = context;
+  constructor(context: DownloadContext, transfers: Transfers) {
+    this.#context = { ...context, scheduler: new Scheduler(context.ports, transfers) };
     for (const record of context.table.all()) {
       const isDone = record.phase === 'complete' || record.phase === 'failed';
       const bytes = isDone
         ? 0
         : verifiedBytes(context.mapPath(record), decodeManifest(record.manifest), record.manifestHash);
-      this.#downloads.set(userFileKey(record.userId, record), new Download(context, record, bytes, null));
+      this.#add(new Download(this.#context, record, bytes, null));
     }
   }
 
@@ -79,7 +93,8 @@ export class DownloadManager implements Managed {
   async setUser(userId: string | null): Promise<void> {
     this.#userId = userId;
     const others = [...this.#downloads.values()].filter(({ record }) => record.userId !== userId);
-    for (const download of this.#downloads.values()) if (download.record.userId === userId) download.start();
+    const isBulk = this.#ofUser().filter(({ record }) => record.phase === 'downloading').length > FEW_FILES_MAX;
+    for (const download of this.#ofUser()) download.start({ isBulk });
     this.#followProgress();
     await Promise.all(others.map((download) => download.stop()));
   }
@@ -87,7 +102,8 @@ export class DownloadManager implements Managed {
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     const unchanged = request.update && (await answerIfUpToDate(this.#context, request, options.signal));
     if (unchanged) return unchanged;
-    const download = await this.#startOnce({ ...request, placement: options.placement });
+    const isBulk = options.isBulk || this.#starting.size >= FEW_FILES_MAX;
+    const download = await this.#startOnce({ ...request, placement: options.placement, isBulk });
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);
     // A download that was joined while finishing may have missed a newer version, which this caller wants.
@@ -103,31 +119,39 @@ export class DownloadManager implements Managed {
       .map((download) => download.row());
   }
 
-  /** Reports whether the logged-in user has an unfinished download of this file. */
+  /** Reports whether the logged-in user has an unfinished download of this file, or in this directory. */
   isFetching(file: FileRef): boolean {
-    return this.#downloads.get(userFileKey(this.#userId ?? '', file))?.isActive === true;
+    return this.#userId !== null && this.#named(file).some(({ isActive }) => isActive);
   }
 
+  /** Returns a file's pieces. For a directory, they are those of its first open download. */
   pieces(file: FileRef): PieceMap {
-    return this.#find(file).open?.pieceMap() ?? { users: [], cells: [] };
+    return (
+      this.#require(file)
+        .find(({ open }) => open)
+        ?.open?.pieceMap() ?? { users: [], cells: [] }
+    );
   }
 
   async pause(file: FileRef): Promise<void> {
-    this.#find(file).pause();
+    await Promise.all(this.#require(file).map((download) => download.pause()));
   }
 
   async resume(file: FileRef): Promise<void> {
-    this.#find(file).forceResume();
+    for (const download of this.#require(file)) download.forceResume();
     this.#followProgress();
   }
 
   async cancel(file: FileRef): Promise<void> {
-    await this.#remove(this.#find(file));
+    const downloads = this.#require(file);
+    // All stop first, or each would pass its slot to the next.
+    for (const download of downloads) download.abort();
+    await allSettled(downloads.map((download) => this.#diskJobs.run(file.fileName, () => this.#remove(download))));
   }
 
   partials(): ReturnType<Downloads['partials']> {
     return this.#ofUser()
-      .filter(({ record }) => record.phase === 'downloading')
+      .filter(({ record, open }) => record.phase === 'downloading' && open)
       .map((download) => ({
         group_id: download.record.groupId,
         file_name: download.record.fileName,
@@ -163,6 +187,7 @@ export class DownloadManager implements Managed {
     this.#timer ??= every(PROGRESS_MS, () => {
       const active = this.#active();
       for (const download of active) download.noteSources();
+      this.#context.scheduler.poll();
       this.#context.resources.backgroundLimiter.yieldTo(this.#foregroundRate());
       if (active.some(({ isDue }) => isDue)) return;
       this.#timer?.stop();
@@ -174,14 +199,18 @@ export class DownloadManager implements Managed {
     return [...this.#downloads.values()].filter(({ record }) => record.userId === this.#userId);
   }
 
-  #find(file: FileRef): Download {
-    const found =
-      this.#userId === null
-        ? [...this.#downloads.values()].find(
-            ({ record }) => record.groupId === file.groupId && record.fileName === file.fileName,
-          )
-        : this.#downloads.get(userFileKey(this.#userId, file));
-    if (found) return found;
+  /** Returns the download of this file, and those in a directory of this name. Without a login, any user's count. */
+  #named(file: FileRef): Download[] {
+    const all = this.#userId === null ? [...this.#downloads.values()] : this.#ofUser();
+    const found = all.filter(
+      ({ record }) => record.groupId === file.groupId && isNameWithin(record.fileName, file.fileName),
+    );
+    return found.filter(({ record }) => record.userId === found[0]!.record.userId);
+  }
+
+  #require(file: FileRef): Download[] {
+    const found = this.#named(file);
+    if (found.length > 0) return found;
     throw new MtError(
       'NO_SUCH_DOWNLOAD',
       `You have no download of "${file.fileName}" from ${file.groupId} here`,
@@ -189,11 +218,23 @@ export class DownloadManager implements Managed {
     );
   }
 
+  #add(download: Download): void {
+    const { record } = download;
+    this.#downloads.set(userFileKey(record.userId, record), download);
+    getOrInsert(this.#byDestination, destinationKey(record.destination), () => []).push(download);
+  }
+
   async #remove(download: Download): Promise<void> {
     await download.cancel();
     const { record } = download;
     this.#context.table.delete(record);
+    if (this.#downloads.get(userFileKey(record.userId, record)) !== download) return;
     this.#downloads.delete(userFileKey(record.userId, record));
+
+    const key = destinationKey(record.destination);
+    const others = this.#byDestination.get(key)!.filter((other) => other !== download);
+    if (others.length > 0) this.#byDestination.set(key, others);
+    else this.#byDestination.delete(key);
   }
 
   async #startOnce(request: Request): Promise<Download> {
@@ -215,22 +256,35 @@ export class DownloadManager implements Managed {
     const existing = this.#downloads.get(key);
     const { ports } = this.#context;
     const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
-    if (existing?.isActive && !isOther) return await this.#join(existing, request);
+    const onDisk = (job: () => Promise<Download>) => this.#diskJobs.run(dirname(request.destination), job);
+    if (existing?.isActive && !isOther) return await onDisk(() => this.#join(existing, request));
+
     const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
     if (isHere && !request.placement) await this.#refuseShared(file, request);
-    const destination = await resolveDestination(
-      request,
-      file.fileName,
-      request.force,
-      request.placement ? 'examined' : earlier,
-    );
-    try {
-      if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
-      const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
-      return await this.#begin({ ...file, userId, ...standing }, request, { destination, existing, earlier, ...found });
-    } finally {
-      await destination.directory.close();
-    }
+    // Many calls wait for the trackers together, or their timeouts would add up. A bad destination is still refused first.
+    const locating = !wanted && request.isBulk ? locate(ports.trackers, file, request.timeout_ms) : null;
+    await locating?.catch(() => {});
+
+    return await onDisk(async () => {
+      const destination = await resolveDestination(
+        request,
+        file.fileName,
+        request.force,
+        request.placement ? 'examined' : earlier,
+      );
+      try {
+        if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
+        const found = wanted ?? (await (locating ?? locate(ports.trackers, file, request.timeout_ms)));
+        return await this.#begin({ ...file, userId, ...standing }, request, {
+          destination,
+          existing,
+          earlier,
+          ...found,
+        });
+      } finally {
+        await destination.directory.close();
+      }
+    });
   }
 
   async #begin(
@@ -271,25 +325,32 @@ export class DownloadManager implements Managed {
     });
 
     const download = new Download(this.#context, record, 0, located);
-    this.#downloads.set(userFileKey(record.userId, record), download);
+    this.#add(download);
     // Ids are never reused, but a crash may have left a map under this one.
     await rm(this.#context.mapPath(record), { force: true });
-    download.start();
+    // A logout may have come meanwhile.
+    if (this.#context.ports.identity.userId() === record.userId) download.start(request);
     this.#context.ports.shares.prepare();
     return download;
   }
 
   /** Reports whether another download, of any group or user, has the same destination. */
   #isTaken(destination: string, except?: Download): boolean {
-    return this.#active().some((download) => download !== except && download.record.destination === destination);
+    return this.#activeAt(destination).some(
+      (download) => download !== except && download.record.destination === destination,
+    );
   }
 
-  /** Returns the destination names of other active downloads in the same directory. */
+  /** Returns the destination names of other active downloads that some disks confuse with this one. */
   #namesBeside(destination: string): string[] {
-    const others = this.#active().map(({ record }) => record.destination);
+    const others = this.#activeAt(destination).map(({ record }) => record.destination);
     return others
       .filter((other) => dirname(other) === dirname(destination) && other !== destination)
       .map((other) => basename(other));
+  }
+
+  #activeAt(destination: string): Download[] {
+    return this.#byDestination.get(destinationKey(destination))?.filter(({ isActive }) => isActive) ?? [];
   }
 
   #active(): Download[] {
@@ -352,8 +413,10 @@ export class DownloadManager implements Managed {
         settle({ error: new MtError('CANCELLED', 'The command was cancelled, but the download continues') });
       const stopWaiting = download.waiters.add(settle);
 
+      let ticks = 0;
       const timer = setInterval(() => {
-        onProgress(download.row());
+        const isQuiet = ticks++ % (WAITING_PROGRESS_MS / PROGRESS_MS) > 0 && download.reason() === AWAITING_TURN;
+        if (!isQuiet) onProgress(download.row());
         const sinceMs = download.sourcelessSinceMs;
         if (sinceMs === null || download.record.phase === 'paused') return;
         if (performance.now() - Math.max(sinceMs, beganMs) < SOURCELESS_MS_MAX) return;
@@ -367,6 +430,12 @@ export class DownloadManager implements Managed {
       const { phase, reasonCode, reason } = download.record;
       if (phase === 'complete') settle({ warning: null });
       else if (phase === 'failed') settle({ error: storedError(reasonCode, reason) });
+      else if (this.#context.ports.identity.userId() !== download.record.userId) settle({ error: notLoggedIn() });
     });
   }
+}
+
+/** Folds case and Unicode normalisation, as some file systems do. */
+function destinationKey(path: string): string {
+  return path.normalize('NFC').toLowerCase();
 }

@@ -100,10 +100,7 @@ function reasonOf(stall: Stall): StallReason {
     const sent = `${count(banned, 'peer')} sent wrong pieces and ${banned === 1 ? 'is' : 'are'} no longer asked`;
     return { code: 'NO_SEEDERS', ...withCause(`Nobody else who has this file is online: ${sent}`, 'no_source') };
   }
-  if (known === 0) {
-    const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
-    return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
-  }
+  if (known === 0) return nobodyOnline(onlyUser);
 
   // Sources are known, but none delivers.
   const refused = failures.find(({ error }) => REFUSALS.has(error.code));
@@ -123,6 +120,12 @@ function reasonOf(stall: Stall): StallReason {
     return { code: 'PEER_UNREACHABLE', ...reason, message: reason.message + advice };
   }
   return { code: 'CONNECTING', ...withCause(`Connecting to ${count(known, 'peer')}`, 'connecting') };
+}
+
+/** Returns the reason of a fetch for which the trackers list no source. */
+export function nobodyOnline(onlyUser: string | null): StallReason {
+  const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
+  return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
 }
 
 function count(number: number, noun: string): string {
