@@ -44,6 +44,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     'guard-mutants': ['guards/main.ts', 'broken guards, which the everyday tests must catch'],
     private: ['folder/private-stories.ts', 'ignored and private files'],
     'private-mutants': ['folder/private-mutants.ts', 'known leaks, which the stories must catch'],
+    queue: ['queue/main.ts', 'the order of fetches'],
     swarm: ['swarm/main.ts', 'the choice of pieces'],
   },
   soak: {

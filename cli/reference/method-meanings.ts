@@ -28,7 +28,7 @@ export const METHOD_SUMMARIES: Readonly<Record<PublicMethod, string>> = {
   download_file:
     'Downloads a file, or a directory that was shared as one item. If the call is cancelled, the download continues until `cancel_download`.\n\nIt cannot download a directory of a synced folder. For that, call it for each file that `changes` lists there, or run `mt download_file lab data/ out --json`.',
   show_downloads: "Lists this computer's downloads.",
-  cancel_download: 'Stops a download, and deletes its partial file.',
+  cancel_download: 'Stops a download, and deletes its partial file. The name of a directory stops all downloads in it.',
   stop_share: 'Stops sharing a file from this computer. It stays on the disk.',
   remove_file: 'Removes a file from the group, and so from every synced folder.',
   sync: 'Starts or changes a synced folder. The files that are already in the directory are published.',

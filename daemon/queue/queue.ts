@@ -8,15 +8,15 @@ import type { Activity } from './activity.ts';
 export const PRIORITIES = ['interactive', 'small', 'bulk'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
-export const SLOTS_MAX = 16;
+const SLOTS_MAX = 16;
 /** A lane borrows further slots only below these counts, so that the next publisher finds a free one. */
-export const BORROWING = { slotsMax: 12, classSlotsMax: 8 };
+const BORROWING = { slotsMax: 12, classSlotsMax: 8 };
 /** The fetches of one lane that run at once. A few saturate a network path, but each command should show progress. */
-export const LANE_WIDTH: Readonly<Record<Priority, number>> = { interactive: 8, small: 4, bulk: 4 };
+const LANE_WIDTH: Readonly<Record<Priority, number>> = { interactive: 8, small: 4, bulk: 4 };
 /** Two bulk fetches of this size together hide each other's start and end. A third would only delay both. */
-export const LANE_BYTES_MAX = 128 * 1024 * 1024;
+const LANE_BYTES_MAX = 128 * 1024 * 1024;
 /** The capacity of `following`, and of `sourceless`. Those fetches still have open files and connections. */
-export const POOL_MAX = 16;
+const POOL_MAX = 16;
 /** The largest fetch that counts as small: about a quarter of a minute on a home's uplink. */
 export const SMALL_FETCH_BYTES_MAX = 16 * 1024 * 1024;
 /** More files than this at once are bulk, whatever their sizes. */

@@ -2,6 +2,7 @@
 // the next start, where flags and the configuration file take precedence.
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
+import { nullOn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { downloadSingle } from '../../folder/subtree/download-single.ts';
@@ -67,7 +68,8 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
         ({ groupId, fileName, signal }) => signal.aborted && groupId === file.groupId && fileName === file.fileName,
       );
       await Promise.allSettled(starting.map(({ result }) => result));
-      await dataPlane.cancel(file);
+      const hadCommand = await context.trees.cancel(file);
+      await dataPlane.cancel(file).catch(hadCommand ? nullOn('NO_SUCH_DOWNLOAD') : undefined);
       return {};
     },
     limits: (change) => {

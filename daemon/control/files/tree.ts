@@ -4,6 +4,7 @@
 import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { downloadSubdirectory } from '../../folder/subtree/download-subdirectory.ts';
 import { treeError } from '../../folder/subtree/fetch-contents.ts';
@@ -49,7 +50,9 @@ export function treeHandlers(
         onProgress: emit,
         onDestination: warnAbout,
       };
-      const fetched = await downloadSubdirectory(below, request, ports).catch((error: unknown) => {
+      const directory = { groupId, fileName: fileNameOfPath(path) };
+      const download = (signal: AbortSignal) => downloadSubdirectory(below, request, { ...ports, signal });
+      const fetched = await context.trees.cancellable(directory, signal, download).catch((error: unknown) => {
         throw treeError(error, request.destination);
       });
       return { fetched: { ...fetched, warning: joinWarnings(warnAbout(fetched.destination), fetched.warning) } };

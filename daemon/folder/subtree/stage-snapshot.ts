@@ -16,11 +16,21 @@ import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { StagedContent } from '../../network/flow/folder-ports.ts';
+import type { Turn } from '../../queue/queue.ts';
 import { ifSupported, isUnsupported, type NewModes } from '../../storage/disk/permissions.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import { isSameSignature } from '../core/download-plan.ts';
 import { type DirectoryLock, STAGING } from './directory-lock.ts';
-import { batchJobs, type Content, contentsOf, flush, isSmall, runJobs, type Transfer } from './fetch-contents.ts';
+import {
+  batchJobs,
+  type Content,
+  contentsOf,
+  flush,
+  isSmall,
+  type Job,
+  runJobs,
+  type Transfer,
+} from './fetch-contents.ts';
 import { type Hashing, hashCopy, signaturesOf, statOrNull } from './inspect.ts';
 import { TreeScanner } from './scan-tree.ts';
 import type { Offers } from './tree-downloads.ts';
@@ -64,7 +74,11 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
       isSmall(content.files[0]!) ? 'small' : 'large',
     );
     await transfers.discardStaging(join(root, STAGING), new Set(large.map(({ hash }) => join(root, STAGING, hash))));
-    const swarms = large.map((content) => () => stageLarge(content, staging));
+    const swarms = large.map(
+      (content): Job =>
+        (onActivity) =>
+          stageLarge(content, staging, onActivity),
+    );
     await runJobs([...batchJobs(small, staging, { write }), ...swarms], staging);
   };
 
@@ -114,7 +128,11 @@ async function resume(entries: readonly SnapshotEntry[], staging: Staging): Prom
 
 type Described = Pick<StagedContent, 'manifest' | 'tree'>;
 
-async function stageLarge(content: Content<SnapshotEntry>, staging: Staging): Promise<void> {
+async function stageLarge(
+  content: Content<SnapshotEntry>,
+  staging: Staging,
+  onActivity: Turn['report'],
+): Promise<void> {
   const { root, groupId, transfers, progress, signal } = staging;
   const first = content.files[0]!;
   const destination = join(root, STAGING, content.hash);
@@ -126,6 +144,7 @@ async function stageLarge(content: Content<SnapshotEntry>, staging: Staging): Pr
       groupId,
       destination,
       signal,
+      onActivity,
       announcesAtOnce: true,
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(first.path, bytesDone),

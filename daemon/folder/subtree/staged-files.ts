@@ -9,8 +9,9 @@ import { errnoOf } from '../../../codec/system/base/errno.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import type { Turn } from '../../queue/queue.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
-import { batchJobs, contentsOf, flush, isSmall, runJobs } from './fetch-contents.ts';
+import { batchJobs, contentsOf, flush, isSmall, type Job, runJobs } from './fetch-contents.ts';
 import { inspect } from './inspect.ts';
 import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
 import { applyNewModes, type NamedEntry, resetModes } from './write-subtree.ts';
@@ -58,7 +59,13 @@ export class StagedFiles {
       },
       afterBatch: () => this.#installStaged(),
     });
-    const swarms = files.filter((file) => !isSmall(file)).map((file) => () => this.#fetchLarge(file));
+    const swarms = files
+      .filter((file) => !isSmall(file))
+      .map(
+        (file): Job =>
+          (onActivity) =>
+            this.#fetchLarge(file, onActivity),
+      );
     await runJobs([...batches, ...swarms], run);
     return this.#declined;
   }
@@ -76,7 +83,7 @@ export class StagedFiles {
     return true;
   }
 
-  async #fetchLarge(file: NamedEntry): Promise<void> {
+  async #fetchLarge(file: NamedEntry, onActivity: Turn['report']): Promise<void> {
     const { groupId, peer, signal, progress, transfers, removals, modes } = this.#run;
     const destination = join(this.#staging.path, stagedName(file));
     const { manifest, tree } = await transfers.fetchToStaging({
@@ -88,6 +95,7 @@ export class StagedFiles {
       destination,
       peer,
       signal,
+      onActivity,
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(file.path, bytesDone),
     });

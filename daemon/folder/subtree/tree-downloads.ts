@@ -1,6 +1,9 @@
 // The running downloads of trees. It gives each directory to one run at a time, and is the holder of the contents that
 // those runs offer. It confirms no copy, because an offer ends with its run.
 
+import { MtError } from '../../../codec/errors.ts';
+import { isNameWithin } from '../../../codec/group-path.ts';
+import type { FileRef } from '../../../codec/ids.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { DestinationTable } from '../../storage/database/destination-table.ts';
@@ -46,6 +49,8 @@ export class TreeDownloads implements Holder {
   readonly #userId: () => string | null;
   /** By directory. */
   readonly #runs = new Map<string, Run>();
+  /** The running commands for subdirectories, with the function that cancels each and waits for its end. */
+  readonly #commands = new Map<FileRef, () => Promise<unknown>>();
   #sweep: Promise<void> | null = null;
 
   constructor({ records, daemonId, userId }: Deps) {
@@ -88,6 +93,32 @@ export class TreeDownloads implements Holder {
       this.#runs.delete(directory);
       resolve();
     }
+  }
+
+  /** Runs the command for a subdirectory, which `cancel` can end. */
+  async cancellable<T>(directory: FileRef, signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const cancelled = new AbortController();
+    const result = work(AbortSignal.any([signal, cancelled.signal]));
+    this.#commands.set(directory, () => {
+      cancelled.abort(new MtError('CANCELLED', 'The download was cancelled'));
+      return result.catch(() => {});
+    });
+    try {
+      return await result;
+    } catch (error) {
+      throw cancelled.signal.reason ?? error;
+    } finally {
+      this.#commands.delete(directory);
+    }
+  }
+
+  /** Ends the commands for this subdirectory and those below it. @returns whether there was one. */
+  async cancel({ groupId, fileName }: FileRef): Promise<boolean> {
+    const meant = [...this.#commands].filter(
+      ([other]) => other.groupId === groupId && isNameWithin(other.fileName, fileName),
+    );
+    await Promise.all(meant.map(([, cancel]) => cancel()));
+    return meant.length > 0;
   }
 
   *find(content: ContentKey, purpose: CopyPurpose): Generator<LocalCopy> {

@@ -31,8 +31,8 @@ export class Scheduler {
   readonly interactive = new Set<Admission>();
   readonly idle = new Set<Admission>();
   readonly finishing = new Set<Admission>();
-  /** When each is due, by performance.now(). The longest parked comes first. */
-  readonly parked = new Map<Admission, number>();
+  /** When each is due, by performance.now(); null while it is being tried. The longest parked comes first. */
+  readonly parked = new Map<Admission, number | null>();
 
   constructor(ports: DataPlanePorts, transfers: Transfers) {
     this.ports = ports;
@@ -43,7 +43,7 @@ export class Scheduler {
   /** Lets one parked download query the trackers, so that their load does not grow with the number of downloads. */
   poll(): void {
     const nowMs = performance.now();
-    for (const [admission, dueMs] of this.parked) if (dueMs <= nowMs) return admission.unpark();
+    for (const [admission, dueMs] of this.parked) if (dueMs !== null && dueMs <= nowMs) return admission.unpark();
   }
 }
 
@@ -101,7 +101,7 @@ export class Admission {
   request(located: LocatedFile | null): boolean {
     if (!this.#turn && !this.isWaiting) {
       const { interactive, parked } = this.#scheduler;
-      parked.delete(this);
+      if (parked.has(this)) parked.set(this, null);
       this.isBulk ||= interactive.size >= 2 * FEW_FILES_MAX;
       const isHalted = this.#applicant.record().phase !== 'downloading';
       if (!located && !isHalted && (this.isBulk || this.stall)) void this.#locate();
@@ -135,6 +135,7 @@ export class Admission {
       admission.stall = null;
       admission.#parkCount = 0;
       admission.unpark();
+      parked.delete(admission);
     }
   }
 
@@ -154,7 +155,10 @@ export class Admission {
   }
 
   unpark(): void {
-    if (this.#scheduler.parked.delete(this)) this.#applicant.wake();
+    const { parked } = this.#scheduler;
+    if (!parked.get(this)) return;
+    parked.set(this, null);
+    this.#applicant.wake();
   }
 
   /** Releases everything that the download holds or waits for. */

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeManifest } from '../../../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../../../codec/errors.ts';
+import type { FileRef } from '../../../../codec/ids.ts';
 import { fileError, isErrno } from '../../../base/system/disk-error.ts';
 import type { StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
 import type { LocatedFile } from '../../../network/flow/ports.ts';
@@ -25,6 +26,8 @@ import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-stage
 import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
 
 const CHECK_MS = 250;
+/** The download keeps its slot for this long without a source, so that a reconnection starts no further files. */
+const SLOT_KEPT_MS = 1_000;
 /** Without a useful source for this long, the download fails. A source that restarts is back by then. */
 const SOURCELESS_MS_MAX = 3_000;
 /** The same limit while the first connection attempt runs, which may need a relay. */
@@ -152,9 +155,12 @@ export class StagedDownload {
         mapPath: this.#files.mapPath(destination),
       };
 
-      for (let pass = 0; pass < PASSES_MAX; pass++) {
-        const content = await this.#pass(this.#wanted, found.located);
-        if (content) return content;
+      let { located } = found;
+      for (let passCount = 0; passCount < PASSES_MAX; ) {
+        const outcome = await this.#pass(this.#wanted, located);
+        if (outcome === 'paused') located = await this.#awaitResume(file);
+        else if (outcome === null) passCount++;
+        else return outcome;
       }
       throw new MtError('DISK_FAILED', `"${destination}" keeps changing on the disk`, 'Check the disk.');
     } catch (error) {
@@ -165,8 +171,24 @@ export class StagedDownload {
     }
   }
 
+  /** Waits without a slot or an open file until the user resumes. @returns the sources by then. */
+  async #awaitResume(file: FileRef & { manifestHash: Uint8Array }): Promise<LocatedFile> {
+    const { signal } = this.#stop;
+    this.request.onActivity?.('paused');
+    await this.#retract(file.manifestHash);
+    this.#isAnnounced = false;
+    while (this.#isPaused && !signal.aborted) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      this.#wake = resolve;
+      await promise;
+    }
+    signal.throwIfAborted();
+    this.request.onActivity?.('transferring');
+    return await this.#context.ports.trackers.locateFile(file, { signal });
+  }
+
   /** Opens, transfers and finishes the content once. @returns null if verified pieces turned out damaged. */
-  async #pass(wanted: SwarmRequest, located: LocatedFile): Promise<StagedContent | null> {
+  async #pass(wanted: SwarmRequest, located: LocatedFile): Promise<StagedContent | 'paused' | null> {
     const { signal } = this.#stop;
     const manifest = decodeManifest(wanted.manifest);
     const { ports } = this.#context;
@@ -192,6 +214,7 @@ export class StagedDownload {
     try {
       if (!open.isWhole && isAlone) throw new NoSeeders(wanted.fileName);
       await this.#transfer(wanted, open, located);
+      if (!open.isWhole) return 'paused';
       if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
       signal.throwIfAborted();
 
@@ -204,18 +227,18 @@ export class StagedDownload {
       throw error;
     } finally {
       this.#open = null;
+      this.#bytesFound = open.swarm.stats.bytesVerified;
       this.#isAnnounced ||= open.isAnnounced;
       await open.close();
     }
   }
 
-  /** Runs the transfer until every piece is verified. */
+  /** Runs the transfer until every piece is verified, or the user pauses it. */
   async #transfer(wanted: SwarmRequest, open: OpenDownload, located: LocatedFile): Promise<void> {
     const missingBytes = await open.unallocatedBytes();
     const problem = await findSpaceProblem(wanted.partPath, missingBytes + spaceToUnpack(wanted, null));
     if (problem) throw problem;
 
-    let fresh: LocatedFile | null = located;
     let sourcelessMs = 0;
     const announceAfterMs = this.request.announcesAtOnce || missingBytes > DELAYED_BYTES_MAX ? 0 : ANNOUNCE_AFTER_MS;
     let reportedBytes = 0;
@@ -225,16 +248,14 @@ export class StagedDownload {
       reportedBytes = open.bytesFetched;
       this.request.onProgress?.(open.swarm.stats.bytesVerified);
       this.#stop.signal.throwIfAborted();
-      if (open.isWhole) return open.disconnect();
-
-      if (this.#isPaused && open.isConnected) open.disconnect();
-      if (!this.#isPaused && !open.isConnected) open.connect(fresh, announceAfterMs);
-      // The trackers' response is used only at the start, since it is out of date after a pause.
-      fresh = null;
+      if (open.isWhole || this.#isPaused) return open.disconnect();
+      if (!open.isConnected) open.connect(located, announceAfterMs);
 
       // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
       const reason = open.swarm.stats.sources > 0 || open.isFollowing ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
+      const isSourceless = sourcelessMs > SLOT_KEPT_MS && !open.isConnecting;
+      this.request.onActivity?.(isSourceless ? 'sourceless' : 'transferring');
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
         throw new NoSeeders(wanted.fileName, reason);
       }

@@ -238,11 +238,12 @@ test('it serves its pieces while it runs, and obeys pause, resume and cancel', a
   await until('it is announced', () => world.files.get('big')!.holders.has(bob.identity.fingerprint));
   assert.ok(bob.plane.partials()[0]!.pieces > 0);
   assert.equal(bob.plane.pieces(file).users, ['alice']);
-  await bob.plane.pause(file);
-  assert.is(bob.row('big')!.state, 'paused');
   const carol = await world.daemon('carol');
   carol.download('big', { peer: 'bob' });
   await until('carol has pieces from bob', () => (carol.row('big')?.bytes_done ?? 0) > 200_000);
+  await bob.plane.pause(file);
+  assert.is(bob.row('big')!.state, 'paused');
+  await until('it is closed', () => !world.files.get('big')!.holders.has(bob.identity.fingerprint));
   const { bytes_done } = bob.row('big')!;
   await bob.plane.resume(file);
   await until('it goes on', () => bob.row('big')!.bytes_done > bytes_done);

@@ -1,0 +1,135 @@
+// How downloads wait in the daemon's queue, and what they hold meanwhile.
+import { randomBytes } from 'node:crypto';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { PRIORITIES } from '../../../../daemon/queue/queue.ts';
+import { openFilesOf } from '../../../harness/open-files.ts';
+import { safety } from '../../../harness/safety.ts';
+import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
+import { until } from '../../../harness/until.ts';
+import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
+
+const SET = { groupId: GROUP, fileName: 'set' };
+const NAMES = Array.from({ length: 24 }, (_, index) => `f${index}`);
+const noProc = onlyOnLinux('/proc');
+
+const test = suite<{ world: DataPlaneWorld; alice: TestDaemon; bob: TestDaemon }>('queued downloads');
+test.before.each(async (context) => {
+  context.world = new DataPlaneWorld();
+  context.alice = await context.world.daemon('alice');
+  context.bob = await context.world.daemon('bob');
+  for (const name of NAMES) context.alice.share(inSet(name), Buffer.from(name));
+});
+test.after.each(({ world }) => world.close());
+
+const inSet = (name: string) => fileNameOfPath(`set/${name}`);
+const openCount = (daemon: TestDaemon) =>
+  openFilesOf(process.pid).filter((path) => path.startsWith(daemon.path(''))).length;
+const countIn = (daemon: TestDaemon, state: string) => daemon.plane.list().filter((row) => row.state === state).length;
+const startAll = (daemon: TestDaemon) =>
+  Promise.all(NAMES.map((name) => daemon.download(inSet(name), { detach: true }).answer));
+
+/** Takes every slot. @returns the function that frees them. */
+function occupy({ plane }: TestDaemon): () => void {
+  const turns = PRIORITIES.flatMap((priority) =>
+    NAMES.map((lane) => plane.queue.request({ priority, lane, sizeBytes: 0 })),
+  );
+  return () => {
+    for (const turn of turns) turn.end();
+  };
+}
+
+async function expectAll(daemon: TestDaemon): Promise<void> {
+  await until('all are complete', () => countIn(daemon, 'complete') === NAMES.length);
+  safety.equal(
+    NAMES.map((name) => daemon.read(name).toString()),
+    NAMES,
+  );
+}
+
+testOrSkip(test, 'queued downloads say so, open nothing, and then share a batch', noProc, async ({ bob }) => {
+  const batchSizes: number[] = [];
+  const fetchBatch = bob.plane.fetchBatch.bind(bob.plane);
+  bob.plane.fetchBatch = (request) => {
+    batchSizes.push(request.items.length);
+    return fetchBatch(request);
+  };
+  const free = occupy(bob);
+  await startAll(bob);
+  for (const { state, reason_code, cause } of bob.plane.list())
+    assert.equal(
+      { state, reason_code, cause },
+      { state: 'downloading', reason_code: 'WAITING', cause: 'awaiting_turn' },
+    );
+  assert.is(openCount(bob), 0);
+
+  free();
+  await expectAll(bob);
+  assert.equal(batchSizes, [16]);
+});
+
+test("a batch does not overwrite a file that has taken a part file's place", async ({ bob }) => {
+  const free = occupy(bob);
+  await startAll(bob);
+  writeFileSync(bob.path('f23.part'), 'my own notes');
+  free();
+  await until('it has stopped', () => bob.row(inSet('f23'))!.state !== 'downloading');
+  safety.is(bob.read('f23.part').toString(), 'my own notes');
+});
+
+testOrSkip(
+  test,
+  'downloads without a source close, let others pass, and continue later',
+  noProc,
+  async ({ world, alice, bob }) => {
+    world.offline(alice);
+    await startAll(bob);
+    await until('all lack a source', () => bob.plane.list().every(({ reason_code }) => reason_code === 'NO_SEEDERS'));
+    await until('few are open', () => openCount(bob) <= 8);
+    world.online(alice);
+    await expectAll(bob);
+  },
+);
+
+test("a directory's name pauses, resumes and cancels its downloads, and no others", async ({ alice, bob }) => {
+  occupy(bob);
+  alice.share('settings', Buffer.from('other'));
+  await bob.download('settings', { detach: true }).answer;
+  await startAll(bob);
+
+  await bob.plane.pause(SET);
+  assert.is(countIn(bob, 'paused'), NAMES.length);
+  await bob.plane.resume(SET);
+  assert.is(countIn(bob, 'paused'), 0);
+  await bob.plane.cancel(SET);
+  safety.equal(readdirSync(bob.path('')), ['settings.part']);
+});
+
+testOrSkip(
+  test,
+  'a paused download has no open file, is no source, and keeps its pieces',
+  noProc,
+  async ({ world, alice, bob }) => {
+    const content = randomBytes(2 << 20);
+    const file = { groupId: GROUP, fileName: 'big' };
+    alice.share('big', content);
+    alice.plane.limits({ up: 300_000, down: null });
+    const { answer } = bob.download('big');
+    await until('a part is there', () => bob.row('big')?.bytes_done);
+    assert.is(openCount(bob), 1);
+
+    await bob.plane.pause(file);
+    assert.is(openCount(bob), 0);
+    assert.not(world.files.get('big')!.holders.has(bob.identity.fingerprint));
+    assert.ok(bob.row('big')!.bytes_done > 0);
+
+    alice.plane.limits({ up: 0, down: null });
+    await bob.plane.resume(file);
+    await answer;
+    safety.ok(bob.read('big').equals(content));
+  },
+);
+
+test.run();

@@ -1,0 +1,19 @@
+// Simulates the queue of fetches.
+//
+//   npm run sim -- queue [--seeds 300] [--seed 42]
+import { parseArgs } from 'node:util';
+import { QueueSimulation } from './simulation.ts';
+
+const { values } = parseArgs({ options: { seeds: { type: 'string', default: '300' }, seed: { type: 'string' } } });
+const seeds = values.seed ? [Number(values.seed)] : Array.from({ length: Number(values.seeds) }, (_, seed) => seed);
+
+let finishedCount = 0;
+for (const seed of seeds) {
+  try {
+    finishedCount += new QueueSimulation(seed).run().finishedCount;
+  } catch (error) {
+    console.error(`Replay with: npm run sim -- queue --seed ${seed}`);
+    throw error;
+  }
+}
+console.log(`${seeds.length} seeds passed, with ${finishedCount} fetches.`);
