@@ -215,13 +215,16 @@ export class Download {
     const nowMs = performance.now();
     // Waiting for a turn needs no source, and neither does searching a large basis, which takes minutes.
     const lacksSource = open?.isConnected
-      ? open.swarm.stats.sources === 0 && !admission.isFollowing
-      : admission.stall !== null || (admission.isWaiting && admission.isAlone);
+      ? open.swarm.stats.sources === 0 && !open.isFollowing
+      : admission.isWaiting && admission.isAlone;
+    // The time of a parked download runs on during its next attempts.
+    const isStalled = lacksSource || admission.stall !== null;
     this.sourcelessSinceMs =
-      lacksSource && this.record.phase === 'downloading' ? (this.sourcelessSinceMs ?? nowMs) : null;
+      isStalled && this.record.phase === 'downloading' ? (this.sourcelessSinceMs ?? nowMs) : null;
     if (!open?.isConnected) return;
 
-    if (!lacksSource) admission.onSource();
+    if (open.swarm.stats.sources > 0) admission.onSource();
+    if (!lacksSource) admission.report(open.isFollowing ? 'following' : 'transferring');
     if (!lacksSource || (open.isConnecting && hasCause(open.stallReason(), 'connecting'))) this.#hopefulAtMs = nowMs;
     const stall = nowMs - this.#hopefulAtMs > SOURCELESS_GRACE_MS && open.stallReason();
     if (stall && !admission.idle()) this.#park(stall);
@@ -308,6 +311,7 @@ export class Download {
       takesAnything,
       onOpened: (file: PieceFile) => this.#state.noteFile(file),
       onFound: (bytesVerified: number) => {
+        if (bytesVerified > this.#bytesKnown) this.#admission.stall = null;
         this.#bytesKnown = Math.max(this.#bytesKnown, bytesVerified);
       },
       onTreeDocument: () => this.#then(async () => this.#open?.requireNames()),
@@ -319,10 +323,7 @@ export class Download {
 
     const open = await OpenDownload.open(
       this.#context,
-      {
-        ...swarmRequestOf(this.record, mapPath(this.record)),
-        onActivity: (activity) => this.#admission.report(activity),
-      },
+      swarmRequestOf(this.record, mapPath(this.record)),
       this.manifest,
       events,
       {

@@ -79,10 +79,6 @@ export class Admission {
     return this.#batched !== null || this.#locating !== null || this.#turn?.place === 'waiting';
   }
 
-  get isFollowing(): boolean {
-    return this.#turn?.place === 'following';
-  }
-
   /** Why the closed download does not run, or null. */
   get reason(): StallReason | null {
     return this.stall ?? (this.isWaiting ? AWAITING_TURN : null);

@@ -6,7 +6,6 @@ import type { PeerPorts, VersionRef } from '../../network/flow/ports.ts';
 import type { Dialler } from '../../network/peer/dial.ts';
 import type { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
-import type { Activity } from '../../queue/activity.ts';
 
 /** The dependencies of everything that fetches content. */
 export interface FetchContext {
@@ -45,6 +44,4 @@ export interface SwarmRequest extends FetchTarget {
   readonly mapPath: string;
   /** Restricts the sources to this user's daemons; null allows all. */
   readonly peer: string | null;
-  /** Reports to the queue whether the fetch needs its slot. */
-  readonly onActivity?: (activity: Activity) => void;
 }

@@ -11,6 +11,8 @@ import type { Workspace } from '../workspace/workspace.ts';
 const URGENT_PATHS_MAX = 64;
 /** The most bulk fetches that wait in the daemon's queue. Each keeps its rows in memory. */
 const WAITING_MAX = 16;
+/** Larger saves have a lane of their own, so that they do not hold up a document. */
+const DOCUMENT_BYTES_MAX = 4 * 1024 * 1024;
 
 type QueuedState = 'queued' | 'queued-large';
 
@@ -50,10 +52,8 @@ export class FetchLanes {
 
   /** Returns the lanes that may have rows, bulk last. */
   open(): Lane[] {
-    for (const rows of Map.groupBy(this.#arrivals, ({ remote }) => remote!.publisher).values()) {
-      const few = rows.length <= FEW_FILES_MAX ? rows : rows.filter(({ local }) => hasContent(local));
-      if (few.length <= FEW_FILES_MAX) for (const row of few) this.#promote(row, 'small');
-    }
+    for (const rows of Map.groupBy(this.#arrivals, ({ remote }) => remote!.publisher).values())
+      for (const row of savesAmong(rows)) this.#promote(row, 'small');
     this.#arrivals = [];
     return [...this.#lanes.values()].sort((a, b) => Number(a.priority === 'bulk') - Number(b.priority === 'bulk'));
   }
@@ -101,13 +101,26 @@ export class FetchLanes {
   #laneOf(remote: Remote, priority: Priority): Lane {
     const { publisher } = remote;
     const state = queuedStateOf(remote);
-    // The edit of a large file may replace all of it, so it must not hold up a document.
-    const isLong = priority !== 'bulk' && remote.size > SMALL_FETCH_BYTES_MAX;
+    const isLong = priority !== 'bulk' && remote.size > DOCUMENT_BYTES_MAX;
     const name = `${publisher} ${priority} ${isLong ? 'long' : state}`;
     const lane = this.#lanes.get(name) ?? { name, priority, state, publisher, paths: new Set(), turn: null };
     this.#lanes.set(name, lane);
     return lane;
   }
+}
+
+/** Returns those of a publisher's arrivals that may pass bulk: a few edits, and a few new files that are small in sum. */
+function savesAmong(rows: readonly Row[]): Row[] {
+  const { edits = [], added = [] } = Object.groupBy(rows, ({ local }) => (hasContent(local) ? 'edits' : 'added'));
+  const saves = edits.length <= FEW_FILES_MAX ? edits : [];
+  if (added.length > FEW_FILES_MAX) return saves;
+
+  let bytes = 0;
+  for (const row of added.sort((a, b) => a.remote!.size - b.remote!.size)) {
+    bytes += row.remote!.size;
+    if (bytes <= SMALL_FETCH_BYTES_MAX) saves.push(row);
+  }
+  return saves;
 }
 
 function isWaiting({ turn }: Lane): boolean {

@@ -255,7 +255,7 @@ export class StagedDownload {
       const reason = open.swarm.stats.sources > 0 || open.isFollowing ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
       const isSourceless = sourcelessMs > SLOT_KEPT_MS && !open.isConnecting;
-      this.request.onActivity?.(isSourceless ? 'sourceless' : 'transferring');
+      this.request.onActivity?.(isSourceless ? 'sourceless' : open.isFollowing ? 'following' : 'transferring');
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
         throw new NoSeeders(wanted.fileName, reason);
       }

@@ -61,4 +61,11 @@ test("a pinned file, an edit and a lone save pass their publisher's many photos"
   assert.equal(heads(1), ['ann interactive: pinned', 'ann small: edit', 'ann small: document', 'ann bulk: photo0']);
 });
 
+test('new files that arrive together pass bulk only up to 16 MiB, the smallest first', () => {
+  const { add, heads } = folder();
+  for (const path of ['a', 'b', 'c']) add(path, { size: 15e6 });
+  add('document', { size: 3e6 });
+  assert.equal(heads(3), ['ann small: document', 'ann bulk: a,b,c']);
+});
+
 test.run();
