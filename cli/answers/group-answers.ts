@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { countSchema, idSchema } from '../../codec/ids.ts';
 import { archivingReportSchema } from '../../codec/tracker/archiving-api.ts';
 import { groupFields } from '../../codec/tracker/logged-commands.ts';
+import { lossesField } from '../../codec/tracker/losses.ts';
 import { addedSchema, addingEntries, invitationRowSchema } from '../../codec/tracker/people-api.ts';
 import { storeProblemSchema } from '../../codec/tracker/store-api.ts';
 import { groupAnswer, memberAnswer, memberFields, resultOf, rowsOf, textOrNull, texts } from './parts.ts';
@@ -9,7 +10,7 @@ import { groupAnswer, memberAnswer, memberFields, resultOf, rowsOf, textOrNull, 
 const nameField = { display_name: textOrNull };
 const groupIdsField = { group_ids: v.array(idSchema) };
 const openInvitationsField = { open_invitations: v.nullable(v.array(invitationRowSchema)) };
-const onlyCopiesField = { only_copies: resultOf('leave_group').entries.only_copies };
+const onlyCopiesField = { only_copies: resultOf('leave_group').entries.only_copies, ...lossesField };
 
 /** The answers of the commands about groups, members and invitations. */
 export const GROUP_ANSWERS = {

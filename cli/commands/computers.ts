@@ -94,9 +94,9 @@ Your own computer is also logged out. The owner and admins can retire another me
 
     let previewed: readonly string[] = [];
     if (this.isAtTerminal && !flags.yes && !computer.app_password) {
-      const { only_copies } = await this.rpc('list_only_copies', { group_id, computer_id }, { unbounded: true });
+      const preview = await this.rpc('list_only_copies', { group_id, computer_id }, { unbounded: true });
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
-      previewed = onlyCopiesLines(only_copies, computer);
+      previewed = onlyCopiesLines(preview, computer);
       const effects = flags.stolen ? [THEFT_TEXT] : [];
       if (isOwn && !flags.stolen && this.canAsk) effects.push(THEFT_HINT);
       await this.confirm([...inUse, ...effects, ...previewed], 'Retire it?', { mayAsk: true });
@@ -108,7 +108,7 @@ Your own computer is also logged out. The owner and admins can retire another me
     const sentence = result.logged_out
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
       : `Retired ${shown} from ${group_id}. It cannot read the group until ${returnConditionText(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
-    const named = onlyCopiesLines(result.only_copies, computer);
+    const named = onlyCopiesLines(result, computer);
     const wasPreviewed = named.join() === previewed.join();
     const lines = wasPreviewed ? [sentence] : [sentence, ...named];
     if (!result.logged_out) lines.push(otherGroupsSentence(user_id, result.still_in));

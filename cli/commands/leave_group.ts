@@ -37,8 +37,11 @@ The files that no other computer has are named, and at a terminal it asks first.
         isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}?`,
         isLast ? [lastMemberSentence(group_id)] : [],
       );
-    const { only_copies } = await this.rpc('leave_group', { group_id }, { unbounded: true });
+    const { only_copies, losses } = await this.rpc('leave_group', { group_id }, { unbounded: true });
     const ending = `${isLast ? ' The group, with its Trash and its history, has ended.' : ''}${isStored ? " The server's copy stays until its operator deletes it." : ''}`;
-    this.printDeparture({ group_id, only_copies }, `Left ${group_id}.${ending}`, { isMember: true, yes: flags.yes });
+    this.printDeparture({ group_id, only_copies, losses }, `Left ${group_id}.${ending}`, {
+      isMember: true,
+      yes: flags.yes,
+    });
   }
 }

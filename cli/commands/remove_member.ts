@@ -27,6 +27,7 @@ The files that no other computer has are named, and at a terminal it asks first.
 
     const {
       only_copies,
+      losses,
       was_last_group,
       ended_links = 0,
       still_in = [],
@@ -41,6 +42,7 @@ The files that no other computer has are named, and at a terminal it asks first.
       revoked_invitations,
       open_invitations,
       only_copies,
+      losses,
       was_last_group,
       ended_links,
       still_in,

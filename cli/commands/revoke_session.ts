@@ -35,7 +35,7 @@ For a lost or stolen computer, run mt computers --forget NAME --stolen instead. 
     }
     const result = await this.rpc('revoke_session', { session: args.session });
     const lines = result.only_copies
-      ? ['Logged out of that computer, and retired it.', ...onlyCopiesLines(result.only_copies)]
+      ? ['Logged out of that computer, and retired it.', ...onlyCopiesLines(result)]
       : [
           'Logged out of that computer. Retiring it, so that nobody waits for it, needs a daemon and trackers of 0.4.0.',
         ];

@@ -2,23 +2,28 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { storeFilesSentence } from '../../codec/tracker/loss-text.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { onlyCopyListLines } from '../common/only-copies.ts';
+import { previewLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
 import { storedSentence } from '../render/stored.ts';
 
 export default class Store extends BaseCommand<'store'> {
   static override description = `Says whether the server stores a team group.
 
-A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. With only a group, it shows the current setting.`;
+A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. With only a group, it shows the current setting.
+
+Turning it off is refused while only the server has a current file, a file of a snapshot or one in the Trash. A download on a computer that is offline does not count as a copy.`;
   static override examples = ['mt store lab', { description: 'Keep it off the server:', command: 'mt store lab off' }];
   static override args = {
     group_id: groupArg,
     choice: Args.string({ ignoreStdin: true, options: ['on', 'off'], description: 'Whether the server stores it' }),
   };
   static override flags = {
-    yes: Flags.boolean({ description: 'Turn it off also if only the server has some files or old versions' }),
+    yes: Flags.boolean({
+      description: 'Turn it off also if only the server has some files, snapshots or old versions',
+    }),
   };
   static override errors = [
     ...CHANGE_ERRORS,
@@ -48,12 +53,9 @@ A stored group's files and earlier versions are available while members' compute
         () => `${group_id} is no team group, so the server does not store it.`,
       );
 
-    const { only_copies: copies = [], unnamed } = changed || {};
     const lines = [storedSentence(group_id, stored, store_problem)];
     if (was_stored) lines.push("The server's earlier copy stays until its operator deletes it.");
-    if (copies.length > 0)
-      lines.push('Only that copy has these files:', ...onlyCopyListLines(copies, 'which --json names'));
-    if (unnamed) lines.push(`  and ${unnamed} more`);
+    if (changed) lines.push(...previewLines(changed, storeFilesSentence));
     this.printResult({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>
       lines.join('\n'),
     );

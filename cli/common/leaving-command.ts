@@ -2,13 +2,13 @@
 // have, and prompt first.
 
 import * as Flags from '@oclif/core/flags';
-import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
+import type { LossPreview } from '../../codec/tracker/losses.ts';
 import type { Answer, CommandName, Declared } from '../answers/answer-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { lastCopiesSentence } from '../render/computers.ts';
 import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
-import { onlyCopyListLines } from './only-copies.ts';
+import { previewLines } from './only-copies.ts';
 
 /** The most prompts. A member who keeps publishing has new last copies at each listing. */
 const QUESTIONS_MAX = 3;
@@ -42,7 +42,7 @@ export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<
       const copies = preview?.only_copies ?? [];
       if (count > 0 && copies.every(({ path }) => named.has(path))) return;
       named = new Set(copies.map(({ path }) => path));
-      this.#previewed = linesOf(copies, departure.user_id !== null, this.aboutLastCopies);
+      this.#previewed = linesOf(preview ?? {}, departure.user_id !== null, this.aboutLastCopies);
       const losses = [...otherLosses, ...this.#previewed];
       if (losses.length === 0) return;
       await this.confirm(losses, question);
@@ -50,22 +50,20 @@ export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<
   }
 
   /** Prints the result, and warns of last copies that the prompt did not show. */
-  protected printDeparture<J extends Answer<N> & { only_copies?: readonly OnlyCopy[] | null | undefined }>(
+  protected printDeparture<J extends Answer<N> & LossPreview>(
     result: Declared<J, N>,
     sentence: string,
     { isMember, yes }: { isMember: boolean; yes: boolean },
   ): void {
-    const lines = linesOf(result.only_copies ?? [], isMember, this.aboutLastCopies);
+    const lines = linesOf(result, isMember, this.aboutLastCopies);
     const isNew = lines.length > 0 && lines.join() !== this.#previewed.join();
     this.done<J>(result, [sentence, ...(isNew ? lines : [])].join('\n'));
     if (result.only_copies === null) this.warning('The trackers could not tell which files no other computer has.');
-    else if (isNew && !yes && this.aboutLastCopies === null)
-      this.warning(`${plural(result.only_copies!.length, 'file')} had no other copy. The answer names each.`);
+    else if (isNew && !yes && result.only_copies?.length && this.aboutLastCopies === null)
+      this.warning(`${plural(result.only_copies.length, 'file')} had no other copy. The answer names each.`);
   }
 }
 
-function linesOf(copies: readonly OnlyCopy[], isMember: boolean, about: string | null): string[] {
-  return copies.length === 0
-    ? []
-    : [about ?? lastCopiesSentence(copies.length, isMember), ...onlyCopyListLines(copies, 'which --json names')];
+function linesOf(preview: LossPreview, isMember: boolean, about: string | null): string[] {
+  return previewLines(preview, (count) => about ?? lastCopiesSentence(count, isMember));
 }

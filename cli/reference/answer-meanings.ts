@@ -78,6 +78,15 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
     'The current files that no other computer has. Only those of your own groups are named',
   'groups.only_copies, operator remove_member.only_copies':
     "The current files that only the person's computers have. Only those of your own groups are named",
+  losses: 'What else is lost; absent if nothing is, or if the trackers are older than 0.10.0',
+  'losses.snapshots': 'Up to 100 snapshots with a file that no other computer has; only from your own groups',
+  'losses.snapshots.name': "The snapshot's name",
+  'losses.snapshot_count': 'How many such snapshots there are',
+  'losses.trash_files': 'How many files in the Trash no other computer has',
+  'losses.is_partial': 'There were too many versions to check, so the two counts are lower bounds',
+  'losses.offsite_groups': 'Up to 100 groups that new off-site copies will lack',
+  'losses.offline_files':
+    'How many of the current files an offline computer had as a download or single share, which does not count',
   'store.only_copies': 'The current files that only the store has',
   unnamed: 'How many more files the list leaves out',
   suspended_links: 'The links that are suspended until `mt link --resume`',

@@ -1,6 +1,5 @@
 // Sentences about computers, for the commands and the page.
 import type { ComputerRow } from '../../codec/control/computer-api.ts';
-import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { SPOOL_NAME } from '../../codec/tracker/link-api.ts';
 import { plural } from './numbers.ts';
 
@@ -39,11 +38,6 @@ export function otherGroupsSentence(userId: string, stillIn: readonly string[] =
 /** Returns the line that counts the app passwords that a retirement revoked, if any. */
 export function revokedAppPasswordLines(count = 0): string[] {
   return count === 0 ? [] : [`${plural(count, 'app password')} made on it ${count === 1 ? 'has' : 'have'} ended.`];
-}
-
-/** Formats the group, path and number of a version that has no other copy. */
-export function describeOnlyCopy({ group_id, path, version }: OnlyCopy): string {
-  return `${group_id}: ${path} (version ${version})`;
 }
 
 type Retired = Pick<ComputerRow, 'name' | 'user_id'>;

@@ -4,7 +4,7 @@
 import * as v from 'valibot';
 import { encodeInvitation, generateInvitation, hashInvitationSecret } from '../../codec/auth/invitation.ts';
 import { fingerprintSchema } from '../../codec/ids.ts';
-import { maskBidi } from '../../codec/text/bidi.ts';
+import { lossLines, storeFilesSentence } from '../../codec/tracker/loss-text.ts';
 import type { StoreCopies } from '../../codec/tracker/store-api.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { fingerprintsOfPem, readKeyFile } from '../process/cluster-key.ts';
@@ -60,10 +60,7 @@ export const retireStore: Subcommand = {
   },
 };
 
-/** Formats the files that only the store has as extra output lines; '' if there are none. */
-export function storeCopiesText({ only_copies: copies, unnamed }: StoreCopies): string {
-  if (copies === undefined) return '';
-  const lines = copies.map(({ group_id, path }) => `  ${group_id}: ${maskBidi(path)}`);
-  const more = unnamed ? [`  and ${unnamed} more`] : [];
-  return ['', "Only the store's directory on the server has these files:", ...lines, ...more].join('\n');
+/** Formats what is lost without the store as extra output lines; '' if there is nothing. */
+export function storeCopiesText(preview: StoreCopies): string {
+  return ['', ...lossLines(preview, { sentence: storeFilesSentence, shownMax: Infinity })].join('\n');
 }

@@ -101,7 +101,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>>
     const lines = removalLines(user_id, result);
     if (more.dry_run) return [result, [`If ${user_id} is removed:`, ...lines]];
     const done = `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.`;
-    return [result, [done + storeCopiesText(result), ...lines]];
+    return [result, [done + storeCopiesText({ ...result, losses: undefined }), ...lines]];
   },
 };
 

@@ -64,6 +64,8 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly health?: ServerHealth;
   /** Under `mt server`: the store's undo period. */
   readonly undoDays?: number;
+  /** Reports whether `mt server` has an off-site repository. */
+  readonly hasOffsite?: () => boolean;
   /** If set, the tracker starts in standby, and calls `onRepaired` once it has a state again. */
   readonly stateLoss?: StateLoss;
   readonly onRepaired?: () => void;
@@ -393,6 +395,7 @@ export class Tracker {
               hasTunnel: tunnelDirectory !== null,
               health: this.#config.health,
               undoDays: this.#config.undoDays,
+              hasOffsite: this.#config.hasOffsite,
             },
       onCommittedMembership: (membership) =>
         this.#config.onRoster?.(rosterOf(membership), this.#database.identity.founding?.length ?? 0),

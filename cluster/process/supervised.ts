@@ -1,6 +1,8 @@
 // What a tracker does for `mt server`: it reports when a backup is due and which groups are stored, offers the tunnel,
 // and advertises the server's public address.
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE, UNDO_DAYS_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
@@ -89,13 +91,15 @@ export function historyWarningOf(state: State): string | null {
 /** Returns the tracker's extra configuration under `mt server`. @param listen the tracker's address. */
 export function supervisedConfig(
   listen: Address,
-): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health' | 'undoDays'> {
+): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health' | 'undoDays' | 'hasOffsite'> {
   const hasTunnel = offersTunnel(listen, process.env);
   return {
     onEvents: reportAccessChanges,
     health: new ServerHealth(() => requestFromSupervisor('health')),
     // During an upgrade, an older supervisor may start this tracker. An unknown period counts as long.
     undoDays: Number(process.env[UNDO_DAYS_VARIABLE]) || UNDO_DAYS_MAX,
+    // The health would tell too, but it may be stale, and a removal must not wait for it.
+    hasOffsite: () => existsSync(join(ownServerDir(process.env), 'offsite.json')),
     otherAddresses: (gatewayUrl) => publicAddresses(listen, gatewayUrl, hasTunnel),
     tunnelDirectory: hasTunnel ? ownServerDir(process.env) : null,
   };

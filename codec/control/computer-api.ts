@@ -6,6 +6,7 @@ import { appPasswordRowSchema, newAppPasswordEntries } from '../tracker/app-rpc.
 import { computerKindSchema, onlyCopySchema } from '../tracker/computer-rpc.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
 import { stillIn, theftEntries } from '../tracker/logged-commands.ts';
+import { lossesField } from '../tracker/losses.ts';
 import { isStoreSchema } from '../tracker/store-api.ts';
 import { change, read } from './control-method.ts';
 
@@ -49,13 +50,20 @@ const stopped = {
   suspended_links: v.optional(v.array(suspendedLinkSchema)),
   ended_app_passwords: v.optional(countSchema),
 };
-const retiredEntries = { logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped, ...stillIn };
+const retiredEntries = {
+  logged_out: v.boolean(),
+  only_copies: onlyCopies,
+  unnamed,
+  ...lossesField,
+  ...stopped,
+  ...stillIn,
+};
 
 /** The control methods that list and retire computers. */
 export const computerApi = {
   list_computers: read({ group_id: v.nullable(idSchema) }, v.strictObject({ computers: v.array(computerRowSchema) })),
   /** Lists the files that `forget_computer` would leave without a copy. */
-  list_only_copies: read(computerFields, v.strictObject({ only_copies: onlyCopies, unnamed })),
+  list_only_copies: read(computerFields, v.strictObject({ only_copies: onlyCopies, unnamed, ...lossesField })),
   /**
    * Retires a computer. The user's own is retired from every group and logged out; another member's is retired from
    * this group.
@@ -70,7 +78,10 @@ export const computerApi = {
    * Revokes a session and retires its computer. `only_copies` is absent if the trackers or this daemon are too old to
    * retire it.
    */
-  revoke_session: change({ session: tokenSchema }, v.strictObject({ only_copies: v.optional(onlyCopies), ...stopped })),
+  revoke_session: change(
+    { session: tokenSchema },
+    v.strictObject({ only_copies: v.optional(onlyCopies), ...lossesField, ...stopped }),
+  ),
 };
 
 export const appPasswordApi = {

@@ -3,6 +3,8 @@ import * as v from 'valibot';
 import { idSchema } from '../ids.ts';
 import { onlyCopySchema } from '../tracker/computer-rpc.ts';
 import { groupFields, removedEntries } from '../tracker/logged-commands.ts';
+import { lossesField } from '../tracker/losses.ts';
+import { storeCopiesSchema } from '../tracker/store-api.ts';
 import { unnamed } from './computer-api.ts';
 import { change, read } from './control-method.ts';
 
@@ -10,7 +12,7 @@ import { change, read } from './control-method.ts';
  * The current files that only the leaving computers have. null: the trackers could not determine them. A daemon before
  * 0.5.0 omits the field.
  */
-const onlyCopiesFields = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed };
+const onlyCopiesFields = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed, ...lossesField };
 
 /** The control methods that remove a member or stop a folder, and report the last copies affected. */
 export const leavingApi = {
@@ -19,6 +21,8 @@ export const leavingApi = {
    * computer.
    */
   list_last_copies: read({ ...groupFields, user_id: v.nullable(idSchema) }, v.strictObject(onlyCopiesFields)),
+  /** Previews what a group loses without the server's store. */
+  plan_store_off: read(groupFields, storeCopiesSchema),
   remove_member: change(
     { ...groupFields, user_id: idSchema },
     v.strictObject({ ...onlyCopiesFields, ...removedEntries }),

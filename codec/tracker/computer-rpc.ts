@@ -3,11 +3,12 @@
 
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
-import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
+import { countSchema, fingerprintSchema, idSchema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { appPasswordRowSchema } from './app-rpc.ts';
 import { listing } from './file-reads.ts';
-import { isStoreSchema } from './store-api.ts';
+import { lossesField } from './losses.ts';
+import { isStoreSchema, storeCopiesSchema } from './store-api.ts';
 import { folderStateSchema } from './tree-rpc.ts';
 
 /** A current version of which one computer has the only complete copy. */
@@ -38,7 +39,7 @@ export const computerSchema = v.strictObject({
 /** A computer or app password, as the trackers list it. */
 export type TrackedComputer = v.InferOutput<typeof computerSchema>;
 
-/** The tracker queries that list computers and the files that only they have. */
+/** The tracker queries that list computers and the files that only they have. Only a first page has `losses`. */
 export const computerReads = {
   /**
    * Lists the user's computers that are logged in or have copies. With a group, it lists the members' computers that
@@ -51,7 +52,7 @@ export const computerReads = {
    */
   list_only_copies: listing(
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
-    { files: v.array(onlyCopySchema) },
+    { files: v.array(onlyCopySchema), ...lossesField },
   ),
   /**
    * Since protocol 6: the current files that only this computer has or, with `fingerprint` null, only the member's
@@ -59,6 +60,8 @@ export const computerReads = {
    */
   list_last_copies: listing(
     { group_id: idSchema, user_id: idSchema, fingerprint: v.nullable(fingerprintSchema) },
-    { files: v.array(onlyCopySchema) },
+    { files: v.array(onlyCopySchema), ...lossesField },
   ),
+  /** Since protocol 11: previews what a group loses without the store. */
+  plan_store_off: { params: v.strictObject({ session: tokenSchema, group_id: idSchema }), result: storeCopiesSchema },
 } as const satisfies Api;

@@ -1,11 +1,9 @@
 // Sentences about what a suspension or a removal does, for `mt operator` and `mt trackerd users`.
 
-import { escapeBidi } from '../text/bidi.ts';
 import { guestNames } from './guest-text.ts';
-import type { LeavingPlan, RemovalPlan, SuspensionPlan } from './operator-rpc.ts';
+import { lossLines } from './loss-text.ts';
+import type { RemovalPlan, SuspensionPlan } from './operator-rpc.ts';
 import type { InvitationEffects } from './people-api.ts';
-
-const SHOWN_MAX = 20;
 
 /** Formats what suspending an account revokes or makes unavailable. */
 export function suspensionLines(plan: SuspensionPlan): string[] {
@@ -14,10 +12,13 @@ export function suspensionLines(plan: SuspensionPlan): string[] {
     ['App passwords that end', plan.app_passwords],
     ['Invitations that end', plan.invitations],
     ['Links that are suspended', plan.suspended_links],
-    ['Files whose newest version no other computer has', plan.only_copies],
     ['Groups that it still owns', plan.owned_groups],
   ]);
-  return [...counts, ...invitationLines(plan.user_id, plan)];
+  return [
+    ...counts,
+    ...lossLines({ unnamed: plan.only_copies, losses: plan.losses }),
+    ...invitationLines(plan.user_id, plan),
+  ];
 }
 
 /** Formats what removing an account does to its groups, links and invitations. */
@@ -29,7 +30,7 @@ export function removalLines(
     const { group_id, new_owner, ends, links } = group;
     const outcome = ends ? 'ends' : new_owner === null ? 'loses a member' : `passes to ${new_owner}`;
     const ofLinks = ends ? 'Links that end' : 'Links that pass to its owner, suspended';
-    const details = [...countLines([[ofLinks, links]]), ...onlyCopyLines(group)];
+    const details = [...countLines([[ofLinks, links]]), ...lossLines(group)];
     if (group.guests) details.unshift(`Guests who lose access: ${guestNames(group.guests)}`);
     return [`The group ${group_id} ${outcome}.`, ...details.map((line) => `  ${line}`)];
   });
@@ -46,18 +47,6 @@ export function invitationLines(userId: string, effects: InvitationEffects): str
     lines.push(`  mt revoke_invitation ${invitation_id}  # ${target}, by ${user_id}, uses left: ${uses_left}`);
   }
   return unlisted ? [...lines, `  and ${unlisted} more`] : lines;
-}
-
-/** Formats the count and the first paths of the files that no other computer has. */
-export function onlyCopyLines({ only_copies, unnamed = 0 }: Pick<LeavingPlan, 'only_copies' | 'unnamed'>): string[] {
-  // Members choose the paths. JSON's quoting escapes their control characters.
-  const named = only_copies
-    .slice(0, SHOWN_MAX)
-    .map(({ group_id, path }) => `  ${group_id}: ${escapeBidi(JSON.stringify(path))}`);
-  return [
-    ...countLines([['Files whose newest version no other computer has', only_copies.length + unnamed]]),
-    ...named,
-  ];
 }
 
 /** Formats one line for each non-zero count. */

@@ -11,6 +11,7 @@ import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
 import { listing } from './file-reads.ts';
 import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
+import { lossesField } from './losses.ts';
 import { displayNameFields, invitationEffectsSchema, isGuestSchema } from './people-api.ts';
 import { groupStoreStatusSchema, storeProblemSchema } from './store-api.ts';
 
@@ -75,7 +76,7 @@ export type OperatorLink = v.InferOutput<typeof linkRowSchema>;
 export const substringFilterFields = { part: v.optional(v.pipe(v.string(), v.maxLength(256))) };
 
 /** The files that no other computer has. Only the first ones of the caller's own groups are named. */
-const onlyCopies = { only_copies: v.array(onlyCopySchema), unnamed: v.optional(countSchema) };
+const onlyCopies = { only_copies: v.array(onlyCopySchema), unnamed: v.optional(countSchema), ...lossesField };
 /** The change logs out the server's personal daemon, which has folders. */
 const ofServer = { logs_out_server: v.boolean() };
 
@@ -85,6 +86,7 @@ export const suspensionPlanSchema = v.strictObject({
   computers: countSchema,
   suspended_links: countSchema,
   only_copies: countSchema,
+  ...lossesField,
   owned_groups: countSchema,
   app_passwords: countSchema,
   /** The account's own, and the revoked ones. */

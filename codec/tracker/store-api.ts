@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
+import { lossesField } from './losses.ts';
 
 /**
  * Whether the store keeps a team group. `on`: the store is in the group and logged in. `off`: the owner has opted out.
@@ -24,6 +25,7 @@ export const isStoreSchema = v.optional(v.literal(true));
 export const storeCopiesEntries = {
   only_copies: v.optional(v.array(v.strictObject({ group_id: idSchema, path: groupPathSchema, version: countSchema }))),
   unnamed: v.optional(countSchema),
+  ...lossesField,
 };
 export const storeCopiesSchema = v.strictObject(storeCopiesEntries);
 /** The files of which the server's store has the only copy. */

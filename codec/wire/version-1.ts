@@ -13,9 +13,9 @@ const KNOWN: Readonly<Record<string, readonly string[]>> = {
 const ADDED: Readonly<Record<string, readonly string[]>> = {
   create_user: ['similar'],
   list_files: ['copies', 'version', 'publisher', 'changed_at', 'outdated'],
-  revoke_session: ['only_copies', 'suspended_links'],
-  leave_group: ['only_copies'],
-  remove_member: ['only_copies', 'was_last_group', 'still_in', 'ended_links', 'revoked_invitations'],
+  revoke_session: ['only_copies', 'losses', 'suspended_links'],
+  leave_group: ['only_copies', 'losses'],
+  remove_member: ['only_copies', 'losses', 'was_last_group', 'still_in', 'ended_links', 'revoked_invitations'],
   limits: ['scope'],
   locate_file: ['version'],
   watch_session: ['changed_files', 'changed_groups', 'purged_groups'],

@@ -1,7 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
-import { countLines, onlyCopyLines } from '../../../codec/tracker/departure-text.ts';
+import { countLines } from '../../../codec/tracker/departure-text.ts';
+import { lossLines } from '../../../codec/tracker/loss-text.ts';
 import { chooseComputer } from '../../common/computers.ts';
 import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
@@ -59,7 +60,7 @@ The app passwords that it made end, and its links are suspended, except plain on
         ['Browsers that are logged out', plan.ended_browsers],
         ['Invitations that have ended', plan.ended_invitations],
       ]),
-      ...onlyCopyLines(plan),
+      ...lossLines(plan),
       flags.stolen
         ? `Now reset the password, because a login with it undoes the retirement: mt operator reset_password ${user_id}`
         : 'Without --stolen, the invitations and plain links of its user still work.',

@@ -1,5 +1,6 @@
 import { requireId } from '../../../codec/ids.ts';
-import { countLines, invitationLines, onlyCopyLines } from '../../../codec/tracker/departure-text.ts';
+import { countLines, invitationLines } from '../../../codec/tracker/departure-text.ts';
+import { lossLines } from '../../../codec/tracker/loss-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
 
@@ -24,13 +25,13 @@ It needs a code and --yes only if no other computer has some of the member's fil
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     const remove = (fields: object) => this.rpc('operator_remove_member', { group_id, user_id, ...fields });
-    const losses = this.canAsk && !flags.yes ? onlyCopyLines(await remove({ dry_run: true })) : [];
+    const losses = this.canAsk && !flags.yes ? lossLines(await remove({ dry_run: true })) : [];
     await this.confirm(losses, 'Go ahead?');
     const plan = await this.change({ ...flags, yes: flags.yes || losses.length > 0 }, remove);
     const lines = [
       `Removed ${user_id} from ${group_id}.`,
       ...countLines([['Links that have ended', plan.ended_links]]),
-      ...onlyCopyLines(plan),
+      ...lossLines(plan),
       ...invitationLines(user_id, plan),
       ...(plan.still_in.length > 0 ? [`${user_id} is still in: ${plan.still_in.join(', ')}`] : []),
     ];

@@ -1,11 +1,6 @@
-// The parts of a preview that several actions share.
-import type { LeavingPlan } from '../../../codec/tracker/operator-rpc.ts';
+import type { LossPreview } from '../../../codec/tracker/losses.ts';
 import { plural } from '../../render/numbers.ts';
-import { groupName } from '../state/names.ts';
-
-const LISTED_MAX = 10;
-
-type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
+import { LossList } from '../state/last-copies.tsx';
 
 /** Lists the consequences of an action in its preview, skipping lines that are `false`. */
 export function Effects({ lines }: { lines: readonly (string | false)[] }) {
@@ -25,34 +20,14 @@ export function countSentence(count: number, noun: string, verbs: readonly [stri
   return count > 0 && `${plural(count, noun)} ${verbs[count === 1 ? 0 : 1]}.`;
 }
 
-/** Counts the versions whose only copy an action would lose, including those that are not listed. */
-export function countCopies({ only_copies, unnamed = 0 }: Copies): number {
-  return only_copies.length + unnamed;
-}
-
 /**
  * Warns of files that have no other copy, naming only those in the operator's own groups.
  * @param consequence completes "1 file is on no other computer".
  */
-export function OnlyCopies({ copies, consequence }: { copies: Copies; consequence: string }) {
-  const count = countCopies(copies);
-  if (count === 0) return null;
-  const named = copies.only_copies.slice(0, LISTED_MAX);
-  return (
-    <div class="loss">
-      <p>
-        <b>
-          {plural(count, 'file')} {count === 1 ? 'is' : 'are'} on no other computer, {consequence}.
-        </b>
-      </p>
-      <Effects
-        lines={[
-          ...named.map(({ group_id, path }) => `${groupName(group_id)}: ${path}`),
-          named.length > 0 && count > named.length && `and ${count - named.length} more`,
-        ]}
-      />
-    </div>
-  );
+export function OnlyCopies({ copies, consequence }: { copies: LossPreview; consequence: string }) {
+  const sentence = (count: number): string =>
+    `${plural(count, 'file is', 'files are')} on no other computer, ${consequence}.`;
+  return <LossList preview={copies} sentence={sentence} />;
 }
 
 /** Warns that an action logs out the server's own daemon, if it does. */

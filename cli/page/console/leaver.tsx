@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { guestNames } from '../../../codec/tracker/guest-text.ts';
+import { countOnlyCopies } from '../../../codec/tracker/losses.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
@@ -9,7 +10,7 @@ import { accounts, groupLabel, personLabel, personName } from '../state/names.ts
 import { groups, navigate } from '../state/page-state.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
-import { countCopies, countSentence, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
+import { countSentence, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
 import { LoginCode } from './resets.tsx';
 
@@ -50,7 +51,7 @@ export function SuspendDialog({ id }: { id: Id }) {
             ]}
           />
           <OnlyCopies
-            copies={{ only_copies: [], unnamed: plan.only_copies }}
+            copies={{ unnamed: plan.only_copies, losses: plan.losses }}
             consequence="and will be unavailable meanwhile"
           />
           <ServerLogout plan={plan} />
@@ -90,7 +91,7 @@ export function RemoveDialog({ id }: { id: Id }) {
 
   const run = async (code: { otp?: string }, plan: RemovalPlan) => {
     // The dialog has shown these consequences, so the click confirms them.
-    const yes = plan.logs_out_server || plan.groups.some((group) => group.ends || countCopies(group) > 0);
+    const yes = plan.logs_out_server || plan.groups.some((group) => group.ends || countOnlyCopies(group) > 0);
     await rpc('operator_remove', { ...removal, yes, ...code });
     accounts.value = new Map([...accounts.value].filter(([other]) => other !== id));
     navigate('server', 'people');
@@ -143,7 +144,7 @@ export function RemoveDialog({ id }: { id: Id }) {
                 consequence={`and will be lost from ${groupLabel(group.group_id)}`}
               />
             ))}
-          {plan.groups.some((group) => !group.ends && countCopies(group) > 0) && (
+          {plan.groups.some((group) => !group.ends && countOnlyCopies(group) > 0) && (
             <p>
               To keep these files, go back and let {name}’s computer finish syncing. If the account is suspended, resume
               it first.

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { guestChangeLine } from '../../../codec/tracker/guest-text.ts';
+import { countOnlyCopies } from '../../../codec/tracker/losses.ts';
 import { listOfNames } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
 import { type Role, RoleSelect } from '../people/add-member.tsx';
@@ -10,7 +11,7 @@ import { groupLabel, groupName, isGuestPerson, personLabel, personName, refreshN
 import { userId } from '../state/page-state.ts';
 import { loadAccounts, PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
-import { countCopies, countSentence, Effects, OnlyCopies } from './effects.tsx';
+import { countSentence, Effects, OnlyCopies } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
 
 interface Membership {
@@ -57,7 +58,7 @@ export function RemoveFromGroupDialog({ groupId, id }: Membership) {
       isDanger
       preview={() => rpc('operator_remove_member', { ...member, dry_run: true })}
       run={async (code, plan) => {
-        await rpc('operator_remove_member', { ...member, yes: countCopies(plan) > 0, ...code });
+        await rpc('operator_remove_member', { ...member, yes: countOnlyCopies(plan) > 0, ...code });
         return `Removed ${name} from ${groupName(groupId)}.`;
       }}
     >

@@ -12,7 +12,7 @@ import {
 } from '../../render/computers.ts';
 import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
-import { CopyList } from '../state/last-copies.tsx';
+import { LossList } from '../state/last-copies.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
@@ -160,11 +160,7 @@ function RetireDialog({ groupId, computer, onClose, onDone }: RetireProps) {
         </p>
       )}
       {data === null && <Loading problem={problem} />}
-      <CopyList
-        copies={data?.only_copies ?? []}
-        unnamed={data?.unnamed}
-        sentence={(count) => onlyCopiesSentence(count, computer)}
-      />
+      <LossList preview={data ?? {}} sentence={(count) => onlyCopiesSentence(count, computer)} />
       <footer>
         <button type="button" class="quiet-button" onClick={onClose}>
           Go back

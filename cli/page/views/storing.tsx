@@ -1,13 +1,18 @@
 // The line that shows whether the server stores a team group, and the owner's switch.
 import { useState } from 'preact/hooks';
+import { storeFilesSentence } from '../../../codec/tracker/loss-text.ts';
 import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
 import { describeStoreProblem } from '../../render/store-problems.ts';
 import { RequestError, rpc } from '../api/server.ts';
+import { LossList } from '../state/last-copies.tsx';
+import { useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { type Group, refreshGroups } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+
+const PREVIEW_MS = 10_000;
 
 const MEANING: Readonly<Record<GroupStoreStatus, string>> = {
   on: 'The server keeps a copy of the files and their earlier versions, as long as its disk has room. They are available even when all other computers are off. If the server has an off-site copy, it includes them.',
@@ -39,6 +44,8 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
   const { group_id, stored = 'waiting' } = group;
   /** The refusal that names the files that only the server has. */
   const [onlyCopies, setOnlyCopies] = useState<string | null>(null);
+  const canTurnOff = stored === 'on' && group.standing === 'owner';
+  const { data: preview } = useQuery('plan_store_off', canTurnOff ? { group_id } : null, PREVIEW_MS);
   const change = (on: boolean, force = false) =>
     attempt(async () => {
       try {
@@ -63,7 +70,13 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
         <p class="quiet">Only the owner, {personName(group.owner)}, can turn storing on or off.</p>
       ) : (
         <>
-          {stored === 'on' && <p>If you turn it off, the server keeps its copy until an operator deletes it.</p>}
+          {stored === 'on' && (
+            <p>
+              If you turn it off, the server keeps its copy until an operator deletes it, but members cannot get files
+              from it.
+            </p>
+          )}
+          {preview && <LossList preview={preview} sentence={storeFilesSentence} />}
           {onlyCopies !== null && (
             <p class="problem" role="alert">
               {onlyCopies}. If you turn storing off now, members cannot get these. To keep the current files, sync the

@@ -18,10 +18,10 @@ import { planRemoval, planSuspension, requireSuccessor } from '../../state/queri
 import { storeStatusOf } from '../../state/queries/store-queries.ts';
 import { requireUser } from '../../state/rules/cluster/admin.ts';
 import { requireRules, resultOf } from './commands.ts';
-import { isServerIn } from './console.ts';
+import { isServerIn, offsiteViewer } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
-import { requireNoLongTermVersions } from './store.ts';
+import { requireStoreUnneeded } from './store.ts';
 
 type Method =
   | 'store_code'
@@ -57,7 +57,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
   const change = <T extends CommandType>(type: T, payload: Payloads[T], { timeoutMs }: Call) =>
     proposeForCluster(context(), type, payload, timeoutMs);
   const storeCopies = (call: Call, groupsIn: (state: State) => Iterable<Group>) =>
-    read(call, ({ state }) => storeCopiesIn(state(), groupsIn(state())));
+    read(call, ({ state }) => storeCopiesIn(state(), groupsIn(state()), offsiteViewer(context())));
   const withNewCode = async (
     type: 'issue_login_code' | 'reset_second_factor',
     user_id: string,
@@ -80,6 +80,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
 
   /** The cluster admin may see every path. */
   const viewer = () => ({
+    ...offsiteViewer(context()),
     seesPaths: () => true,
     isServer: isServerIn(context()),
     nowMs: context().medianClock.nowMs(),
@@ -143,7 +144,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     },
     retire_store: async (payload, call) => {
       const copies = await storeCopies(call, ({ store }) => store?.user.groups ?? []);
-      if (!payload.force) requireNoLongTermVersions(context(), [...(context().state().store?.user.groups ?? [])]);
+      if (!payload.force) requireStoreUnneeded(context(), [...(context().state().store?.user.groups ?? [])], copies);
       return { ...(await change('retire_store', payload, call)), ...copies };
     },
     grant_membership: (payload, call) => change('grant_membership', payload, call),

@@ -15,7 +15,9 @@ import {
   listPeople,
   roleOf,
 } from '../../state/queries/console-queries.ts';
+import type { LossViewer } from '../../state/queries/losses.ts';
 import {
+  isOnServer,
   planComputerRetirement,
   planLeaving,
   planRemoval,
@@ -32,6 +34,14 @@ import { addServerTime, codeVerdictField } from './one-time-codes.ts';
 /** Returns a predicate for whether a session's daemon reports that it runs on the server. */
 export function isServerIn({ reaches }: ServerContext): IsServer {
   return (session) => reaches.of(session)?.is_server === true;
+}
+
+/** Returns what a preview of losses needs to know about the server's off-site copies. */
+export function offsiteViewer(context: ServerContext): LossViewer {
+  return {
+    isCopiedOffsite: (daemon) =>
+      isOnServer(context.state(), daemon, isServerIn(context)) && context.server?.hasOffsite?.() === true,
+  };
 }
 
 function reading<P extends { readonly session: string }, R>(
@@ -52,6 +62,7 @@ function planning<P extends { readonly session: string }, R>(
       context.state(),
       params,
       {
+        ...offsiteViewer(context),
         seesPaths: (group) => seesPaths(own, group),
         isServer: isServerIn(context),
         nowMs: context.medianClock.nowMs(),

@@ -47,6 +47,7 @@ export interface ServerContext {
     readonly health: ServerHealth | undefined;
     /** The store's undo period, which changes only when the server starts. */
     readonly undoDays: number | undefined;
+    readonly hasOffsite?: (() => boolean) | undefined;
   } | null;
   readonly passwords: Passwords;
   readonly key: ClusterKey;

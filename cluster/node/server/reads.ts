@@ -19,6 +19,7 @@ import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queri
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
 import { locateFile, resolveVersion } from '../../state/queries/locating.ts';
+import type { LossViewer } from '../../state/queries/losses.ts';
 import { findDisplayName, listColleagues, listOwnGroups, previewGuest } from '../../state/queries/people-queries.ts';
 import {
   allPiecesServable,
@@ -37,6 +38,7 @@ import { history, listVersions } from '../../state/queries/version-queries.ts';
 import { listLocks } from '../../state/rules/files/locks.ts';
 import { siteOf } from '../presence/sites.ts';
 import { browseHandlers } from './browse.ts';
+import { offsiteViewer } from './console.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
@@ -77,14 +79,28 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
 
 /** Like `reading`, for queries that also need the damaged copies reported by heartbeats. */
 function counting<P, R>(
-  query: (state: State, actor: Actor, params: P, servablePiecesOf: ServablePiecesOf, damagedIn: DamagedIn) => R,
+  query: (
+    state: State,
+    actor: Actor,
+    params: P,
+    servablePiecesOf: ServablePiecesOf,
+    damagedIn: DamagedIn,
+    viewer: LossViewer,
+  ) => R,
 ): Read<P & { session: string }, R> {
   return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
     const { leases } = context;
     const servablePiecesOf = leases.areSharesWhole ? allPiecesServable : leases.servablePiecesOf;
     return timeSliced(() =>
-      query(context.state(), actorOf(caller, params), params, servablePiecesOf, leases.damagedIn),
+      query(
+        context.state(),
+        actorOf(caller, params),
+        params,
+        servablePiecesOf,
+        leases.damagedIn,
+        offsiteViewer(context),
+      ),
     );
   };
 }

@@ -4,6 +4,7 @@
 import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
+import type { LossPreview } from '../../../codec/tracker/losses.ts';
 import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { findSession } from '../../state/access/guards.ts';
@@ -11,10 +12,12 @@ import { toHex } from '../../state/base/bytes.ts';
 import { mayUseGroup } from '../../state/lookups.ts';
 import type { Group } from '../../state/model/records.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
+import { requireGroupAsMember } from '../../state/queries/queries.ts';
 import { hasVersionBefore } from '../../state/queries/trash.ts';
-import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.ts';
+import { invalidStoreCode, storeLossError, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
 import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
+import { offsiteViewer } from './console.ts';
 import type { Handler, ServerContext } from './context.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
@@ -38,35 +41,52 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   const requester = { request, session, fingerprint };
   const isEnding = !payload.on && mayUseGroup(state, payload.group_id, requester);
   const group = isEnding ? state.groups.get(payload.group_id)! : null;
-  const copies = group ? storeCopiesIn(state, [group]) : {};
+  const copies = group ? storeCopiesIn(state, [group], offsiteViewer(context)) : {};
   const isOwner = group !== null && group.owner === findSession(state, requester)?.daemon.user;
-  if (isOwner && !payload.force && !hasStoredReply(context, request)) requireNoLongTermVersions(context, [group]);
+  if (isOwner && !payload.force && !hasStoredReply(context, request)) requireStoreUnneeded(context, [group], copies);
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
 };
 
-/**
- * Refuses to stop storing groups whose undo reaches beyond the default period, because the trackers forget such
- * versions once nobody holds them. This is the one guard of `mt store GROUP off`, `--store off` and `retire_store`.
- * It ignores who holds them now: the store's disk may be unmounted, or not yet verified after a restore.
- * @throws MtError NEEDS_ATTENTION
- */
-export function requireNoLongTermVersions(context: ServerContext, groups: readonly Group[]): void {
-  // Only the store of `mt server` can have a longer period.
-  if ((context.server?.undoDays ?? UNDO_DAYS_MIN) === UNDO_DAYS_MIN) return;
+const planStoreOff: Handler<'plan_store_off'> = async (
+  context,
+  { fingerprint },
+  { session, group_id },
+  { timeoutMs },
+) => {
+  await context.engine.readBarrier(timeoutMs);
+  const group = requireGroupAsMember(context.state(), { fingerprint, session }, group_id);
+  return storeCopiesIn(context.state(), [group], offsiteViewer(context));
+};
 
-  const state = context.state();
-  const startMs = context.medianClock.nowMs() - VERSION_RETENTION_MS;
-  const group = groups.find((stored) => stored.storeMember !== null && hasVersionBefore(state, stored, startMs));
-  if (group === undefined) return;
-
-  const where = groups.length > 1 ? `its groups, such as ${group.id},` : group.id;
-  const current = storeCopiesIn(state, groups).only_copies ? ', and the only copy of some current files' : '';
+/** The one guard of `mt store GROUP off`, `--store off` and `retire_store`. @throws MtError NEEDS_ATTENTION */
+export function requireStoreUnneeded(context: ServerContext, groups: readonly Group[], preview: LossPreview): void {
+  const longTerm = describeLongTermVersions(context, groups);
+  const loss = storeLossError(preview);
+  if (longTerm === null && loss !== null) throw loss;
+  if (longTerm === null) return;
   throw new MtError(
     'NEEDS_ATTENTION',
-    `The server's store has versions of files in ${where} that are over ${UNDO_DAYS_MIN} days old${current}`,
+    loss ? `${longTerm}. ${loss.message}` : longTerm,
     withCommand('To give them up, add ', '--yes', '. Storing again may not bring the old versions back.'),
   );
 }
 
+/**
+ * Describes the versions beyond the default undo period, which the trackers forget once nobody holds them. It ignores
+ * who holds them now: the store's disk may be unmounted, or not yet verified after a restore.
+ */
+function describeLongTermVersions(context: ServerContext, groups: readonly Group[]): string | null {
+  // Only the store of `mt server` can have a longer period.
+  if ((context.server?.undoDays ?? UNDO_DAYS_MIN) === UNDO_DAYS_MIN) return null;
+
+  const state = context.state();
+  const startMs = context.medianClock.nowMs() - VERSION_RETENTION_MS;
+  const group = groups.find((stored) => stored.storeMember !== null && hasVersionBefore(state, stored, startMs));
+  if (group === undefined) return null;
+
+  const where = groups.length > 1 ? `its groups, such as ${group.id},` : group.id;
+  return `The server's store has versions of files in ${where} that are over ${UNDO_DAYS_MIN} days old`;
+}
+
 /** The RPC handlers that log in the server's store, and turn storing a group on or off. */
-export const storeHandlers = { store_login: storeLogin, store_group: storeGroup };
+export const storeHandlers = { store_login: storeLogin, store_group: storeGroup, plan_store_off: planStoreOff };

@@ -21,11 +21,12 @@ import { nameAfter } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
-import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
+import { isReceivingMode } from '../tree/folders.ts';
 import { contentsBeingReleased } from '../tree/holding-jobs.ts';
 import { appRowOf } from './app-queries.ts';
-import { type DamagedIn, type Holders, type SoleCopies, soleCopiesByGroup, soleCopiesIn } from './copy-queries.ts';
+import type { DamagedIn } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
+import { type Departure, type LossViewer, lostFiles, otherLosses } from './losses.ts';
 import { allPiecesServable, nextPageKey, type PageParams, requireGroupAsMember } from './queries.ts';
 
 /** Rows per page if they contain paths. The page fits in a frame even with the longest paths. */
@@ -140,6 +141,8 @@ export function listOnlyCopies(
   actor: Actor,
   { group_id, user_id, fingerprint, after, limit }: Scope & { readonly user_id: string; readonly fingerprint: string },
   servablePiecesOf = allPiecesServable,
+  damagedIn: DamagedIn = () => [],
+  viewer: LossViewer = {},
 ) {
   requirePeopleRules(state, 'Retiring a computer');
   const { daemon: caller } = requireSession(state, actor);
@@ -155,16 +158,22 @@ export function listOnlyCopies(
   if (isApp && user.daemons.get(fingerprint) === undefined) return { files: [], next: null };
 
   const computer = requireComputer(user, fingerprint, group_id);
-  const damagedIn = withReleased(state, () => []);
-  for (const alone of soleCopiesByGroup(state, computer, servablePiecesOf, damagedIn)) {
-    const isMeant = group ? alone.groupId === group.id : !isRetiredFrom(state.groups.get(alone.groupId)!, caller);
-    if (!isMeant || alone.groupId < afterGroup || page.isFull) continue;
+  const departures = (group ? [group] : [...user.groups].filter((other) => !isRetiredFrom(other, caller)))
+    .sort((a, b) => compareText(a.id, b.id))
+    .map((left) => ({ group: left, own: [computer] }));
+  for (const departure of departures) {
+    if (departure.group.id < afterGroup || page.isFull) continue;
+    const alone = lostFiles(state, departure, servablePiecesOf, withReleased(state, damagedIn));
     for (const file of alone.files(alone.groupId === afterGroup ? nameAfter(afterName) : '')) {
       if (page.isFull) break;
       page.add(file, file.name);
     }
   }
-  return { files: page.rows.map(onlyCopyOf), next: page.next((file) => `${file.group.id}/${file.name}`) };
+  return {
+    files: page.rows.map(onlyCopyOf),
+    next: page.next((file) => `${file.group.id}/${file.name}`),
+    ...(after === null && otherLosses(state, departures, viewer)),
+  };
 }
 
 interface Leavers extends PageParams {
@@ -183,30 +192,27 @@ export function listLastCopies(
   { group_id, user_id, fingerprint, after, limit }: Leavers,
   servablePiecesOf = allPiecesServable,
   damagedIn: DamagedIn = () => [],
+  viewer: LossViewer = {},
 ) {
   const { user: caller } = requireSession(state, actor).daemon;
   const group = requireGroupAsMember(state, actor, group_id);
   const user = user_id === caller.id ? caller : requireManagedMember(group, caller, user_id).user;
-  const alone = lastCopiesOf(state, group, { user, fingerprint }, servablePiecesOf, withReleased(state, damagedIn));
+  const departure = departureOf(group, user, fingerprint);
+  const alone = lostFiles(state, departure, servablePiecesOf, withReleased(state, damagedIn));
   const page = new FilePage<File>(actor, limit);
   for (const file of alone.files(after ? nameAfter(after) : '')) {
     if (page.isFull) break;
     page.add(file, file.name);
   }
-  return { files: page.rows.map(onlyCopyOf), next: page.next(({ name }) => name) };
+  return {
+    files: page.rows.map(onlyCopyOf),
+    next: page.next(({ name }) => name),
+    ...(after === null && otherLosses(state, [departure], viewer)),
+  };
 }
 
-/**
- * Returns the current files that only one of a user's computers has, or with a null `fingerprint`, only that user's
- * computers.
- */
-export function lastCopiesOf(
-  state: State,
-  group: Group,
-  { user, fingerprint }: { readonly user: User; readonly fingerprint: string | null },
-  servablePiecesOf = allPiecesServable,
-  damagedIn: DamagedIn = () => [],
-): SoleCopies {
+/** Returns the departure of one of a user's computers or, with a null `fingerprint`, of the member. */
+export function departureOf(group: Group, user: User, fingerprint: string | null = null): Departure {
   const endsGroup = isLastFullMember(group, user);
   // A spool passes to the group's owner, and so stays while the group does.
   const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && !endsGroup;
@@ -215,45 +221,29 @@ export function lastCopiesOf(
   const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
     .filter((daemon) => (fingerprint === null ? !stays(daemon) : daemon.fingerprint === fingerprint));
-  return soleCopiesOn(
-    state,
-    group,
-    { own, leaver: fingerprint === null ? user : undefined },
-    servablePiecesOf,
-    damagedIn,
-  );
+  return { group, own, leaver: fingerprint === null ? user : undefined };
 }
 
-/**
- * Returns the current files that only these daemons have. A keeper whose folder is missing does not count as a copy.
- */
-export function soleCopiesOn(
-  state: State,
-  group: Group,
-  { own, leaver }: Omit<Holders, 'absent'>,
-  servablePiecesOf = allPiecesServable,
-  damagedIn: DamagedIn = () => [],
-): SoleCopies {
-  const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
-  const absent = keepers.filter((keeper) => !own.includes(keeper) && isFolderMissing(keeper, group));
-  return soleCopiesIn(state, group, { own, leaver, absent }, servablePiecesOf, damagedIn);
-}
-
-/** Returns the current files of these groups that only the store has. */
-export function storeCopiesIn(state: State, groups: Iterable<Group>, namedMax = ROWS_WITH_PATHS_MAX): StoreCopies {
+/** Previews what these groups lose without the store. */
+export function storeCopiesIn(state: State, groups: Iterable<Group>, viewer: LossViewer = {}): StoreCopies {
+  const departures = [...groups]
+    .sort((a, b) => compareText(a.id, b.id))
+    .flatMap((group) => (group.storeMember ? departureOf(group, group.storeMember.user) : []));
   const only_copies: OnlyCopy[] = [];
   let count = 0;
-  for (const group of [...groups].sort((a, b) => compareText(a.id, b.id))) {
-    if (group.storeMember === null) continue;
-    const alone = lastCopiesOf(state, group, { user: group.storeMember.user, fingerprint: null });
+  for (const departure of departures) {
+    const alone = lostFiles(state, departure);
     count += alone.count;
     for (const file of alone.files('')) {
-      if (only_copies.length === namedMax) break;
+      if (only_copies.length === ROWS_WITH_PATHS_MAX) break;
       only_copies.push(onlyCopyOf(file));
     }
   }
-  if (count === 0) return {};
-  return { only_copies, ...(count > only_copies.length && { unnamed: count - only_copies.length }) };
+  return {
+    ...(count > 0 && { only_copies }),
+    ...(count > only_copies.length && { unnamed: count - only_copies.length }),
+    ...otherLosses(state, departures, viewer),
+  };
 }
 
 /**

@@ -203,6 +203,20 @@ function isAlone(
   );
 }
 
+/** Reports whether the `own` daemons have a complete copy, and no other copy counts. */
+export function isOnlyCopyOn(sharers: SharerSet, holders: Holders): boolean {
+  const hasCopy =
+    holders.own.some((daemon) => sharers.get(daemon)?.complete) || isRetiredHolder(sharers, holders.leaver);
+  return hasCopy && !hasOtherCopy(sharers, holders);
+}
+
+/** Reports whether a daemon other than the `own` ones has a complete copy that counts. */
+export function hasOtherCopy(sharers: SharerSet, { own, absent }: Holders): boolean {
+  const counts = (daemon: Daemon): boolean =>
+    !own.includes(daemon) && !absent.includes(daemon) && !isGuestComputer(daemon);
+  return sharers.values().some(({ daemon, complete }) => complete && counts(daemon));
+}
+
 function isRetiredHolder({ retiredHolders }: SharerSet, user: User | undefined): boolean {
   return user !== undefined && retiredHolders.includes(user.id);
 }
@@ -220,7 +234,7 @@ export interface SoleCopies {
 }
 
 /** Yields, for each of its user's groups, the files of which this daemon has the only copy. */
-export function* soleCopiesByGroup(
+function* soleCopiesByGroup(
   state: State,
   daemon: Daemon,
   servablePiecesOf: ServablePiecesOf,
@@ -242,13 +256,7 @@ export function soleCopiesIn(
   servablePiecesOf: ServablePiecesOf,
   damagedIn: DamagedIn,
 ): SoleCopies {
-  const isOnlyCopy = (sharers: SharerSet): boolean => {
-    const { own, absent } = holders;
-    const isOtherCopy = ({ daemon, complete }: Sharer): boolean =>
-      complete && !own.includes(daemon) && !absent.includes(daemon) && !isGuestComputer(daemon);
-    const hasCopy = own.some((daemon) => sharers.get(daemon)?.complete) || isRetiredHolder(sharers, holders.leaver);
-    return hasCopy && !sharers.values().some(isOtherCopy);
-  };
+  const isOnlyCopy = (sharers: SharerSet): boolean => isOnlyCopyOn(sharers, holders);
   const talliesIn = (directory: Directory) =>
     fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
 

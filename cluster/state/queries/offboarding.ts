@@ -19,8 +19,9 @@ import type { Link } from '../model/gateway-records.ts';
 import type { RecordedCopies } from '../model/operators.ts';
 import type { Daemon, Group, Invitation, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { lastCopiesOf, onlyCopyOf, soleCopiesOn } from './computer-queries.ts';
+import { departureOf, onlyCopyOf } from './computer-queries.ts';
 import type { SoleCopies } from './copy-queries.ts';
+import { type LossViewer, lostFiles, otherLosses } from './losses.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
 
@@ -29,7 +30,7 @@ const LISTED_MAX = 100;
 const INVITATIONS_LISTED_MAX = 50;
 
 /** The viewer of a plan, which determines the paths that it shows. */
-export interface Viewer {
+export interface Viewer extends LossViewer {
   readonly seesPaths: (group: Group) => boolean;
   readonly isServer: IsServer;
   /** Unix ms. The state's own clock stands still between commands. */
@@ -83,16 +84,16 @@ export function grantsAfterTheft(state: State, user: User, stolen: string): { li
 /** Previews what suspending an account would revoke or make unavailable. */
 export function planSuspension(state: State, user: User, viewer: Viewer): SuspensionPlan {
   const computers = computersOf(user);
+  const departures = groupsOf(user).map((group) => ({ group, own: computers, leaver: user }));
   const effects = invitationEffects(state, user, [...state.invitations.values()], viewer);
   return {
     user_id: user.id,
     computers: computers.filter(({ session }) => session !== null).length,
     suspended_links: linksOf(state, user).filter(({ doubt }) => doubt === null).length,
     only_copies: sum(
-      groupsOf(user).map(
-        (group) => withRecorded(state, group, user, soleCopiesOn(state, group, { own: computers, leaver: user })).count,
-      ),
+      departures.map((departure) => withRecorded(state, departure.group, user, lostFiles(state, departure)).count),
     ),
+    ...otherLosses(state, departures, viewer),
     owned_groups: user.ownedGroups,
     app_passwords: state.appPasswords.of(user.id).length,
     invitations: openInvitationCount(state, user) + (effects.revoked_invitations?.length ?? 0),
@@ -107,7 +108,7 @@ export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
   const computers = computersOf(user);
   let remaining = LISTED_MAX;
   return groupsOf(user).flatMap((group) => {
-    const alone = soleCopiesOn(state, group, { own: computers, leaver: user });
+    const alone = lostFiles(state, { group, own: computers, leaver: user });
     const named = first(alone, remaining).map(({ name, version }) => [name, version] as const);
     remaining -= named.length;
     return alone.count === 0 ? [] : [[group.number, alone.count, named] as const];
@@ -128,7 +129,8 @@ export function planComputerRetirement(
   if (daemon === undefined && apps.length === 0) throw noSuchComputer(null);
 
   const name = makeNamer(viewer);
-  const all = daemon ? groupsOf(user).map((group) => name(group, soleCopiesOn(state, group, { own: [daemon] }))) : [];
+  const departures = daemon ? groupsOf(user).map((group) => ({ group, own: [daemon] })) : [];
+  const all = departures.map((departure) => name(departure.group, lostFiles(state, departure)));
   const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
   const { revoked_invitations = [] } = invitationEffects(state, user, [...state.invitations.values()], viewer);
   const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
@@ -138,6 +140,7 @@ export function planComputerRetirement(
   return {
     only_copies: all.flatMap(({ only_copies }) => only_copies),
     ...(unnamed > 0 && { unnamed }),
+    ...otherLosses(state, departures, viewer),
     suspended_links: links.filter(({ terms, doubt }) => doubt === null && (stolen || terms.mode !== 'fixed')).length,
     ended_app_passwords: (theft?.apps ?? apps).length,
     ended_browsers: stolen ? browsers.length : 0,
@@ -152,9 +155,10 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
   if (user === group.owner) {
     throw new MtError('INVALID_ARGUMENT', `${user.id} owns ${group.id}`, 'Give the group another owner first.');
   }
-  const lost = withRecorded(state, group, user, lastCopiesOf(state, group, { user, fingerprint: null }));
+  const departure = departureOf(group, user);
   return {
-    ...makeNamer(viewer)(group, lost),
+    ...makeNamer(viewer)(group, withRecorded(state, group, user, lostFiles(state, departure))),
+    ...otherLosses(state, [departure], viewer),
     ended_links: linksOf(state, user, [group]).length,
     ...invitationEffects(state, user, invitationsInto(state, group), viewer),
     still_in: groupsOf(user).flatMap((other) => (other === group ? [] : other.id)),
@@ -169,15 +173,14 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
     const ends = group.owner === user && nextOwner === null;
     const guests = ends ? strandedGuests(group, user).slice(0, LISTED_MAX) : [];
     // The spools and the store lose their copies only if the group is deleted.
-    const alone = ends
-      ? lastCopiesOf(state, group, { user, fingerprint: null })
-      : soleCopiesOn(state, group, { own: computersOf(user), leaver: user });
+    const departure = ends ? departureOf(group, user) : { group, own: computersOf(user), leaver: user };
     return {
       group_id: group.id,
       new_owner: nextOwner?.id ?? null,
       ends,
       ...(guests.length > 0 && { guests }),
-      ...name(group, withRecorded(state, group, user, alone)),
+      ...name(group, withRecorded(state, group, user, lostFiles(state, departure))),
+      ...otherLosses(state, [departure], viewer),
       links: linksOf(state, user, [group]).length,
     };
   });

@@ -2,7 +2,9 @@
 // folder do not count, because their users may delete them without notifying the group. Nor does a guest's computer.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
+import type { File } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
+import type { Span } from '../model/spans.ts';
 import { type State, samplesWith } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
 import { isFolderMissing, isReceivingMode } from './folders.ts';
@@ -53,11 +55,15 @@ export function editsInPlace(daemon: Daemon, group: Group): boolean {
 export function snapshotWith(state: State, group: Group, hash: string): TreeSnapshot | undefined {
   const snapshots = group.tree?.snapshots ?? [];
   if (snapshots.length === 0) return undefined;
-  const current = [...samplesWith(state, group, hash)].filter(({ retired }) => retired === 0);
+  const versions = [...samplesWith(state, group, hash)];
   const pins = state.spans.pinsOf(group, hash);
-  return snapshots.find(
-    ({ revision }) =>
-      current.some((file) => file.revision <= revision) ||
-      pins.some((span) => span.revision <= revision && revision < span.ended),
+  return snapshots.find((snapshot) => isInSnapshot(snapshot, versions, pins));
+}
+
+/** Reports whether a snapshot has a content, given the versions and the pinned spans with that content. */
+export function isInSnapshot({ revision }: TreeSnapshot, versions: readonly File[], pins: readonly Span[]): boolean {
+  return (
+    versions.some((file) => file.retired === 0 && file.revision <= revision) ||
+    pins.some((span) => span.revision <= revision && revision < span.ended)
   );
 }

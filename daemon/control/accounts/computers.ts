@@ -73,11 +73,13 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
       const { fingerprint } =
         (await client.listAll('list_sessions', {}, wait)).find((row) => row.session === target) ?? {};
       const computer = fingerprint && { group_id: null, user_id: session.userId!, fingerprint };
-      const only_copies = computer
-        ? await client.listAll('list_only_copies', computer, wait).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'))
+      const copies = computer
+        ? await collectOnlyCopies(client.pages('list_only_copies', computer, wait)).catch(
+            nullOn('PROTOCOL', 'PROTOCOL_VERSION'),
+          )
         : undefined;
       const retired = await client.command('revoke_session', { target }, wait);
-      return { ...(only_copies && { only_copies }), ...retired, ...(await withLinkPaths(client, retired, wait)) };
+      return { ...copies, ...retired, ...(await withLinkPaths(client, retired, wait)) };
     },
   };
 }

@@ -3,7 +3,6 @@
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { leavingApi } from '../../../codec/control/leaving-api.ts';
 import { EXIT_OF, isMtError, notLoggedIn } from '../../../codec/errors.ts';
-import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import { type LastCopies, lastCopiesCondition } from '../../../codec/tracker/last-copies.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -41,11 +40,11 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
   const { client, modes } = context;
 
   /**
-   * Lists this computer's last copies. Returns null while offline, since a folder can be stopped without the trackers.
+   * Lists this computer's last copies. They are unknown while offline, since a folder can stop without the trackers.
    */
-  const ofThisComputer = async (group_id: string, wait: Wait): Promise<OnlyCopy[] | null> => {
-    if (!client.tracker && client.connectionError) return null;
-    return (await lastCopies(context, { group_id, user_id: null }, wait).catch(unlessUnanswered))?.only_copies ?? null;
+  const ofThisComputer = async (group_id: string, wait: Wait): Promise<OnlyCopies | typeof UNKNOWN> => {
+    if (!client.tracker && client.connectionError) return UNKNOWN;
+    return (await lastCopies(context, { group_id, user_id: null }, wait).catch(unlessUnanswered)) ?? UNKNOWN;
   };
   const membership = membershipHandlers(context);
 
@@ -53,15 +52,15 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
     ...membership,
     list_last_copies: async (params, call) =>
       params.user_id === null
-        ? { only_copies: await ofThisComputer(params.group_id, callOptions(params, call.signal)) }
+        ? ofThisComputer(params.group_id, callOptions(params, call.signal))
         : membership.list_last_copies(params, call),
     unsync: async ({ group_id, ...rest }) => {
       const { path } = (await modes.unsync(group_id)).record;
-      return { group_id, path, only_copies: await ofThisComputer(group_id, callOptions(rest)) };
+      return { group_id, path, ...(await ofThisComputer(group_id, callOptions(rest))) };
     },
     unkeep: async ({ group_id, ...rest }) => {
       const { path } = (await modes.unkeep(group_id)).record;
-      return { group_id, directory: path, only_copies: await ofThisComputer(group_id, callOptions(rest)) };
+      return { group_id, directory: path, ...(await ofThisComputer(group_id, callOptions(rest))) };
     },
   };
 }
@@ -69,11 +68,13 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
 /** Returns the membership handlers that need no folder, which a gateway offers too. */
 export function membershipHandlers(
   context: Deps,
-): Pick<Handlers<ControlApi>, 'list_last_copies' | 'remove_member' | 'leave_group'> {
+): Pick<Handlers<ControlApi>, 'list_last_copies' | 'plan_store_off' | 'remove_member' | 'leave_group'> {
   const { client, session } = context;
   return {
     list_last_copies: async ({ group_id, user_id, ...rest }, { signal }) =>
       (await lastCopies(context, { group_id, user_id }, callOptions(rest, signal))) ?? UNKNOWN,
+    plan_store_off: ({ group_id, ...rest }, { signal }) =>
+      client.read('plan_store_off', { group_id }, callOptions(rest, signal)),
     remove_member: ({ group_id, user_id, ...rest }) =>
       endMembership(
         () => lastCopies(context, { group_id, user_id }, callOptions(rest)),
@@ -140,10 +141,10 @@ async function listTogether({ client, session, namedMax }: Deps, leavers: Leaver
   if (user_id === null) throw notLoggedIn();
   const fingerprint = leavers.user_id === null ? client.identity.fingerprint : null;
   const params = { group_id: leavers.group_id, user_id, fingerprint };
-  const { files, next } = (await client.pages('list_last_copies', params, wait).next()).value;
+  const { next, ...first } = (await client.pages('list_last_copies', params, wait).next()).value;
   const rest =
     next === null ? [] : client.pages('list_last_copies', params, { ...wait, timeoutMs: LISTING_MS_MAX }, next);
-  return await collectOnlyCopies(rest, namedMax, await collectOnlyCopies([{ files }], namedMax));
+  return await collectOnlyCopies(rest, namedMax, await collectOnlyCopies([first], namedMax));
 }
 
 /**

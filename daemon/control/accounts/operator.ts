@@ -8,6 +8,7 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { AuditRow } from '../../../codec/tracker/audit-rpc.ts';
 import { guestNames } from '../../../codec/tracker/guest-text.ts';
+import { countOnlyCopies, type LossPreview } from '../../../codec/tracker/losses.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
@@ -188,13 +189,11 @@ export function operatorHandlers(
 
 interface Consequences {
   readonly logs_out_server?: boolean;
-  readonly groups?: readonly {
+  readonly groups?: readonly (LossPreview & {
     readonly group_id: string;
     readonly ends: boolean;
     readonly guests?: readonly string[] | undefined;
-    readonly only_copies: readonly unknown[];
-    readonly unnamed?: number | undefined;
-  }[];
+  })[];
 }
 
 /** The maximum number of groups listed in an error message, whose length is limited. */
@@ -212,7 +211,8 @@ function requireAccepted({ yes }: ConfirmationParams, { logs_out_server, groups 
 
   const guests = [...new Set(groups.flatMap((group) => group.guests ?? []))];
   const ending = groups.filter(({ ends }) => ends);
-  const losing = groups.filter(({ only_copies, unnamed }) => only_copies.length > 0 || unnamed);
+  // Snapshots, the Trash and files on offline computers are reported, but never delay a removal.
+  const losing = groups.filter((group) => countOnlyCopies(group) > (group.losses?.offline_files ?? 0));
   const effects = [...named('end', ending), ...named('lose the only copy of files in', losing)];
   if (guests.length > 0) effects.push(`end the access of the guests ${guestNames(guests)}`);
   if (logs_out_server) effects.push("log out the server's own daemon, whose folders then stop");

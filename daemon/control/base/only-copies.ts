@@ -1,21 +1,29 @@
 // Collects a listing of the files that only some computers have. A gateway lists the first files and counts the rest,
 // so that its memory does not grow with a group.
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
+import type { Losses } from '../../../codec/tracker/losses.ts';
 
 /** The files that exist only on certain computers, and that the group would lose with them. */
 export interface OnlyCopies {
   only_copies: OnlyCopy[];
   /** The number of further files that are not listed. */
   unnamed?: number;
+  losses?: Losses;
+}
+
+interface Page {
+  readonly files: OnlyCopy[];
+  readonly losses?: Losses | undefined;
 }
 
 /** Appends a paged listing of files without another copy to `copies`, only counting those beyond `namedMax`. */
 export async function collectOnlyCopies(
-  pages: AsyncIterable<{ files: OnlyCopy[] }> | Iterable<{ files: OnlyCopy[] }>,
+  pages: AsyncIterable<Page> | Iterable<Page>,
   namedMax = Infinity,
   copies: OnlyCopies = { only_copies: [] },
 ): Promise<OnlyCopies> {
-  for await (const { files } of pages) {
+  for await (const { files, losses } of pages) {
+    if (losses) copies.losses = losses;
     const named = files.slice(0, namedMax - copies.only_copies.length);
     copies.only_copies.push(...named);
     if (named.length < files.length) copies.unnamed = (copies.unnamed ?? 0) + files.length - named.length;

@@ -28,7 +28,7 @@ const METHODS = [
   ...(['join_group', 'list_requests', 'accept_request', 'reject_request'] as const),
   ...(['change_role', 'make_admin', 'transfer_ownership', 'allow_edits', 'store_group', 'archive_group'] as const),
   ...(['create_group', 'add_member', 'list_colleagues', 'find_display_name', 'set_display_name'] as const),
-  ...(['list_last_copies', 'remove_member', 'leave_group'] as const),
+  ...(['list_last_copies', 'plan_store_off', 'remove_member', 'leave_group'] as const),
   ...(['second_factor_status', 'new_second_factor', 'login_code'] as const),
   ...(Object.keys(operatorApi) as (keyof typeof operatorApi)[]),
 ] as const;

@@ -1,7 +1,8 @@
 // The copies of retired computers count when their user is removed. test/sim/folder/operator.ts tries that at random.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { lastCopiesOf } from '../../../cluster/state/queries/computer-queries.ts';
+import { departureOf } from '../../../cluster/state/queries/computer-queries.ts';
+import { lostFiles } from '../../../cluster/state/queries/losses.ts';
 import { safety } from '../../harness/safety.ts';
 import { hashOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
@@ -21,7 +22,7 @@ function team(rules?: number) {
   cat.commit([cat.put('notes')]);
   const lastCopies = (userId: string): string[] => {
     const { state } = world;
-    const alone = lastCopiesOf(state, state.groups.get('g')!, { user: state.users.get(userId)!, fingerprint: null });
+    const alone = lostFiles(state, departureOf(state.groups.get('g')!, state.users.get(userId)!));
     const paths = [...alone.files('')].map(({ path }) => path);
     assert.is(alone.count, paths.length);
     return paths;

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ServerContext } from '../../../cluster/node/server/context.ts';
-import { requireNoLongTermVersions } from '../../../cluster/node/server/store.ts';
+import { requireStoreUnneeded } from '../../../cluster/node/server/store.ts';
 import { historyWarningOf } from '../../../cluster/process/supervised.ts';
 import { listDeleted } from '../../../cluster/state/queries/trash.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
@@ -94,7 +94,7 @@ play('turning storing off needs confirmation while a longer period has long-term
   const { world } = sim.trackers;
   const guard = (undoDays: number, nowMs = sim.nowMs): void => {
     const context = { state: () => world.state, medianClock: { nowMs: () => nowMs }, server: { undoDays } };
-    requireNoLongTermVersions(context as ServerContext, [world.state.groups.get('g')!]);
+    requireStoreUnneeded(context as ServerContext, [world.state.groups.get('g')!], {});
   };
   safety.throws(() => guard(100), /over 30 days old/);
   assert.not.throws(() => guard(30));

@@ -24,8 +24,9 @@ import { oldGroupNumber } from '../../model/directories.ts';
 import { Group, JoinRequest, Member } from '../../model/records.ts';
 import { changeTree } from '../../model/tree-records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
-import { lastCopiesOf } from '../../queries/computer-queries.ts';
+import { departureOf } from '../../queries/computer-queries.ts';
 import type { SoleCopies } from '../../queries/copy-queries.ts';
+import { lostFiles } from '../../queries/losses.ts';
 import { invitationEffects, linksOf, NO_VIEWER, otherManagedGroups } from '../../queries/offboarding.ts';
 import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
@@ -240,7 +241,7 @@ function requireRequest(tx: Transaction, { group_id, user_id }: MemberParams): J
  * dropped its copy since the caller listed them.
  */
 function requireLastCopiesKnown({ state }: Transaction, { group, user }: Member, known: LastCopies | undefined): void {
-  if (known === undefined || isCovered(lastCopiesOf(state, group, { user, fingerprint: null }), known)) return;
+  if (known === undefined || isCovered(lostFiles(state, departureOf(group, user)), known)) return;
   throw new MtError(
     'VERSION_CONFLICT',
     `Files of ${group.id} that were not listed have no copy but that of ${user.id}`,

@@ -9,6 +9,7 @@
 // rejoins.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { countOnlyCopies, type LossPreview, losesContent } from '../../../../codec/tracker/losses.ts';
 import { requireGroup, requireMember, requireOwner } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -199,14 +200,38 @@ function requireTeam({ id, tree }: Group): void {
   throw new MtError('INVALID_ARGUMENT', `The server stores only team groups, and ${id} is none`, advice);
 }
 
-/** Throws NEEDS_ATTENTION if the store has the only copy of a file in these groups. */
+/** Throws NEEDS_ATTENTION if the store has the only copy of a current file in these groups. */
 function requireOtherCopies(state: State, groups: Iterable<Group>): void {
-  const { only_copies: copies, unnamed } = storeCopiesIn(state, groups, LISTED_MAX);
-  if (copies === undefined) return;
-  const names = copies.map(({ group_id, path }) => `"${path}" in ${group_id}`).join(', ');
-  throw new MtError(
+  const error = storeLossError(storeCopiesIn(state, groups));
+  if (error) throw error;
+}
+
+/**
+ * Returns the refusal of the store's departure; null if no content would be lost. A rule's reply is stored, so the
+ * words about current files must not change.
+ */
+export function storeLossError(preview: LossPreview): MtError | null {
+  if (!losesContent(preview)) return null;
+  const { snapshots = [], snapshot_count = 0, trash_files = 0, is_partial } = preview.losses ?? {};
+  const parts: string[] = [];
+  const add = (names: readonly string[], count: number): void => {
+    const more = count > LISTED_MAX ? `, and ${count - LISTED_MAX} more` : '';
+    if (count > 0) parts.push(names.slice(0, LISTED_MAX).join(', ') + more);
+  };
+  // Long paths come last, because a message may be cut.
+  add(
+    snapshots.map(({ group_id, name }) => `files of the snapshot "${name}" in ${group_id}`),
+    snapshot_count,
+  );
+  if (trash_files > 0) parts.push(`${trash_files} of the files in the Trash`);
+  if (is_partial) parts.push('more earlier versions than can be checked');
+  const hasHistory = parts.length > 0;
+  add(preview.only_copies?.map(({ group_id, path }) => `"${path}" in ${group_id}`) ?? [], countOnlyCopies(preview));
+
+  const remedy = hasHistory ? 'Let a keeper fetch them first with mt keep.' : 'Sync them to another computer first.';
+  return new MtError(
     'NEEDS_ATTENTION',
-    `Only the server's store has ${names}${unnamed ? `, and ${unnamed} more` : ''}`,
-    withCommand('Sync them to another computer first. Or add ', '--yes', ': members then cannot get these files.'),
+    `Only the server's store has ${parts.join('; ')}`,
+    withCommand(`${remedy} Or add `, '--yes', ': members then cannot get these files.'),
   );
 }

@@ -1,0 +1,162 @@
+// The one preview of what a group loses when holders depart: current files, snapshots, the Trash and the off-site copy.
+// Nothing here checks the caller's rights.
+
+import type { Losses } from '../../../codec/tracker/losses.ts';
+import type { File } from '../model/entry.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import { type State, samplesWith } from '../model/state.ts';
+import type { TreeSnapshot } from '../model/tree-records.ts';
+import { LIMIT } from '../storage/database.ts';
+import { isInSnapshot } from '../tree/confirmers.ts';
+import { isFolderMissing } from '../tree/folders.ts';
+import {
+  type DamagedIn,
+  type Holders,
+  hasOtherCopy,
+  isOnlyCopyOn,
+  type SoleCopies,
+  soleCopiesIn,
+} from './copy-queries.ts';
+import { allPiecesServable } from './queries.ts';
+
+const LISTED_MAX = 100;
+/** The versions of a group that are read for its snapshots, and again for its Trash, so that no removal waits. */
+const EXAMINED_MAX = 2_000;
+
+const IN_SET = 'sharers > 0 AND sharers = ?';
+const REMOVED = `${IN_SET} AND retired > 0 AND removed ${LIMIT}`;
+const IN_SNAPSHOT = `${IN_SET} AND ((retired = 0 AND revision <= ?) OR EXISTS (SELECT 1 FROM spans INDEXED BY spans_pins
+  WHERE pinned = 1 AND spans.tree = entries.tree AND spans.hash = entries.hash)) ${LIMIT}`;
+
+/** The daemons that stop holding a group's files. */
+export interface Departure extends Omit<Holders, 'absent'> {
+  readonly group: Group;
+}
+
+export interface LossViewer {
+  /** Whether the viewer may know a group's names. Default: yes. */
+  readonly seesPaths?: (group: Group) => boolean;
+  /** Whether the server's off-site copies include this daemon's folders. Default: no. */
+  readonly isCopiedOffsite?: (daemon: Daemon) => boolean;
+}
+
+/** Returns the current files that only the departing daemons have. */
+export function lostFiles(
+  state: State,
+  departure: Departure,
+  servablePiecesOf = allPiecesServable,
+  damagedIn: DamagedIn = () => [],
+): SoleCopies {
+  return soleCopiesIn(state, departure.group, holdersIn(state, departure), servablePiecesOf, damagedIn);
+}
+
+/** Returns the field `losses`: what is lost besides current files. No rule depends on it, so rules get none. */
+export function otherLosses(state: State, departures: readonly Departure[], viewer: LossViewer): { losses?: Losses } {
+  if (state.isApplying) return {};
+  const losses: Losses = {
+    snapshots: [],
+    snapshot_count: 0,
+    trash_files: 0,
+    is_partial: false,
+    offsite_groups: [],
+    offline_files: 0,
+  };
+
+  for (const departure of departures) {
+    const { group } = departure;
+    const holders = holdersIn(state, departure);
+    const tallies = state.tallies
+      .of({ id: group.number })
+      .filter(({ sharers }) => isOnlyCopyOn(state.sharerSets.get(sharers), holders));
+    const sets = [...new Set(tallies.map(({ sharers }) => sharers))];
+
+    const withOffline = { ...holders, absent: missingKeepers(state, group) };
+    for (const { kind, sharers, count } of tallies)
+      if (kind === 'file' && hasOtherCopy(state.sharerSets.get(sharers), withOffline)) losses.offline_files += count;
+
+    const { snapshots, isPartial } = lostSnapshots(state, group, holders, sets);
+    const named = viewer.seesPaths?.(group) === false ? [] : snapshots.slice(0, LISTED_MAX - losses.snapshots.length);
+    losses.snapshots.push(...named.map(({ name }) => ({ group_id: group.id, name })));
+    losses.snapshot_count += snapshots.length;
+
+    const removed = versionsIn(state, sets, REMOVED);
+    losses.trash_files += removed.filter(({ path }) => state.entries.at(group, path)?.kind !== 'file').length;
+    losses.is_partial ||= isPartial || removed.length === EXAMINED_MAX;
+
+    if (leavesOffsiteCopy(state, departure, viewer) && losses.offsite_groups.length < LISTED_MAX)
+      losses.offsite_groups.push(group.id);
+  }
+
+  const total = losses.snapshot_count + losses.trash_files + losses.offsite_groups.length + losses.offline_files;
+  return total > 0 || losses.is_partial ? { losses } : {};
+}
+
+/**
+ * Adds the other daemons whose copies do not count. A rule still counts offline downloads, as released logs require. It
+ * therefore finds only files that a preview has named too.
+ */
+function holdersIn(state: State, { group, own, leaver }: Departure): Holders {
+  const absent = [...missingKeepers(state, group), ...(state.isApplying ? [] : offlineDownloaders(state, group))];
+  return { own, leaver, absent: absent.filter((daemon) => !own.includes(daemon)) };
+}
+
+function missingKeepers(state: State, group: Group): Daemon[] {
+  return state.keepers.of(group).flatMap(({ daemon }) => (isFolderMissing(daemon, group) ? daemon : []));
+}
+
+/** Returns the offline daemons without an active folder of the group. Nothing suggests that one of them returns. */
+function offlineDownloaders(state: State, group: Group): Daemon[] {
+  const isExpectedBack = (daemon: Daemon): boolean =>
+    daemon.session?.gateway?.kind === 'spool' ||
+    state.keepers.get(group, daemon) !== undefined ||
+    daemon.folders.some((folder) => folder.group === group && folder.mode !== 'off');
+  return group
+    .membersAndStore()
+    .flatMap(({ user }) => user.daemons.items())
+    .filter((daemon) => daemon.shareCount > 0 && !daemon.session?.online && !isExpectedBack(daemon));
+}
+
+/** Returns the snapshots that lose a content. @param sets the sets of sharers that lose their last copy. */
+function lostSnapshots(
+  state: State,
+  group: Group,
+  holders: Holders,
+  sets: readonly number[],
+): { snapshots: TreeSnapshot[]; isPartial: boolean } {
+  const all = group.tree?.snapshots ?? [];
+  let intact = [...all];
+  const files =
+    all.length === 0 ? [] : versionsIn(state, sets, IN_SNAPSHOT, Math.max(...all.map(({ revision }) => revision)));
+
+  for (const hash of new Set(files.map(({ content }) => content.manifestHash))) {
+    if (intact.length === 0) break;
+    // A snapshot reads a content under any of its names.
+    const twins = [...samplesWith(state, group, hash)];
+    if (twins.some(({ sharers }) => hasOtherCopy(sharers, holders))) continue;
+    const pins = state.spans.pinsOf(group, hash);
+    intact = intact.filter((snapshot) => !isInSnapshot(snapshot, twins, pins));
+  }
+  return {
+    snapshots: all.filter((snapshot) => !intact.includes(snapshot)),
+    isPartial: files.length === EXAMINED_MAX && intact.length > 0,
+  };
+}
+
+/** Returns up to EXAMINED_MAX versions that have one of these sets of sharers, and meet an SQL condition. */
+function versionsIn(state: State, sets: readonly number[], condition: string, ...values: number[]): File[] {
+  const files: File[] = [];
+  for (const set of sets)
+    files.push(...(state.entries.select('sharers', condition, set, ...values, EXAMINED_MAX - files.length) as File[]));
+  return files;
+}
+
+/** Reports whether the departing daemons have the only folders of the group that are copied off-site. */
+function leavesOffsiteCopy(state: State, { group, own }: Departure, { isCopiedOffsite }: LossViewer): boolean {
+  if (!isCopiedOffsite) return false;
+  // `mt unkeep` reports its losses after the folder has stopped.
+  const isCopied = own.some(
+    (daemon) =>
+      isCopiedOffsite(daemon) && daemon.folders.some((folder) => folder.group === group && folder.mode !== 'send'),
+  );
+  return isCopied && !state.keepers.of(group).some(({ daemon }) => !own.includes(daemon) && isCopiedOffsite(daemon));
+}

@@ -1,0 +1,67 @@
+// The text of a `LossPreview`, for `mt`, `mt trackerd` and the pages.
+import { maskBidi } from '../text/bidi.ts';
+import { countOnlyCopies, type LossPreview } from './losses.ts';
+
+const SHOWN_MAX = 20;
+
+export interface LossTextOptions {
+  /** Introduces the current files, whose outcome depends on the kind of departure. */
+  readonly sentence?: ((count: number) => string) | undefined;
+  readonly shownMax?: number | undefined;
+  readonly groupName?: (id: string) => string;
+}
+
+interface LossSection {
+  readonly text: string;
+  readonly items: readonly string[];
+}
+
+/** Returns a sentence and a list for each kind of loss. Names are not escaped. */
+export function lossSections(preview: LossPreview, options: LossTextOptions = {}): LossSection[] {
+  const { sentence = currentFilesSentence, shownMax = SHOWN_MAX, groupName = String } = options;
+  const sections: LossSection[] = [];
+  const add = (count: number, text: string, names: readonly string[] = []): void => {
+    const items = names.slice(0, shownMax);
+    if (items.length > 0 && items.length < count) items.push(`and ${count - items.length} more`);
+    if (count > 0) sections.push({ text, items });
+  };
+
+  const fileCount = countOnlyCopies(preview);
+  const files = preview.only_copies?.map(
+    (file) => `${groupName(file.group_id)}: ${file.path} (version ${file.version})`,
+  );
+  add(fileCount, sentence(fileCount), files);
+  if (!preview.losses) return sections;
+
+  const { offline_files, snapshots, snapshot_count, trash_files, is_partial, offsite_groups } = preview.losses;
+  add(
+    offline_files,
+    `An offline computer that does not sync the group had ${offline_files} of them. Such a copy does not count, because it may be gone.`,
+  );
+  const names = snapshots.map(({ group_id, name }) => `${groupName(group_id)}: ${name}`);
+  add(snapshot_count, `Snapshots with files that no other computer has: ${snapshot_count}`, names);
+  add(trash_files, `Files in the Trash that no other computer has: ${trash_files}`);
+  add(Number(is_partial), 'There are too many versions to check. Further snapshots or files in the Trash may be lost.');
+  add(
+    offsite_groups.length,
+    `New off-site copies of the server will lack ${offsite_groups.map(groupName).join(', ')}.`,
+  );
+  return sections;
+}
+
+/** Formats a preview for a terminal. Members choose the names, so control characters are masked. */
+export function lossLines(preview: LossPreview, options?: LossTextOptions): string[] {
+  return lossSections(preview, options).flatMap(({ text, items }) => [
+    text,
+    ...items.map((item) => `  ${maskBidi(item).replace(/\p{Cc}/gu, '?')}`),
+  ]);
+}
+
+/** Introduces the current files that only the store has. */
+export function storeFilesSentence(count: number): string {
+  return `Files that only the store's directory on the server has: ${count}`;
+}
+
+function currentFilesSentence(count: number): string {
+  return `Files whose newest version no other computer has: ${count}`;
+}

@@ -1,0 +1,43 @@
+// What groups lose when holders depart, besides the current files in `only_copies`.
+import * as v from 'valibot';
+import { countSchema, idSchema } from '../ids.ts';
+
+const lossesSchema = v.strictObject({
+  /** The first snapshots that lose a file. An operator gets only those of their own groups. */
+  snapshots: v.array(v.strictObject({ group_id: idSchema, name: v.string() })),
+  snapshot_count: countSchema,
+  /** The deleted files whose last version can no longer be restored. */
+  trash_files: countSchema,
+  /** There were too many versions to examine, so the two counts are lower bounds. */
+  is_partial: v.boolean(),
+  /** The first groups that new off-site copies will lack. */
+  offsite_groups: v.array(idSchema),
+  /** How many of the current files an offline computer had as a download or single share, which does not count. */
+  offline_files: countSchema,
+});
+export type Losses = v.InferOutput<typeof lossesSchema>;
+
+/** Absent if there is nothing to report, and before protocol 11. */
+export const lossesField = { losses: v.optional(lossesSchema) };
+
+/** What every departure of a holder reports: that of the store, a member, a computer or a folder. */
+export interface LossPreview {
+  readonly only_copies?:
+    | readonly { readonly group_id: string; readonly path: string; readonly version: number }[]
+    | null
+    | undefined;
+  /** The number of files that `only_copies` omits. */
+  readonly unnamed?: number | undefined;
+  readonly losses?: Losses | undefined;
+}
+
+/** Counts the current files that lose their last copy, including those that are not listed. */
+export function countOnlyCopies({ only_copies, unnamed = 0 }: LossPreview): number {
+  return (only_copies?.length ?? 0) + unnamed;
+}
+
+/** Reports whether a current file, a snapshot or a file in the Trash may be lost. */
+export function losesContent(preview: LossPreview): boolean {
+  const { snapshot_count = 0, trash_files = 0, is_partial = false } = preview.losses ?? {};
+  return countOnlyCopies(preview) + snapshot_count + trash_files > 0 || is_partial;
+}

@@ -1,0 +1,189 @@
+// The preview of a departure, compared with what members can no longer read once it has happened.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { listLastCopies, listOnlyCopies, storeCopiesIn } from '../../../../cluster/state/queries/computer-queries.ts';
+import { NO_VIEWER, planLeaving, planRemoval } from '../../../../cluster/state/queries/offboarding.ts';
+import { SnapshotSummary } from '../../../../cluster/state/queries/snapshot-summary.ts';
+import { listDeleted } from '../../../../cluster/state/queries/trash.ts';
+import { storeLossError } from '../../../../cluster/state/rules/groups/store.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { lossLines } from '../../../../codec/tracker/loss-text.ts';
+import { safety } from '../../../harness/safety.ts';
+import { hashOf, TestFolder } from '../folder.ts';
+import { ALL, fingerprintOf, ok, StateWorld, sha256 } from '../world.ts';
+
+const test = suite('cluster/state losses');
+const G = { group_id: 'g' };
+const SEEDS = Number(process.env.SEEDS ?? 60);
+const PATHS = ['a', 'b', 'c', 'd/a', 'd/b', 'e/a'];
+const TEXTS = [...'12345678'];
+const OPERATOR = { ...NO_VIEWER, seesPaths: () => true };
+
+/** Bob has two computers. Ann's `job` only downloads. */
+function firm() {
+  const world = StateWorld.ofToday().people('ann', 'bob');
+  ok(world.runCluster('set_limits', { groups_per_user: 10, files_per_user: 10_000, by_invitation: true }));
+  ok(world.storeCode('first'));
+  ok(world.storeLogin('store', 'first'));
+  ok(world.run('ann', 'create_group', { ...G, team: true }));
+  ok(world.run('bob', 'join_group', G));
+  ok(world.run('ann', 'accept_request', { ...G, user_id: 'bob' }));
+  ok(world.login('bob', 'desk'));
+  ok(world.login('ann', 'job'));
+  const [ann, bob, desk, store] = ['ann', 'bob', 'desk', 'store'].map((name) => new TestFolder(world, name));
+  store.mode = 'receive';
+  for (const folder of [ann, bob, desk, store]) folder.commit([]);
+  return { world, ann, bob, desk, store, group: world.state.groups.get('g') };
+}
+
+function goOffline(world, daemon) {
+  const session = world.session(daemon);
+  ok(world.runCluster('expire', { sessions: [{ session, epoch: world.state.sessions.get(session).epoch }] }));
+}
+
+function randomFirm(seed) {
+  const made = firm();
+  const { world, ann, bob, desk, store } = made;
+  let drawn = 0;
+  const pick = (items) => items[sha256(Buffer.from(`${seed} ${drawn++}`))[0] % items.length];
+  for (let step = 0; step < 40; step++) {
+    const editor = pick([ann, bob, desk]);
+    const path = pick(PATHS);
+    const text = pick(TEXTS);
+    const put = () => editor.send([editor.put(path, text)]);
+    const leaveToStore = () => {
+      store.send([], { hold: [text] });
+      for (const folder of [ann, bob, desk]) folder.send([], { release: [text] });
+    };
+    pick([
+      put,
+      put,
+      put,
+      leaveToStore,
+      () => editor.send([editor.remove(path)]),
+      () => editor.send([editor.move(path, pick(PATHS))]),
+      () => editor.send([editor.move(...pick(['de', 'ed']))]),
+      () => editor.send([], { [pick(['hold', 'release'])]: [text] }),
+      () => world.run('ann', 'create_snapshot', { ...G, name: `s${step}` }),
+      () =>
+        TEXTS.map((any) =>
+          world.run('job', 'record_share', { ...G, file_name: fileNameOfPath(path), manifest_hash: hashOf(any) }),
+        ),
+    ])();
+    world.finishJobs();
+  }
+  goOffline(world, 'job');
+  return made;
+}
+
+/** Returns what members can read, by the queries that they use. */
+function readable({ world, group }) {
+  const { state } = world;
+  const unavailableIn = (snapshot) => {
+    const summary = new SnapshotSummary(snapshot);
+    summary.read(state, 1_000);
+    return summary.unavailable;
+  };
+  const files = [...PATHS, 'e/b']
+    .map((path) => state.entries.at(group, path))
+    .filter((file) => file?.completeCount > 0);
+  return {
+    files: files.map(versionName),
+    trash: listDeleted(state, world.actor('ann'), { ...G, from: null, path: '' }).files.map(versionName),
+    gaps: group.tree.snapshots.map(unavailableIn),
+  };
+}
+
+const versionName = ({ path, version }) => `${path} v${version}`;
+const BOB = { ...G, user_id: 'bob' };
+const DESK = { ...BOB, fingerprint: fingerprintOf('desk') };
+const removeBob = (world) => world.run('ann', 'remove_member', BOB);
+/** Each kind of departure: its preview, and its command. */
+const DEPARTURES = [
+  [
+    ({ state }, group) => storeCopiesIn(state, [group]),
+    (world) => world.run('ann', 'store_group', { ...G, on: false, force: true }),
+  ],
+  [
+    (world) => listLastCopies(world.state, world.actor('bob'), { ...ALL, ...BOB, fingerprint: null }),
+    (world) => world.run('bob', 'leave_group', G),
+  ],
+  [
+    (world) => listOnlyCopies(world.state, world.actor('ann'), { ...ALL, ...DESK }),
+    (world) => world.run('ann', 'retire_computer', DESK),
+  ],
+  [({ state }, group) => planLeaving(state, group, 'bob', OPERATOR), removeBob],
+  [({ state }) => planRemoval(state, state.users.get('bob'), null, OPERATOR).groups[0], removeBob],
+];
+
+test('every kind of departure previews exactly what becomes unreadable, if an offline downloader never returns', () => {
+  const seen = new Set();
+  for (let seed = 0; seed < SEEDS; seed++) {
+    const made = randomFirm(seed);
+    const { world, group } = made;
+    const [preview, depart] = DEPARTURES[seed % DEPARTURES.length];
+    const { files, only_copies = files ?? [], losses } = preview(world, group);
+    for (const [field, value] of Object.entries(losses ?? {})) if (value > 0) seen.add(field);
+
+    ok(world.run('ann', 'retire_computer', { group_id: null, user_id: 'ann', fingerprint: fingerprintOf('job') }));
+    const before = readable(made);
+    ok(depart(world));
+    world.finishJobs();
+    const after = readable(made);
+
+    safety.equal(
+      {
+        files: only_copies.map(versionName).sort(),
+        snapshots: losses?.snapshots.map(({ name }) => name) ?? [],
+        trash: losses?.trash_files ?? 0,
+      },
+      {
+        files: before.files.filter((file) => !after.files.includes(file)).sort(),
+        snapshots: group.tree.snapshots.flatMap(({ name }, index) =>
+          after.gaps[index] > before.gaps[index] ? name : [],
+        ),
+        trash: before.trash.filter((file) => !after.trash.includes(file)).length,
+      },
+      `seed ${seed}`,
+    );
+  }
+  assert.equal([...seen].sort(), ['offline_files', 'snapshot_count', 'trash_files']);
+});
+
+test('an offline download stops counting in the preview, but not in the released rule', () => {
+  const { world, group, ann, store } = firm();
+  ann.commit([ann.put('a')]);
+  store.commit([], { hold: ['a'] });
+  ann.commit([], { release: ['a'] });
+  ok(world.run('job', 'record_share', { ...G, file_name: 'a', manifest_hash: hashOf('a') }));
+  assert.is(storeLossError(storeCopiesIn(world.state, [group])), null);
+  goOffline(world, 'job');
+  safety.match(storeLossError(storeCopiesIn(world.state, [group])).message, '"a" in g');
+  ok(world.run('ann', 'store_group', { ...G, on: false, force: false }));
+});
+
+test('a snapshot and the Trash refuse the departure of the store, and only members learn the name', () => {
+  const { world, group, ann, store } = firm();
+  ann.commit([ann.put('a')]);
+  store.commit([], { hold: ['a'] });
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 'signed' }));
+  ann.commit([ann.remove('a')], { release: ['a'] });
+  safety.match(
+    storeLossError(storeCopiesIn(world.state, [group])).message,
+    /"signed" in g; 1 of the files in the Trash/,
+  );
+  safety.equal(lossLines(storeCopiesIn(world.state, [group], NO_VIEWER)), [
+    'Snapshots with files that no other computer has: 1',
+    'Files in the Trash that no other computer has: 1',
+  ]);
+});
+
+test('the off-site copy is named unless another folder on the server has the group, and refuses nothing', () => {
+  const { world, group } = firm();
+  const preview = storeCopiesIn(world.state, [group], { isCopiedOffsite: ({ user }) => user.isStore });
+  safety.equal(preview.losses.offsite_groups, ['g']);
+  assert.is(storeLossError(preview), null);
+  assert.equal(storeCopiesIn(world.state, [group], { isCopiedOffsite: () => true }), {});
+});
+
+test.run();
