@@ -11,6 +11,7 @@ export const COMPUTER_ANSWERS = {
     ...resultOf('status').entries,
     gateway_url: v.optional(textOrNull),
     folders: v.optional(v.array(folderRowSchema)),
+    large_deletions: v.optional(resultOf('list_large_deletions').entries.deletions),
   }),
   doctor: v.strictObject({
     checks: rowsOf({

@@ -41,7 +41,7 @@ const runningServerFields = {
   ),
   undo_days: health.undo_days,
   undo_since: health.undo_since,
-  team_groups: v.optional(v.strictObject({ on: texts, waiting: texts })),
+  team_groups: v.optional(v.strictObject({ on: texts, waiting: texts, off: v.optional(texts) })),
   backup_dir: textOrNull,
   backup_problem: textOrNull,
 };
@@ -83,6 +83,7 @@ export const SERVER_ANSWERS = {
   'offsite start': v.strictObject({ repository: v.string(), recovery_file: v.string(), created: v.boolean() }),
   'offsite status': offsiteStatusSchema,
   'offsite run': offsiteStatusSchema,
+  'offsite accept': v.strictObject({ group_id: v.string() }),
   'offsite stop': v.strictObject({ ...offsiteStatusSchema.entries, stopped: v.boolean() }),
   'offsite list': v.strictObject({
     copies: rowsOf({ ...copyFields, complete: v.boolean(), files: countSchema, size: countSchema }),

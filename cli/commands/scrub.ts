@@ -18,7 +18,7 @@ type ScrubStatus = Result<ControlApi, 'scrub_status'>;
 export default class Scrub extends BaseCommand<'scrub'> {
   static override description = `Checks the files here for damage, and repairs them from the group.
 
-The daemon does this by itself, slowly, in the background. Without arguments, this command shows how far it is. With a group and a file, it checks that file now. Damaged pieces are no longer sent to anybody, and are fetched again from other members.`;
+The daemon does this by itself, slowly, in the background, also for the earlier versions that folders keep. Without arguments, this command shows how far it is. With a group and a file, it checks that file now. Damaged pieces are no longer sent to anybody, and are fetched again from other members.`;
   static override examples = [
     'mt scrub',
     { description: 'Check one file now:', command: 'mt scrub lab node.tar' },
@@ -94,8 +94,8 @@ function summary({ rate, interval_ms, running, ...since }: ScrubStatus): [string
 function files({ shares }: ScrubStatus): string {
   const rows = shares.map((share) => [
     share.group_id,
-    pathOfFileName(share.file_name),
-    share.checked_at === null ? 'not yet' : formatTime(share.checked_at),
+    pathOfFileName(share.file_name) + (share.archived ? ' (earlier version)' : ''),
+    share.archived ? '' : share.checked_at === null ? 'not yet' : formatTime(share.checked_at),
     share.damaged_pieces === 0 ? '' : String(share.damaged_pieces),
   ]);
   return table(['group', 'file', { left: 'last checked', whole: true }, { right: 'damaged' }], rows);

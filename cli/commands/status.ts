@@ -1,11 +1,13 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { foldersIfKnown } from '../client/folders.ts';
+import { largeDeletions } from '../client/large-deletions.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { folderFacts } from '../render/folders.ts';
+import { deletionLines } from '../render/large-deletions.ts';
 import { keyValueTable } from '../render/table.ts';
 import {
   describeOnlyHere,
@@ -31,19 +33,27 @@ export default class Status extends BaseCommand<'status'> {
   override async run(): Promise<void> {
     await this.parseLine(Status);
     // In parallel, since each may wait for an unresponsive tracker.
-    const [status, folders, gateway] = await Promise.all([
+    const [status, folders, gateway, deletions] = await Promise.all([
       this.rpc('status', {}),
       foldersIfKnown(this.rpc.bind(this)),
       this.rpc('gateway_address', { timeout_ms: GATEWAY_MS_MAX }).catch(nullOnFailure),
+      largeDeletions(this.rpc.bind(this)),
     ]);
     if (status.version !== VERSION) {
       this.warning(
         `mt has version ${VERSION}, but the daemon has ${status.version}. Restart it: mt daemon stop, then start.`,
       );
     }
-    this.printResult({ ...status, ...(gateway && { gateway_url: gateway.url }), ...(folders && { folders }) }, () =>
-      keyValueTable([...rows(status, gateway?.url ?? null), ...folderFacts(folders ?? [])]),
+    this.printResult(
+      {
+        ...status,
+        ...(gateway && { gateway_url: gateway.url }),
+        ...(folders && { folders }),
+        ...(deletions.length > 0 && { large_deletions: deletions }),
+      },
+      () => keyValueTable([...rows(status, gateway?.url ?? null), ...folderFacts(folders ?? [])]),
     );
+    for (const line of deletions.flatMap(deletionLines)) this.note(line);
   }
 }
 

@@ -13,6 +13,7 @@ import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-s
 import { intentOf, noActionSentence } from '../../codec/text/action-words.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
 import { copiesOf, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
+import { largeDeletions } from '../client/large-deletions.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -35,6 +36,7 @@ import {
 } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { confirmWarnings, guardReport } from '../render/guard.ts';
+import { deletionLines } from '../render/large-deletions.ts';
 import { describeIgnoredUploads } from '../render/links.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 import { quoteForShell } from '../render/quoted.ts';
@@ -311,6 +313,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       () => folderDetails(folder, copies),
     );
     if (ignored_uploads.length > 0) this.warning(escapeForTerminal(describeIgnoredUploads(group_id, ignored_uploads)));
+    const deletions = copies && !this.globals.json ? await largeDeletions(this.rpc.bind(this)) : [];
+    for (const line of deletions.filter((deletion) => deletion.group_id === group_id).flatMap(deletionLines))
+      this.note(line);
     await this.#warnOfOuterGitignore(group_id, null);
   }
 

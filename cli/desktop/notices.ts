@@ -1,5 +1,5 @@
 // Finds the notifications that an observation calls for: stalls, new conflict copies, join requests, additions to
-// groups, and archivings.
+// groups, archivings and large deletions.
 
 import { existsSync } from 'node:fs';
 import * as v from 'valibot';
@@ -7,11 +7,13 @@ import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { startRecordsDir } from '../../codec/system/base/default-paths.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
 import type { DaemonRpc } from '../client/folders.ts';
+import { largeDeletions } from '../client/large-deletions.ts';
 import { AdditionNotifier } from './additions.ts';
 import { pageFile } from './address/permanent-page.ts';
 import { Announced, asJson } from './announced.ts';
 import { ArchivingNotifier } from './archivings.ts';
 import { ArrivalNotifier } from './arrivals.ts';
+import { DeletionNotifier } from './large-deletions.ts';
 import { type Stall, Stalls } from './stalls.ts';
 import type { Observation } from './status.ts';
 
@@ -36,6 +38,7 @@ export class Notices {
   readonly #additions: AdditionNotifier;
   readonly #archivings: ArchivingNotifier;
   readonly #arrivals: ArrivalNotifier;
+  readonly #deletions: DeletionNotifier;
   #hasSeenLogin = false;
   #isFirstRun = false;
   #folders: readonly FolderRow[] = [];
@@ -46,6 +49,7 @@ export class Notices {
     this.#additions = new AdditionNotifier(pageFile(socket, 'additions'));
     this.#archivings = new ArchivingNotifier(pageFile(socket, 'archivings'));
     this.#arrivals = new ArrivalNotifier(pageFile(socket, 'arrivals'));
+    this.#deletions = new DeletionNotifier(pageFile(socket, 'deletions'));
     this.#storedStalls = new Announced(pageFile(socket, 'standstills'), asJson(storedStallsSchema));
     this.#stalls = new Stalls(this.#storedStalls.items);
   }
@@ -65,7 +69,7 @@ export class Notices {
   async takeDue(observation: Observation): Promise<string[]> {
     if (typeof observation === 'string') return [];
     const arrivals = this.#arrivals.takeDue(await this.#rpc('show_top_folder', {}).catch(() => null));
-    const ofPeople = await Promise.all([this.#newRequests(), this.#groupChanges(observation)]);
+    const ofPeople = await Promise.all([this.#newRequests(), this.#groupChanges(observation), this.#newDeletions()]);
     return [...this.#newConflicts(observation), ...ofPeople.flat(), ...arrivals];
   }
 
@@ -95,6 +99,10 @@ export class Notices {
     const listed = await this.#rpc('list_own_groups', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
     if (listed === null) return [];
     return [...this.#additions.takeDue(listed.groups, Date.now()), ...this.#archivings.takeDue(listed.groups, folders)];
+  }
+
+  async #newDeletions(): Promise<string[]> {
+    return this.#deletions.takeDue(await largeDeletions(this.#rpc).catch(() => []));
   }
 
   async #newRequests(): Promise<string[]> {

@@ -17,6 +17,7 @@ const BACKUP_AGE_MS_GOOD = 2 * DAY_MS;
 
 const CHECK_OF: Readonly<Record<string, string>> = {
   BACKUP: 'backup',
+  OFFSITE_DROPPED: 'offsite',
   NOT_STORED: 'store',
   STORED_TWICE: 'store',
   STORE_UNLISTED: 'store',

@@ -5,6 +5,7 @@ import { useEffect } from 'preact/hooks';
 import { isGateway } from './api/mode.ts';
 import { HealthBanner } from './console/health.tsx';
 import { ServerView } from './console/server.tsx';
+import { DeletionBanners } from './files/large-deletions.tsx';
 import { firstRun, followFirstRun } from './folder/first-run.tsx';
 import { WaitingBar } from './folder/top-folder.tsx';
 import { AccountView } from './gateway/account.tsx';
@@ -112,6 +113,7 @@ function Page() {
         <FactorBanner />
         {view !== 'server' && <HealthBanner />}
         {!isGateway && <UpdateOffer />}
+        <DeletionBanners />
         <AdditionsBanner />
         {!isGateway && view !== 'computer' && <WaitingBar />}
         <UploadQueue verb={isGateway ? 'uploaded' : 'done'} />

@@ -87,6 +87,15 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'losses.offsite_groups': 'Up to 100 groups that new off-site copies will lack',
   'losses.offline_files':
     'How many of the current files an offline computer had as a download or single share, which does not count',
+  'shares.archived': 'The row is a corrupt earlier version in a folder’s archive',
+  large_deletions:
+    'The deletions of at least 1 GiB and a third of a group within 14 days, by you or in a group that you own',
+  'large_deletions.user_id': 'Who deleted the files',
+  'large_deletions.is_own': 'Whether that is you',
+  'large_deletions.files': 'How many of them are in the Trash',
+  'large_deletions.revision': "The group's revision just before",
+  'large_deletions.since': 'When the first was deleted, in Unix ms',
+  'large_deletions.at': 'When the last was deleted, in Unix ms',
   'store.only_copies': 'The current files that only the store has',
   unnamed: 'How many more files the list leaves out',
   suspended_links: 'The links that are suspended until `mt link --resume`',
@@ -457,6 +466,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   undo_since: 'How far back undo really reaches, in Unix ms; null if unknown',
   team_groups: 'Only from a start with `--foreground`',
   'team_groups.on': 'The groups that the server stores',
+  'team_groups.off': 'The groups that it stored until their owners turned that off',
   'team_groups.waiting': 'The groups that it does not store yet',
   backup_dir: 'The directory of the daily backups; null without `--backup`',
   backup_problem: 'Why the last daily backup failed; otherwise null',

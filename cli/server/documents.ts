@@ -72,6 +72,8 @@ export const DOCUMENTS = {
   /** The options of the server that this one replaces, from a restore until `mt offsite start` or `stop`. */
   'offsite-restored': offsiteOptionsSchema,
   'offsite-record': offsiteRecordSchema,
+  /** The groups for which `mt offsite accept` has ended the warning. */
+  'offsite-accepted': v.object({ groups: v.array(v.string()) }),
   /** The last change of access since `mt offsite start`. */
   'offsite-due': timeSchema,
   /** The request from `mt server start` to the supervisor that systemd is starting. */
@@ -105,6 +107,10 @@ export const DAMAGE_MESSAGES: Partial<Record<DocumentName, { readonly what: stri
       'No copies are made meanwhile. Correct that file, or move it away and run mt offsite start with your recovery file.',
   },
   'offsite-record': { what: 'The results of the off-site copies', advice: 'To write them again: mt offsite run' },
+  'offsite-accepted': {
+    what: 'The groups that off-site copies may lack',
+    advice: 'To write them again: mt offsite accept <group_id>',
+  },
   'offsite-due': {
     what: 'The facts of the last change of access',
     advice: 'Delete that file, and run: mt offsite run',

@@ -88,6 +88,8 @@ export const offsiteRecordSchema = v.object({
   /** How many checks have passed, which selects the part that the next one reads. */
   checks: count,
   groups: v.pipe(v.array(coverageSchema), v.readonly()),
+  /** The groups that an earlier copy has, and of which the last run found no folder. */
+  dropped: v.optional(v.array(v.string())),
 });
 /** The stored times and outcome of the latest attempts at an off-site copy. */
 export type OffsiteRecord = Readonly<v.InferOutput<typeof offsiteRecordSchema>>;

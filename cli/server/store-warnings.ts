@@ -14,6 +14,7 @@ import { type DaemonRpc, folderRoots, foldersIfKnown } from '../client/folders.t
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
+import { droppedGroups, droppedWarnings } from './dropped-groups.ts';
 import { logFile, storedOptions } from './files.ts';
 import { keeperWarning } from './keeper-warnings.ts';
 import {
@@ -66,6 +67,7 @@ export async function withStoreWarnings(
       : undefined,
   ]);
 
+  const received = folders?.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
   return {
     ...status,
     store:
@@ -74,6 +76,7 @@ export async function withStoreWarnings(
     warnings: [
       ...status.warnings,
       ...storeWarnings({ teamGroups, store, folders: folders ?? [], states, shown, socket }),
+      ...droppedWarnings(droppedGroups(teamGroups, received)),
     ],
   };
 }

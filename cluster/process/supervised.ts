@@ -63,11 +63,11 @@ export class StateReporter {
     this.#isDue = false;
     const state = this.#state();
     if (state === undefined) return;
-    const team_groups = { on: [] as string[], waiting: [] as string[] };
+    const team_groups = { on: [] as string[], waiting: [] as string[], off: [] as string[] };
     for (const group of state.groupsInOrder.values()) {
       const stored = storeStatusOf(state, group);
-      if (stored && stored !== 'off' && team_groups[stored].length < TEAM_GROUPS_REPORTED_MAX)
-        team_groups[stored].push(group.id);
+      if (stored === 'off' && !group.storeChoice!.isAdmitted) continue;
+      if (stored && team_groups[stored].length < TEAM_GROUPS_REPORTED_MAX) team_groups[stored].push(group.id);
     }
     const hasOperator = state.operators.all().some(({ user }) => !isSuspended(state, user));
     const report = {

@@ -89,6 +89,7 @@ export const FOLDER_CAUSES = {
   only_in_store: problem(null, 'The group does not have this version, which may be newer than a restored backup. Give the file to a member who publishes it, or move it out of the store'),
   lost_at_keeper: problem(null, (_, select) => `The group has lost this version, and this keeper's account may not publish it. It stays here. To rescue it, copy it into the folder of a member who may, or ask the owner to let this account edit${select(' (mt change_role, mt allow_edits)')}`),
   lost_in_archive: problem<'file'>(null, ({ file }) => `The group has lost a version of this path that this keeper has only in its archive. To rescue it, move ${file} into a folder that syncs. To give it up, delete it`),
+  corrupt_in_archive: problem<'file'>(null, ({ file }) => `An earlier version of it is corrupt on this disk, so a snapshot or the Trash may lack it. A keeper fetches it again once a computer that has it is online. Otherwise restore ${file} from a backup, or delete it`),
   below_deferred: problem(null, (_, select) => `The group has a file with the name of its ${select('directory', 'folder')}. It is published in a conflict copy once this keeper has room for that file`),
   changing: problem(null, 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s'),
   too_large: problem('reveal', (_, select) => `It is larger than 8 TiB, the limit for a file. Move it away, or ignore it${select(' with mt ignore')}`),

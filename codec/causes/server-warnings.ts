@@ -13,6 +13,7 @@ const KINDS: Readonly<Record<string, WarningKind>> = {
   HEALTH_UNKNOWN: { title: 'The server’s health is unknown' },
   NOT_RUNNING: { title: 'A program of the server does not run' },
   OFFSITE: { title: 'The off-site copy has failed or is incomplete' },
+  OFFSITE_DROPPED: { title: 'A group is no longer in the off-site copy' },
   BACKUP: { title: 'The server’s backup has failed' },
   NOT_STORED: { title: 'The server lacks a group or some of its files' },
   STORED_TWICE: { title: 'The server has a group’s files twice' },

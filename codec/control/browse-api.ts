@@ -7,6 +7,7 @@ import {
   activityPageSchema,
   activityQueryEntries,
   changeEntries,
+  largeDeletionsSchema,
   recentSchema,
   undoEffectSchema,
 } from '../tracker/activity-rpc.ts';
@@ -95,7 +96,12 @@ export const browseApi = {
     },
     v.strictObject({ rows: v.array(trashRowSchema), total: countSchema, stored_since: v.optional(countSchema) }),
   ),
-  restore_deleted: change({ ...groupFields, ...deletionEntries }, v.strictObject({ restored: countSchema })),
+  list_large_deletions: read({}, largeDeletionsSchema),
+  /** `user_id`: only what that user has deleted. */
+  restore_deleted: change(
+    { ...groupFields, ...deletionEntries, user_id: v.optional(idSchema) },
+    v.strictObject({ restored: countSchema }),
+  ),
   /** Searches all of the user's groups by name, and returns the first page of matches. */
   search_groups: read(
     { text: pathTextSchema },

@@ -37,6 +37,8 @@ export const maintenanceApi = {
           /** Unix ms of the last complete scrub; null: never. */
           checked_at: v.nullable(countSchema),
           damaged_pieces: countSchema,
+          /** The row is a corrupt earlier version. Intact ones are not listed. */
+          archived: v.optional(v.literal(true)),
         }),
       ),
     }),

@@ -18,10 +18,12 @@ export const UNDO_DAYS_VARIABLE = 'MT_SUPERVISED_UNDO_DAYS';
 /** The store runs beside a member's daemon, so it has a port of its own. */
 export const STORE_PORT_DEFAULT = 18_100;
 
-/** The ids of the team groups whose owners have not declined the store. */
+/** The ids of the team groups by their store status. */
 export interface TeamGroups {
   readonly on: readonly string[];
   readonly waiting: readonly string[];
+  /** Only those that the store once had. Absent before 0.10.0. */
+  readonly off?: readonly string[] | undefined;
 }
 
 /**

@@ -62,6 +62,23 @@ const undoPlanSchema = v.strictObject({ effect: undoEffectSchema, revert: revert
 /** The revert that undoes one change, and the kind of effect that it has. */
 export type UndoPlan = v.InferOutput<typeof undoPlanSchema>;
 
+const largeDeletionSchema = v.strictObject({
+  group_id: idSchema,
+  user_id: idSchema,
+  /** The caller is that user. */
+  is_own: v.boolean(),
+  files: countSchema,
+  size: countSchema,
+  /** The group's revision just before. */
+  revision: countSchema,
+  /** Unix ms of the first and the last deletion. */
+  since: countSchema,
+  at: countSchema,
+});
+/** One user's consecutive deletions that have moved much of a group's bytes to the Trash. */
+export type LargeDeletion = v.InferOutput<typeof largeDeletionSchema>;
+export const largeDeletionsSchema = v.strictObject({ deletions: v.array(largeDeletionSchema) });
+
 /** The tracker queries behind the page's Home and History views. */
 export const activityReads = {
   list_activity: {
@@ -70,6 +87,8 @@ export const activityReads = {
   },
   /** Lists the last change of the latest few files in each of the user's groups, newest first. */
   list_recent: { params: v.strictObject({ session: tokenSchema }), result: recentSchema },
+  /** Since protocol 11: lists the recent large deletions by the caller, and in the groups that the caller owns. */
+  list_large_deletions: { params: v.strictObject({ session: tokenSchema }), result: largeDeletionsSchema },
   /** Returns the revert that undoes one change. Fails if that would overwrite a later change. */
   plan_undo: { params: v.strictObject({ session: tokenSchema, ...changeEntries }), result: undoPlanSchema },
 } as const satisfies Api;

@@ -33,6 +33,7 @@ export async function samplePageResponses(browser: Visitor, group_id: string, pa
     undo_change: { group_id, key, at, dry_run: true },
     rewind: { group_id, path: null, to: { revision: key.log_index - 1 }, by: null, until: null, dry_run: true },
     list_recent: {},
+    list_large_deletions: {},
     search_groups: { text: path },
     list_snapshots: { group_id },
     remove_snapshot: { group_id, name: 'page' },

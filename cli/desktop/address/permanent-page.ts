@@ -179,6 +179,7 @@ export function pageFile(
     | 'server-warnings'
     | 'additions'
     | 'archivings'
+    | 'deletions'
     | 'arrivals',
 ): string {
   return join(stateDir(process.env), `page-${hash('sha256', socket).slice(0, 16)}.${kind}`);

@@ -1,26 +1,18 @@
-// Shows who has added the user to which group, until it is dismissed. Each browser remembers dismissals for itself.
-import { useState } from 'preact/hooks';
-import { orNull } from '../../../codec/or-null.ts';
+// Shows who has added the user to which group, until it is dismissed.
 import { announcementsOf } from '../../render/people.ts';
+import { useDismissed } from '../state/dismissed.ts';
 import { groupName } from '../state/names.ts';
-import { currentRoute, groups, hrefTo, userId } from '../state/page-state.ts';
+import { currentRoute, groups, hrefTo } from '../state/page-state.ts';
 import { Banner } from '../widgets/banners.tsx';
 import { Icon } from '../widgets/icons.tsx';
 
 export function AdditionsBanner() {
-  const storageKey = `mini-torrent additions ${userId.value}`;
-  // A browser may refuse storage.
-  const [dismissedHere, setDismissedHere] = useState<readonly string[]>([]);
-  const dismissed = [...dismissedHere, ...(orNull(() => localStorage.getItem(storageKey)?.split(' ')) ?? [])];
+  const [dismissed, setDismissed] = useDismissed('additions');
   const all = announcementsOf(groups.value ?? []);
   const due = all.filter(({ key }) => !dismissed.includes(key));
   if (due.length === 0) return null;
 
-  const dismiss = () => {
-    const keys = all.map(({ key }) => key);
-    setDismissedHere(keys);
-    orNull(() => localStorage.setItem(storageKey, keys.join(' ')));
-  };
+  const dismiss = () => setDismissed(all.map(({ key }) => key));
   return (
     <Banner class="additions" urgency="info" summary={due[0]!.text} count={due.length}>
       <Icon name="group" />

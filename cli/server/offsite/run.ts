@@ -1,6 +1,7 @@
 // `mt offsite run`, which the supervisor starts too: makes a copy, maintains the repository, and records the outcome.
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { keepAcceptances } from '../dropped-groups.ts';
 import { readDocument, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { errorSentenceOf } from '../status.ts';
@@ -82,12 +83,18 @@ async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, s
   const catalog = await readCatalog(restic);
   updateRecord(settings, copyTimesOf(catalog.copies));
   const made = await makeCopy({ ...request, restic, settings, series: ownSeries(), catalog, scratch });
-  const { at, complete } = made.catalog.copies[0]!;
+  const { at, complete, key } = made.catalog.copies[0]!;
   const groups = made.groups.map(
     ({ number: _number, folder: _folder, store_folder: _ofStore, ...coverage }) => coverage,
   );
   const problems = [...made.problems];
-  updateRecord(settings, { ...copyTimesOf(made.catalog.copies), attempts: 0, error: null, groups, problems });
+  const uncopied = made.groups.filter(({ reason }) => reason === 'no_folder');
+  const earlier = new Set(
+    catalog.copies.flatMap((copy) => (copy.key === key ? copy.folders : [])).map(({ number }) => number),
+  );
+  const dropped = uncopied.flatMap(({ group_id, number }) => (earlier.has(number) ? group_id : []));
+  updateRecord(settings, { ...copyTimesOf(made.catalog.copies), attempts: 0, error: null, groups, dropped, problems });
+  keepAcceptances(uncopied.map(({ group_id }) => group_id));
   // With --backup, that time describes the backup directory.
   if (readDocument('options')?.backup === undefined) writeDocument('last-backup', { at });
   await maintainRepository(restic, settings, made.catalog, request).catch((error: unknown) => {

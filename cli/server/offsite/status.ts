@@ -4,6 +4,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
+import { droppedGroups, droppedWarnings } from '../dropped-groups.ts';
 import { readIntactDocument } from '../files.ts';
 import type { GroupCoverage, OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import { errorSentenceOf } from '../status.ts';
@@ -91,6 +92,7 @@ export function statusText(status: OffsiteStatus): string {
     ['last check', time(status.checked_at)],
     ...groups.map((group) => ['group', groupText(group)] as const),
     ...groups.flatMap(missingFilesOf).map((text) => ['missing', text] as const),
+    ...droppedWarnings(droppedGroups(undefined)).map(({ message }) => ['warning', message] as const),
     ...(problem ? [['problem', problem] as const] : []),
   ]);
 }

@@ -8,6 +8,7 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
+import { listLargeDeletions } from '../../state/queries/large-deletions.ts';
 import { directoryTotals } from '../../state/queries/totals.ts';
 import { listDeleted } from '../../state/queries/trash.ts';
 import { planUndo } from '../../state/queries/undo-plan.ts';
@@ -25,6 +26,9 @@ async function read<R>(context: ServerContext, timeoutMs: number, query: () => R
 export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeof activityReads> = {
   list_activity: treeQueryHandler(({ state }, actor, params) => listActivity(state(), actor, params)),
   list_recent: treeQueryHandler(({ state }, actor) => listRecent(state(), actor)),
+  list_large_deletions: treeQueryHandler(({ state, medianClock }, actor) =>
+    listLargeDeletions(state(), actor, medianClock.nowMs()),
+  ),
   plan_undo: treeQueryHandler(({ state }, actor, params) => planUndo(state(), actor, params)),
   browse: (context, { fingerprint }, request, { timeoutMs }) => {
     // A request may have a later release's order, and the order chooses a part of the SQL.

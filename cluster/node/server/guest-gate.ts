@@ -21,7 +21,7 @@ const GUEST_READS = [
   'list_files', 'browse', 'find_entry', 'list_directory', 'follow_path', 'directory_totals', 'list_locks',
   'changes', 'check_past', 'list_past', 'check_contents', 'check_folder', 'check_purged', 'list_spooled',
   'history', 'list_activity', 'list_recent', 'list_versions', 'list_deleted', 'list_removed',
-  'plan_undo', 'resolve_moment', 'list_differences',
+  'list_large_deletions', 'plan_undo', 'resolve_moment', 'list_differences',
   'list_snapshot_names', 'describe_snapshot', 'list_snapshot_entries',
   'list_contents', 'count_copies', 'list_seeders', 'list_holders', 'locate_holders',
   'locate_file', 'locate_batch', 'get_manifest', 'check_holders', 'report_peer', 'call_peer',

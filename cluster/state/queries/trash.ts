@@ -343,7 +343,7 @@ function missingAncestor(state: State, group: Group, path: string, known: Map<st
 }
 
 /** Returns who removed a file. A log entry has one author, so any event at the removal's index names that user. */
-function removerOf(state: State, { group, retired }: File): string | null {
+export function removerOf(state: State, { group, retired }: Pick<File, 'group' | 'retired'>): string | null {
   return (
     state.events.table.first('age', 'tree = ? AND log_index = ? ORDER BY position LIMIT 1', group.number, retired)
       ?.user ?? null

@@ -10,12 +10,16 @@ import { callOptions } from '../base/context.ts';
 /** Returns the control handlers for recent changes, moves, history, undo, and search across groups. */
 export function activityHandlers(
   client: TrackerClient,
-): Pick<Handlers<ControlApi>, 'list_recent' | 'search_groups' | 'list_activity' | 'undo_change' | 'follow_path'> {
+): Pick<
+  Handlers<ControlApi>,
+  'list_recent' | 'list_large_deletions' | 'search_groups' | 'list_activity' | 'undo_change' | 'follow_path'
+> {
   return {
     follow_path: async ({ timeout_ms, ...query }, { signal }) => {
       const { path, revision } = await client.read('follow_path', query, callOptions({ timeout_ms }, signal));
       return { path, revision };
     },
+    list_large_deletions: (params, { signal }) => client.read('list_large_deletions', {}, callOptions(params, signal)),
     list_recent: (params, { signal }) => client.read('list_recent', {}, callOptions(params, signal)),
 
     search_groups: async ({ text, ...rest }, { signal }) => {

@@ -69,8 +69,12 @@ export function trashHandlers(
       const trackers = trackersOfGroup(client, group_id, callOptions(rest, signal));
       return inside ? listTrashDirectory(trackers, inside, limit) : listTrash(trackers, limit);
     },
-    restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
-      restored: await restoreTrashRow(trackersOfGroup(client, group_id, callOptions(rest)), { path, since, at }),
+    restore_deleted: async ({ group_id, path, since, at, user_id, ...rest }) => ({
+      restored: await restoreTrashRow(
+        trackersOfGroup(client, group_id, callOptions(rest)),
+        { path, since, at },
+        user_id,
+      ),
     }),
   };
 }

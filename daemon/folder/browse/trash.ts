@@ -70,10 +70,13 @@ export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
 export async function restoreTrashRow(
   trackers: RestoreTrackers,
   { path, since, at }: Pick<TrashRow, 'path' | 'since' | 'at'>,
+  deletedBy?: string,
 ): Promise<number> {
-  const deleted = (await listDeleted(trackers, path)).filter((entry) => entry.at >= since && entry.at <= at);
+  const deleted = (await listDeleted(trackers, path)).filter(
+    (entry) => entry.at >= since && entry.at <= at && (deletedBy === undefined || entry.user_id === deletedBy),
+  );
   if (deleted.length === 0)
-    throw new MtError('NO_SUCH_FILE', `${path} is no longer in the trash`, 'Somebody may have restored it.');
+    throw new MtError('NO_SUCH_FILE', `${path || 'It'} is no longer in the trash`, 'Somebody may have restored it.');
   const { restored, refusals } = await restore(trackers, deleted);
   const [first] = refusals;
   if (!first) return restored.filter(({ kind }) => kind !== 'directory').length;

@@ -43,6 +43,7 @@ export { checkDatabase } from './database/folder-db.ts';
 export type { OfficeDocument, ScrubCursor } from './database/progress.ts';
 export { createDatabase } from './private/inherit.ts';
 export { type FolderStatus, rowOf } from './status.ts';
+export type { ArchivedCopy } from './view.ts';
 export { type FolderView, readRows } from './view.ts';
 export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
 
@@ -402,6 +403,11 @@ export class Engine {
    */
   markCorrupt(row: Row, manifest: Uint8Array | null): Promise<boolean> {
     return this.#tasks.change(() => markCorrupt(this.#deps, row, manifest));
+  }
+
+  /** As `markCorrupt`, for a file in the archive. A keeper then fetches that version again. */
+  markCorruptArchived(name: string, pieces: number): Promise<boolean> {
+    return this.#tasks.change(() => this.#deps.archive.markCorrupt(name, pieces));
   }
 
   /**

@@ -1,5 +1,5 @@
-// The scrub of folders: goes through their files in passes. A folder stores only the cursor of its pass, so nothing
-// here grows with the number of files.
+// The scrub of folders: goes through their files and archives in passes. A folder stores only the cursor of its pass,
+// so nothing here grows with the number of files.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
@@ -24,7 +24,7 @@ import { explainFailure } from '../rules/failures.ts';
 import type { FolderFile } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
-import { scrubFile } from './scrub-file.ts';
+import { scrubArchived, scrubFile } from './scrub-file.ts';
 
 const EDIT_POLL_MS = 100;
 /** How long a check on request waits for an edit to sync. */
@@ -49,6 +49,8 @@ export class FolderScrub implements ScrubSource {
   /** By `keyOf`: damaged files until they are repaired, and the Unix ms of checks on request. */
   readonly #damaged = new Map<string, FolderFile & { pieces: number }>();
   readonly #requested = new LRUCache<string, number>({ max: REQUESTED_MAX });
+  /** The latest of `#counters` to which each damaged archived file has been added. */
+  readonly #counted = new WeakMap<object, 'damaged' | 'repaired'>();
   readonly #counters = { pieces_damaged: 0, pieces_repaired: 0 };
   /** The folders among `all` that every poll checks until `untilMs`, on the monotonic clock. */
   #polled: { all: readonly Folder[]; frequent: readonly Folder[]; untilMs: number } | null = null;
@@ -87,6 +89,16 @@ export class FolderScrub implements ScrubSource {
       if (now && isSame(now.local, row.local)) this.#counters.pieces_repaired += pieces;
       this.#damaged.delete(key);
     }
+
+    for (const { view, signal } of this.#deps.folders.all) {
+      for (const damage of signal.aborted ? [] : view.archiveDamage) {
+        if (this.#counted.get(damage) === 'repaired') continue;
+        const isRepaired = view.holdings.counts(damage.hash);
+        if (!this.#counted.has(damage)) this.#counters.pieces_damaged += damage.pieces;
+        if (isRepaired) this.#counters.pieces_repaired += damage.pieces;
+        this.#counted.set(damage, isRepaired ? 'repaired' : 'damaged');
+      }
+    }
     return { ...this.#counters, repairing };
   }
 
@@ -108,6 +120,14 @@ export class FolderScrub implements ScrubSource {
         }
         if (clock.isSliceOver()) await clock.pause();
       }
+      for (const { path } of folder.signal.aborted ? [] : folder.view.unrepaired())
+        shares.push({
+          group_id: folder.record.groupId,
+          file_name: fileNameOfPath(path),
+          checked_at: null,
+          damaged_pieces: 1,
+          archived: true,
+        });
     }
     return shares;
   }
@@ -159,7 +179,6 @@ export class FolderScrub implements ScrubSource {
 
   /** Continues or starts the folder's pass, if one is due. */
   async *#pass(folder: Folder, settings: ScrubSettings): AsyncGenerator<DueFile> {
-    const { rows: trees } = folder.view;
     const isReady = (): boolean => !folder.signal.aborted && !folder.view.failure && !folder.engine.isMoving;
     if (!isReady() || folder.view.fullScanCount === 0) return;
 
@@ -175,32 +194,46 @@ export class FolderScrub implements ScrubSource {
 
     const cursor = isBegun ? { ...stored } : nextPass(stored);
     let storedAtMs = performance.now();
-    for (let page = trees.after(cursor.after!, PAGE_ROWS); page.length > 0; ) {
-      for (const { path } of page) {
-        // A scrub that the user requests meanwhile starts from the beginning.
-        if (!isReady() || this.#asked.has(folder)) return;
-        const row = trees.get(path);
-        if (isIntact(row)) yield this.#dueFile({ folder, row });
-        cursor.after = path;
-        if (performance.now() - storedAtMs < CURSOR_MS) continue;
-        await store({ ...cursor });
-        storedAtMs = performance.now();
-      }
-      await folder.view.clock.pause();
-      page = trees.after(cursor.after!, PAGE_ROWS);
+    for (const { due, position } of this.#filesAfter(folder, { ...cursor })) {
+      // A scrub that the user requests meanwhile starts from the beginning.
+      if (!isReady() || this.#asked.has(folder)) return;
+      if (due) yield due;
+      Object.assign(cursor, position);
+      if (folder.view.clock.isSliceOver()) await folder.view.clock.pause();
+      if (performance.now() - storedAtMs < CURSOR_MS) continue;
+      await store({ ...cursor });
+      storedAtMs = performance.now();
     }
 
     await store({ beganAtMs: cursor.beganAtMs, previousAtMs: cursor.beganAtMs, after: null });
   }
 
-  #dueFile(file: FolderFile): DueFile {
-    const { folder, row } = file;
+  /** Yields the rest of a pass: the folder's files by path, then its archived files by name. */
+  *#filesAfter(
+    folder: Folder,
+    { after, afterArchived = '' }: ScrubCursor,
+  ): Generator<{ due: DueFile | null; position: Partial<ScrubCursor> }> {
+    const { rows } = folder.view;
+    for (let page = rows.after(after!, PAGE_ROWS); page.length > 0; page = rows.after(page.at(-1)!.path, PAGE_ROWS)) {
+      for (const { path } of page) {
+        const row = rows.get(path);
+        const due = isIntact(row) ? this.#dueFile(folder, row, (call) => this.#scrub({ folder, row }, call)) : null;
+        yield { due, position: { after: path } };
+      }
+    }
+    for (const file of folder.view.archivedAfter(afterArchived)) {
+      const due = this.#dueFile(folder, file, (call) => scrubArchived(this.#deps.checker, folder, file, call));
+      yield { due, position: { afterArchived: file.name } };
+    }
+  }
+
+  #dueFile(folder: Folder, row: Pick<Row, 'path' | 'local'>, check: (call: ScrubCall) => Promise<unknown>): DueFile {
     const scrub = (call: ScrubCall) => {
       const pace: Throttle = async (bytes) => {
         await call.pace(bytes);
         folder.signal.throwIfAborted();
       };
-      return this.#scrub(file, { ...call, pace }).catch((error: unknown) => {
+      return check({ ...call, pace }).catch((error: unknown) => {
         if (!folder.signal.aborted) throw error;
       });
     };

@@ -27,7 +27,7 @@ import { boundedRewind } from './rewinds.ts';
 const HISTORY_ROWS_MAX = 10_000;
 
 type MemberMethod =
-  | `${'list_recent' | 'search_groups' | 'list_activity' | 'undo_change' | 'follow_path'}`
+  | `${'list_recent' | 'list_large_deletions' | 'search_groups' | 'list_activity' | 'undo_change' | 'follow_path'}`
   | `${'rewind' | 'snapshot' | 'list_snapshots' | 'remove_snapshot'}`
   | `list_${'groups' | 'members' | 'entries' | 'locks' | 'versions' | 'seeders' | 'trash' | 'links'}`
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`

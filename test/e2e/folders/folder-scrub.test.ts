@@ -1,7 +1,7 @@
 // The background scrub of folders, and the metrics of a keeper.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { freePorts } from '../../harness/free-ports.ts';
@@ -53,6 +53,42 @@ testOrSkip(
       await ann.fails('NEEDS_ATTENTION', 'wait', 'lab');
       await bob.ok('wait', 'lab');
       assert.equal(textsIn(bob.path('Team')), { other: 'good', plan: 'good' });
+    }),
+  ),
+);
+
+testOrSkip(
+  test,
+  'the background scrub finds a corrupt earlier version whose stamp is unchanged, and a keeper fetches it again',
+  noPython ?? mountRefusal(),
+  inLab(['ann', 'bob', 'kim'], ({ ann, bob, kim }) =>
+    withMount(kim.path('Kept'), 'size=4g', async () => {
+      for (const member of [ann, bob]) await member.ok('sync', 'lab', 'Team');
+      await kim.ok('keep', 'lab', 'Kept');
+      writeFileSync(ann.path('Team/plan'), 'good');
+      await ann.ok('wait', 'lab', '--everyone');
+      await ann.ok('snapshot', 'lab', 'signed');
+      writeFileSync(ann.path('Team/plan'), 'later');
+      await ann.ok('wait', 'lab', '--everyone');
+
+      const archive = kim.path('Kept/.mt-kept/lab');
+      const archived = () =>
+        readdirSync(archive).flatMap((name) => (/^\w{64}-/.test(name) ? `${archive}/${name}` : []));
+      const writer = spawn('python3', ['-c', CORRUPTER, archived()[0]]);
+      const ended = once(writer, 'close');
+      try {
+        await once(writer.stdout, 'data');
+        await kim.program.stop();
+        await kim.start('--scrub-interval', '1s');
+        // Each pass reads the 5 bytes of the current file, and the archived 4 once their new stamp is recorded.
+        await until('the archive is scrubbed', async () => (await kim.ok('scrub')).bytes_checked % 5 > 0);
+      } finally {
+        writer.stdin.end('\n');
+        await ended;
+      }
+      await until('it is repaired', async () => (await kim.ok('scrub')).pieces_repaired === 1);
+      safety.ok(archived().some((path) => readFileSync(path, 'utf8') === 'good'));
+      safety.equal(textsIn(kim.path('Kept')), { plan: 'later' });
     }),
   ),
 );

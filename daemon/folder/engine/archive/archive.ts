@@ -50,6 +50,8 @@ export class Archive {
   evictedCount = 0;
   /** Incremented whenever a recovered file has been verified. */
   recoveredCount = 0;
+  /** The contents that were found corrupt since the start, with the number of damaged pieces. */
+  readonly damage: { readonly hash: string; readonly pieces: number }[] = [];
   readonly #workspace: Workspace;
   readonly #hasher: Hasher;
   readonly #scanner: Scanner;
@@ -209,6 +211,26 @@ export class Archive {
     return changed.length === 0;
   }
 
+  /** Marks a file whose hash has changed while its stamp has not. @returns false if it is gone or has a new stamp. */
+  markCorrupt(name: string, pieces: number): boolean {
+    const file = this.#workspace.archived.get(name);
+    if (!file?.isVerified || !this.check([file])) return false;
+    this.#onCorrupt(file, pieces);
+    return true;
+  }
+
+  #onCorrupt(file: ArchivedFile, pieces: number): void {
+    const { archived, ports, groupId } = this.#workspace;
+    archived.setCorrupt(file, true);
+    this.damage.push({ hash: file.local.content, pieces });
+    ports.log.warn({ group: groupId, file: file.path }, 'an earlier version is corrupt on the disk');
+  }
+
+  /** Reports whether the file is a retired version of its original size in the store, where nobody edits. */
+  #isStoredVersion({ disposition, local }: ArchivedFile, stat: Stat): boolean {
+    return this.#workspace.settings.isStore === true && disposition === 'retired' && stat.size === local.size;
+  }
+
   /**
    * Recovers the files that a crash or an earlier installation left without a row, and the rows that it left without a
    * file.
@@ -356,6 +378,11 @@ export class Archive {
         if (found?.hash === file.local.content) {
           local = fileEntry(stat, found.hash);
           contents.put(found.hash, found.manifest);
+          if (file.isCorrupt) archived.setCorrupt(file, false);
+        } else if (file.isCorrupt || (found && this.#isStoredVersion(file, stat))) {
+          // Damage is no edit, even if a move of the folder or a change of owner has changed the stamp.
+          local = fileEntry(stat, file.local.content);
+          if (!file.isCorrupt) this.#onCorrupt(file, 1);
         }
       }
 

@@ -20,12 +20,19 @@ export interface ArchivedFile {
   readonly local: Local;
   readonly archivedAtMs: number;
   readonly isVerified: boolean;
+  /** See `setCorrupt`. `put` leaves it as it is. */
+  readonly isCorrupt?: true;
   readonly disposition: ArchiveDisposition;
 }
 
-type Stored = [string, string, string, number, number, ArchiveDisposition];
+type Stored = [string, string, string, number, number, ArchiveDisposition, number];
+
+/** Selects the names of the files in which the scrub has found damage. */
+const CORRUPT = `SELECT path FROM path_records WHERE kind = 'corrupt-archived'`;
 
 const SQL = {
+  markCorrupt: `INSERT OR REPLACE INTO path_records VALUES ('corrupt-archived', ?, 'true')`,
+  unmarkCorrupt: `DELETE FROM path_records WHERE kind = 'corrupt-archived' AND path = ?`,
   put: `INSERT INTO archive VALUES (?, ?, ?, ?, ?, ?, ?, NULL) ON CONFLICT (name) DO UPDATE
        SET local = excluded.local, archived_at = excluded.archived_at, verified = excluded.verified, fate = excluded.fate`,
   setVerified: 'UPDATE archive SET local = ?, verified = 1 WHERE name = ?',
@@ -63,9 +70,20 @@ export class ArchiveTable {
     this.#db.statement(SQL.setOrphan).run(isOrphan ? 1 : null, name, isOrphan ? 1 : null);
   }
 
-  delete({ name, local }: ArchivedFile): void {
+  /**
+   * Records whether a file's bytes differ from its content. A corrupt file is no copy, but may be all that is left of
+   * its version. It therefore stays until a good copy replaces it, or the version expires or is purged.
+   */
+  setCorrupt({ name, local }: ArchivedFile, isCorrupt: boolean): void {
+    this.#db.begin();
+    this.#db.statement(isCorrupt ? SQL.markCorrupt : SQL.unmarkCorrupt).run(name);
+    this.#contents.claim(local.content);
+  }
+
+  delete({ name, local, isCorrupt }: ArchivedFile): void {
     this.#db.begin();
     this.#db.statement(SQL.delete).run(name);
+    if (isCorrupt) this.#db.statement(SQL.unmarkCorrupt).run(name);
     this.#contents.claim(local.content);
   }
 
@@ -78,7 +96,9 @@ export class ArchiveTable {
    * deleted.
    */
   withContent(hash: string): ArchivedFile[] {
-    return this.#select(`hash = ? AND (fate <> 'evicted' OR verified = 1) LIMIT 16`, hash);
+    return this.#select(`hash = ? AND (fate <> 'evicted' OR verified = 1) LIMIT 16`, hash).filter(
+      ({ isCorrupt }) => !isCorrupt,
+    );
   }
 
   /** Returns the latest files that were at a path. */
@@ -103,13 +123,17 @@ export class ArchiveTable {
     return this.#select(`fate = 'evicted'`);
   }
 
+  corrupt(): ArchivedFile[] {
+    return this.#select(`name IN (${CORRUPT})`);
+  }
+
   orphans(limit: number): ArchivedFile[] {
     return this.#select('orphan = 1 ORDER BY path LIMIT ? + 0', limit);
   }
 
   /** Yields all files, a page at a time. The caller may change them between two pages. */
-  *pages(size: number): Generator<ArchivedFile[]> {
-    for (let page = this.#page('', size); page.length > 0; page = this.#page(page.at(-1)!.name, size)) yield page;
+  *pages(size: number, after = ''): Generator<ArchivedFile[]> {
+    for (let page = this.#page(after, size); page.length > 0; page = this.#page(page.at(-1)!.name, size)) yield page;
   }
 
   /** Like `pages`, for the files that were archived at or after this time. */
@@ -126,17 +150,21 @@ export class ArchiveTable {
   #select(where: string, ...values: unknown[]): ArchivedFile[] {
     const statement = this.#statements.byKey(
       where,
-      () => `SELECT name, path, local, archived_at, verified, fate FROM archive WHERE ${where}`,
+      () => `SELECT name, path, local, archived_at, verified, fate, EXISTS (${CORRUPT} AND path = archive.name)
+             FROM archive WHERE ${where}`,
     );
-    return (statement.all(values) as Stored[]).map(([name, path, local, archivedAtMs, verified, disposition]) => {
-      return {
-        name,
-        path,
-        local: unpackLocal(JSON.parse(local)),
-        archivedAtMs,
-        isVerified: verified === 1,
-        disposition,
-      };
-    });
+    return (statement.all(values) as Stored[]).map(
+      ([name, path, local, archivedAtMs, verified, disposition, corrupt]) => {
+        return {
+          name,
+          path,
+          local: unpackLocal(JSON.parse(local)),
+          archivedAtMs,
+          isVerified: verified === 1,
+          disposition,
+          ...(corrupt === 1 && { isCorrupt: true as const }),
+        };
+      },
+    );
   }
 }

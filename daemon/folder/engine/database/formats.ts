@@ -169,5 +169,13 @@ export const PROGRESS_FORMAT = storedFormat<Progress>({
       isAbandoned: 'isAbandoned',
     }),
   ],
-  scrub: ['scrub', storedFormat({ beganAtMs: 'beganAtMs', previousAtMs: 'previousAtMs', after: 'after' })],
+  scrub: [
+    'scrub',
+    storedFormat({
+      beganAtMs: 'beganAtMs',
+      previousAtMs: 'previousAtMs',
+      after: 'after',
+      afterArchived: 'afterArchived',
+    }),
+  ],
 });

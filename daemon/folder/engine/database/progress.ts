@@ -201,6 +201,8 @@ export interface ScrubCursor {
   previousAtMs: number;
   /** The last path that the current pass has read; null if none is under way. */
   after: string | null;
+  /** The last archived file that it has read, once it is past the paths. */
+  afterArchived?: string;
 }
 
 /** A file whose write bits were cleared because of a lock. */

@@ -104,11 +104,11 @@ function* leftoversOf(
   const seen = new Set(items.flatMap(({ place, hash }) => (place === 'archive' ? hash : [])));
 
   for (const page of deps.workspace.archived.pages(1_000)) {
-    for (const { path, local, disposition, archivedAtMs, isVerified } of page) {
+    for (const { path, local, disposition, archivedAtMs, isVerified, isCorrupt } of page) {
       const hash = local.content;
       const listed = known.get(hash);
       // Content that the group never received only expires.
-      if (seen.has(hash) || !isVerified || (!listed && disposition === 'unreceived')) continue;
+      if (seen.has(hash) || !isVerified || isCorrupt || (!listed && disposition === 'unreceived')) continue;
       seen.add(hash);
 
       const counts = { copies: 0, keepers: 0, keepersOnline: 0, seeders: 0, ...listed };

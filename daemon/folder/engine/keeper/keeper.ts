@@ -71,6 +71,7 @@ export class Keeper {
   /** Blocked versions for which a plan was requested. */
   #blocked = new Set<string>();
   #seenChanges = '';
+  #seenDamageCount = 0;
   /** A plan was due while the folder was not ready for one. */
   #isOverdue = false;
   /** Plans in a row that needed another one. */
@@ -143,6 +144,9 @@ export class Keeper {
   afterRound(): void {
     const { trees, record } = this.#workspace;
     if (this.#isOverdue && this.#mayPlan()) this.#schedule.requestWithin(0);
+    // A corrupt version is fetched again at once.
+    if (this.#seenDamageCount < this.#deps.archive.damage.length) this.#request();
+    this.#seenDamageCount = this.#deps.archive.damage.length;
     const changes = `${trees.changeCount} ${this.#deps.archive.addedCount} ${this.#deps.evictor.outcomeCount}`;
     if (!isKeeper(record) || changes === this.#seenChanges) return;
     this.#seenChanges = changes;

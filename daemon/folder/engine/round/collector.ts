@@ -122,7 +122,10 @@ async function withoutDuplicates(
   for (const twins of Map.groupBy(all, ({ file }) => file.local.content).values()) {
     // The file that stays must be known to have the content, and have no writer that could still change it.
     const isSafe = ({ file }: Candidate): boolean =>
-      file.isVerified && inUse.handleOf(archive.diskPathOf(file)) !== 'write' && archive.check([file]);
+      file.isVerified &&
+      !file.isCorrupt &&
+      inUse.handleOf(archive.diskPathOf(file)) !== 'write' &&
+      archive.check([file]);
     const first = twins.length > 1 ? twins.toSorted((a, b) => b.untilMs - a.untilMs).find(isSafe) : undefined;
     const gone = first
       ? twins.filter(

@@ -6,6 +6,7 @@ import { resolveAppPassword, snapshotScopeOf } from '../../../../cluster/state/q
 import { browse } from '../../../../cluster/state/queries/browse-queries.ts';
 import { listLastCopies, listOnlyCopies } from '../../../../cluster/state/queries/computer-queries.ts';
 import { listContents, listOnlyHere, overview } from '../../../../cluster/state/queries/copy-queries.ts';
+import { listLargeDeletions } from '../../../../cluster/state/queries/large-deletions.ts';
 import { listSpooled } from '../../../../cluster/state/queries/link-listing.ts';
 import { listLinkDirectory } from '../../../../cluster/state/queries/link-queries.ts';
 import { listPast } from '../../../../cluster/state/queries/past-listing.ts';
@@ -71,6 +72,7 @@ export function readEverything(world: StateWorld, user: string, { paths, revisio
     list_activity: paths.map((directory) =>
       listActivity(state, actor, { ...G, directory, user_id: null, before: null, after: null }),
     ),
+    list_large_deletions: listLargeDeletions(state, actor, state.now),
     list_recent: listRecent(state, actor),
     plan_undo: eventsIn(state, 'g').map((event) =>
       pages(() => planUndo(state, actor, { ...G, key: event, at: event.at })),

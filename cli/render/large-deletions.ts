@@ -1,0 +1,28 @@
+// Messages about a large deletion, for the commands, the page and the desktop's notifications.
+import type { LargeDeletion } from '../../codec/tracker/activity-rpc.ts';
+import { formatSize, plural } from './numbers.ts';
+
+export const FREE_SPACE_ADVICE = 'To make room on one computer only, choose "Free up space" instead.';
+
+/** Identifies a deletion. The key stays while further files are deleted. */
+export function deletionKey({ group_id, revision }: LargeDeletion): string {
+  return `${group_id}/${revision}`;
+}
+
+export function deletionSentence(
+  deletion: LargeDeletion,
+  { user, group }: Record<'user' | 'group', string> = { user: deletion.user_id, group: deletion.group_id },
+): string {
+  const { is_own, files, size } = deletion;
+  return `${is_own ? 'You' : user} deleted ${plural(files, 'file')} (${formatSize(size)}) from ${group}, for every member.`;
+}
+
+/** Formats a deletion for a terminal, with the commands that undo it and free space. */
+export function deletionLines(deletion: LargeDeletion): string[] {
+  const { group_id, user_id, revision } = deletion;
+  return [
+    deletionSentence(deletion),
+    `  To undo it: mt rewind ${group_id} --to r${revision} --by ${user_id}`,
+    `  To free space on one computer only: mt free ${group_id} <path>`,
+  ];
+}
