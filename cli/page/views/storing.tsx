@@ -76,6 +76,7 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
               from it.
             </p>
           )}
+          {(preview?.only_copies || preview?.losses) && <p>Turning it off now has these consequences:</p>}
           {preview && <LossList preview={preview} sentence={storeFilesSentence} />}
           {onlyCopies !== null && (
             <p class="problem" role="alert">

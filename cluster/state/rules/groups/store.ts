@@ -228,10 +228,13 @@ export function storeLossError(preview: LossPreview): MtError | null {
   const hasHistory = parts.length > 0;
   add(preview.only_copies?.map(({ group_id, path }) => `"${path}" in ${group_id}`) ?? [], countOnlyCopies(preview));
 
+  const offsite = preview.losses?.offsite_groups.length
+    ? ' New off-site copies lack any group that is not stored.'
+    : '';
   const remedy = hasHistory ? 'Let a keeper fetch them first with mt keep.' : 'Sync them to another computer first.';
   return new MtError(
     'NEEDS_ATTENTION',
     `Only the server's store has ${parts.join('; ')}`,
-    withCommand(`${remedy} Or add `, '--yes', ': members then cannot get these files.'),
+    withCommand(`${remedy} Or add `, '--yes', `: members then cannot get these files.${offsite}`),
   );
 }

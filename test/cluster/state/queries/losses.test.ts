@@ -1,6 +1,7 @@
 // The preview of a departure, compared with what members can no longer read once it has happened.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requireStoreUnneeded } from '../../../../cluster/node/server/store.ts';
 import { listLastCopies, listOnlyCopies, storeCopiesIn } from '../../../../cluster/state/queries/computer-queries.ts';
 import { NO_VIEWER, planLeaving, planRemoval } from '../../../../cluster/state/queries/offboarding.ts';
 import { SnapshotSummary } from '../../../../cluster/state/queries/snapshot-summary.ts';
@@ -172,6 +173,7 @@ test('a snapshot and the Trash refuse the departure of the store, and only membe
     storeLossError(storeCopiesIn(world.state, [group])).message,
     /"signed" in g; 1 of the files in the Trash/,
   );
+  assert.throws(() => requireStoreUnneeded({}, [group], storeCopiesIn(world.state, [group])), /signed/);
   safety.equal(lossLines(storeCopiesIn(world.state, [group], NO_VIEWER)), [
     'Snapshots with files that no other computer has: 1',
     'Files in the Trash that no other computer has: 1',
