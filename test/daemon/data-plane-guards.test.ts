@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
 import { encodeManifest } from '../../codec/content/manifest.ts';
 import { encodeTree } from '../../codec/content/tree.ts';
+import { nullOn } from '../../codec/errors.ts';
 import { encodePeerFrame } from '../../codec/peer/peer-messages.ts';
 import { failsWith } from '../harness/fails-with.ts';
 import { manifestOf } from '../harness/files.ts';
@@ -111,6 +112,40 @@ test('the part file of an update is as private as the file that it replaces', as
 
   await bob.plane.cancel({ groupId: GROUP, fileName: 'file' });
   safety.equal([readdirSync(bob.path('')), String(bob.read('file'))], [['file'], 'own']);
+});
+
+test("a file that has taken the part file's place is neither written nor deleted", async ({ alice, bob }) => {
+  alice.share('file', randomBytes(100));
+  await alice.stop();
+  await bob.download('file', { detach: true }).answer;
+  await until('it waits', () => bob.row('file')?.reason_code === 'NO_SEEDERS');
+  await bob.stop();
+  writeFileSync(bob.path('own'), 'own');
+  renameSync(bob.path('own'), bob.path('file.part'));
+
+  await alice.start();
+  await bob.start();
+  await until('it has stopped', () => /paused|complete/.test(bob.row('file')?.state ?? ''));
+  await bob.plane.cancel({ groupId: GROUP, fileName: 'file' });
+  safety.is(String(bob.read('file.part')), 'own');
+});
+
+test('an update leaves a copy in place that is edited before any of its checks', async ({ world, alice, bob }) => {
+  for (let moment = 1; ; moment++) {
+    const name = `file-${moment}`;
+    alice.share(name, randomBytes(100));
+    await bob.download(name).answer;
+    world.files.delete(name);
+    alice.share(name, randomBytes(100));
+    world.files.set(name, { ...world.files.get(name)!, version: 2 });
+
+    let count = 0;
+    world.onWhole = () => ++count === moment && writeFileSync(bob.path(name), 'own');
+    await bob.download(name).answer.catch(nullOn('DESTINATION_EXISTS'));
+    if (count < moment) return assert.ok(moment > 3, 'the checks were observed');
+    safety.is(String(bob.read(name)), 'own', name);
+    await bob.plane.cancel({ groupId: GROUP, fileName: name });
+  }
 });
 
 test('a batch sends no byte of a file that was edited, or that is behind a symlink', async ({ alice, bob }) => {

@@ -1,5 +1,6 @@
 // Who can read members' content from the loopback servers of `mt mount` and `mt web`, and how it is served.
 
+import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -39,6 +40,14 @@ test('a drive needs its secret, only reads, and serves no cached file to a remov
 
   await ann.call('remove_member', { group_id: team.groupId, user_id: 'bob' });
   await until('it is refused', async () => !(await fetch(url)).ok);
+});
+
+test('a drive serves no byte of a corrupt copy', async () => {
+  utimesSync(ann.write('plan', 'right'), 1_000, 1_000);
+  await ann.upload('plan');
+  utimesSync(ann.write('plan', 'wrong'), 1_000, 1_000);
+  await using server = closing(await LoopbackServer.start(() => {}));
+  safety.not((await fetch(`${server.add(new RemoteTree(daemon, team.groupId, null), 'drive')}plan`)).ok);
 });
 
 test('a preview is served in a sandbox, and its address opens nothing else', async () => {

@@ -188,11 +188,41 @@ serving('a shared file that was edited, or swapped for a symlink or a similar fi
   }
 });
 
-serving("a ticket of one group does not open the seeder's copy in another", async () => {
-  await ann.publish('plan', 'only for the first group');
+serving("a ticket of one group does not open the seeder's share or folder in another", async () => {
+  await ann.publish('plan', 'the same bytes');
   await team.nextGroup();
-  await bob.publish('plan', 'only for the first group');
+  ann.write('plan', 'the same bytes');
+  await ann.call('sync', { ...group(), path: ann.path() });
+  await until('the folder has published it', async () => (await listed()).length > 0);
+  await team.nextGroup();
+  await bob.publish('plan', 'the same bytes');
   safety.is((await (await stubbornMember()).dial()).refusal?.code, 'NO_SUCH_SHARE');
+});
+
+serving('a shared directory sends no byte of a file that was edited', async () => {
+  ann.write('album/photo', 'photo');
+  await ann.upload('album');
+  const eve = await stubbornMember('album');
+  ann.write('album/photo', 'not published');
+  const leecher = await eve.dial();
+  await until('the seeder has decided', () => leecher.isClosed || leecher.contentBytes > 0, CUT_OFF);
+  safety.is(leecher.contentBytes, 0);
+});
+
+downloading('an earlier version does not replace the copy of the newest', async () => {
+  await ann.publish('plan', 'first');
+  await bob.download('plan');
+  await ann.publish('plan', 'second');
+  await failsWith('DESTINATION_EXISTS', ann.download('plan', { version: 1 }));
+  safety.is(ann.read('plan'), 'second');
+});
+
+downloading('a database is not replaced while its log has changes', async () => {
+  await ann.publish('plan.db', 'SQLite format 3\0first');
+  await bob.download('plan.db');
+  bob.write('plan.db-wal', Buffer.from('377f0682'.padEnd(200, '0'), 'hex'));
+  await ann.publish('plan.db', 'SQLite format 3\0second');
+  await failsWith('DESTINATION_EXISTS', bob.download('plan.db'));
 });
 
 downloading('a file, a symlink or a directory at the destination is kept, and force follows no symlink', async () => {

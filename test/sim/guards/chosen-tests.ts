@@ -17,7 +17,8 @@ export function suite(name: string, state?: uvu.Context): uvu.Test {
           await body(context);
         } catch (error) {
           writeSync(1, `\nits test FAILED: ${error}\n`);
-          process.exit(1);
+          // uvu's listener would warn of the early exit.
+          process.removeAllListeners('exit').exit(1);
         }
       });
     },

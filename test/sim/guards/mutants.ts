@@ -235,6 +235,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [TRANSFERS, 'an edit of the old version'],
   },
   {
+    name: 'an update does not check its destination again',
+    file: 'daemon/transfers/download/finish.ts',
+    find: 'const last = await checkEarlier();',
+    replace: 'const last = found;',
+    test: [DATA_PLANE, 'before any of its checks'],
+  },
+  {
     name: "an update deletes a directory's added file",
     file: 'daemon/transfers/download/newer-version.ts',
     find: '!share.tree || ',

@@ -115,6 +115,8 @@ test('every method about a group refuses a stranger, a requester and a removed m
 
   // This fills the cache of located files, which must not answer an outsider.
   await owner.read('locate_batch', { group_id, items: [PLAN] });
+  await failsWith('NOT_MEMBER', member.read('locate_batch', { group_id, items: [PLAN] }));
+
   // `leave_group` withdraws a request.
   const methods = GROUP_METHODS.filter((method) => method !== 'leave_group');
   for (const outsider of [await person(), requester, member])
