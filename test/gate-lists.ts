@@ -175,6 +175,7 @@ const RELEASE = files(
   'e2e/transfers/transfer-reasons',
   'e2e/transfers/transfer-sharing',
   'e2e/transfers/tree-growth',
+  'sim/swarm/sites/sites',
   'sim/swarm/swarm',
   'set-ups/set-ups',
 );

@@ -45,7 +45,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     private: ['folder/private-stories.ts', 'ignored and private files'],
     'private-mutants': ['folder/private-mutants.ts', 'known leaks, which the stories must catch'],
     queue: ['queue/main.ts', 'the order of fetches'],
-    swarm: ['swarm/main.ts', 'the choice of pieces'],
+    swarm: ['swarm/main.ts', 'the choice of pieces; with --sites, of sources'],
   },
   soak: {
     cluster: ['cluster/main.ts', 'real trackers under faults'],

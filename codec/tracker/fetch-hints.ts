@@ -22,8 +22,8 @@ const hintSchema = v.strictObject({
   items: v.instance(Uint8Array),
   /** The fetch may use every holder that the trackers list. Otherwise the first of `peers` leads to a holder. */
   any_holder: v.boolean(),
-  /** The first of `peers` gets the content from another fetcher. */
-  indirect: v.boolean(),
+  /** About how many fetchers are between the first of `peers` and a holder. */
+  depth: countSchema,
   /** `near`: the peer seems to be at the caller's site. */
   peers: v.pipe(v.array(v.strictObject({ peer: peerSchema, near: v.boolean() })), v.maxLength(NEIGHBOURS_MAX)),
 });

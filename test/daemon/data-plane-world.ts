@@ -332,7 +332,7 @@ export class DataPlaneWorld {
           peer: { user_id: user, fingerprint, address, complete, reach: { addresses: [] } },
         };
       });
-      const hint = { any_holder: plan.usesAnyHolder, indirect: plan.isIndirect, peers };
+      const hint = { any_holder: plan.usesAnyHolder, depth: plan.depth, peers };
       const key = JSON.stringify(hint);
       if (!hints.has(key)) hints.set(key, { ...hint, items: new Uint8Array(Math.ceil(items.length / 8)) });
       hints.get(key)!.items[index >> 3]! |= 0x80 >> (index & 7);

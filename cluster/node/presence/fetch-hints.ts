@@ -153,7 +153,7 @@ export class FetchHints {
         const { items: bits } = getOrInsert(hints, key, () => ({
           items: new Uint8Array(Math.ceil(params.items.length / 8)),
           any_holder: plan.usesAnyHolder,
-          indirect: plan.isIndirect,
+          depth: plan.depth,
           peers: plan.peers.map((candidate) => ({ peer: candidate.peer, near: isNear(note, candidate) })),
         }));
         for (const { index } of alike) bits[index >> 3]! |= 0x80 >> (index & 7);

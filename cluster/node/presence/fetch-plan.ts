@@ -35,8 +35,8 @@ export interface Participants<P extends Participant> {
 export interface SourcePlan<P> {
   /** The fetcher may use every holder. Otherwise the first of `peers` is its parent. */
   readonly usesAnyHolder: boolean;
-  /** The parent gets the content from another fetcher. */
-  readonly isIndirect: boolean;
+  /** About how many fetchers are between the parent and a holder. */
+  readonly depth: number;
   readonly peers: readonly P[];
 }
 
@@ -56,8 +56,14 @@ export function planSources<P extends Participant>(own: P, all: Participants<P>,
   const usable = { holders: all.holders, fetchers: running, others: all.others.filter(isUsable) };
 
   const isAtSite = (peer: P): boolean => peer === own || isNear(own, peer);
+  // The author of a new file has more files to send, so those who have just fetched it take over.
+  const noted = new Set(all.fetchers.map(({ fingerprint }) => fingerprint));
+  const nearHolders = usable.holders.filter(isAtSite);
+  const newHolders = nearHolders.filter(({ fingerprint }) => noted.has(fingerprint));
+  const isRelieved =
+    newHolders.length > 0 && nearHolders.length === newHolders.length + 1 && neighbours < LARGE_SWARM_NEIGHBOURS;
   const site = {
-    holders: usable.holders.filter(isAtSite),
+    holders: isRelieved ? newHolders : nearHolders,
     fetchers: usable.fetchers.filter(isAtSite),
     others: usable.others.filter(isAtSite),
   };
@@ -75,12 +81,12 @@ function planWithinSite<P extends Participant>(own: P, site: Participants<P>, ne
   if (position < directCount) {
     const count = Math.max(NEAR_HOLDERS_MIN, neighbours >> 1, neighbours - mesh.length + 1);
     const peers = withMesh(own, sample(own, holders, count), mesh, neighbours);
-    return { usesAnyHolder: false, isIndirect: false, peers };
+    return { usesAnyHolder: false, depth: 0, peers };
   }
 
   const parent = parentPosition(position, Math.max(1, directCount));
   const peers = withMesh(own, [fetchers[parent]!], mesh, neighbours);
-  return { usesAnyHolder: false, isIndirect: parent >= directCount, peers };
+  return { usesAnyHolder: false, depth: depthAt(parent, directCount) + Number(holders.length === 0), peers };
 }
 
 /** Plans for the first fetcher of a site that lacks the content. */
@@ -98,25 +104,23 @@ function planAcrossSites<P extends Participant>(
     if (!peer.isIsolated) suppliedSites.add(peer.site);
   }
   const position = firsts.indexOf(own);
+  const mesh = [...firsts, ...others];
 
-  // A store that is alone at its site is probably in a data centre, and can serve every site itself.
+  // A store that is alone at its site is probably in a data centre. If it is not, the mesh relieves its line.
   const isStoreAlone =
     store !== null && ![...holders, ...fetchers].some((peer) => !peer.isStore && isNear(store, peer));
-  const mesh = isStoreAlone && neighbours < LARGE_SWARM_NEIGHBOURS ? others : [...firsts, ...others];
   const rootCount = store ? 1 : Math.max(1, new Set(holders.map(({ site }) => site)).size);
   const directCount = (isStoreAlone ? 2 * LARGE_SWARM_NEIGHBOURS : fanOutOfHolder(neighbours)) * rootCount;
 
   if (position >= directCount) {
     const parent = parentPosition(position, directCount);
-    const peers = withMesh(own, [firsts[parent]!], [...firsts, ...others], neighbours);
-    return { usesAnyHolder: false, isIndirect: store !== null || parent >= directCount, peers };
+    const peers = withMesh(own, [firsts[parent]!], mesh, neighbours);
+    return { usesAnyHolder: false, depth: depthAt(parent, directCount) + Number(store !== null), peers };
   }
-  if (store) return { usesAnyHolder: false, isIndirect: false, peers: withMesh(own, [store], mesh, neighbours) };
-  // The later fetchers get everything from the store, so they have nothing for it.
-  const partners = own.isStore && position === 0 ? others : mesh;
+  if (store) return { usesAnyHolder: false, depth: 0, peers: withMesh(own, [store], mesh, neighbours) };
   const parents = neighbours < LARGE_SWARM_NEIGHBOURS ? oneForEachSite(own, holders) : [];
-  const peers = withMesh(own, parents, partners, parents.length + neighbours - 1);
-  return { usesAnyHolder: parents.length === 0, isIndirect: false, peers };
+  const peers = withMesh(own, parents, mesh, parents.length + neighbours - 1);
+  return { usesAnyHolder: parents.length === 0, depth: 0, peers };
 }
 
 /** Returns a few holders at different sites. A second one behind the same line would add only handshakes to it. */
@@ -144,6 +148,12 @@ function fanOutOfHolder(neighbours: number): number {
  */
 function parentPosition(position: number, directCount: number): number {
   return Math.min(position - 1, (position - directCount + 1) >> 1);
+}
+
+/** Returns the number of fetchers above a position of the tree. */
+function depthAt(position: number, directCount: number): number {
+  const rootCount = Math.max(1, directCount);
+  return position < rootCount ? 0 : 1 + depthAt(parentPosition(position, rootCount), rootCount);
 }
 
 /** Adds peers of the mesh to the parents, up to `count` in all. */

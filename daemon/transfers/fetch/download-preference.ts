@@ -12,6 +12,9 @@ import type { FetchTotals } from '../../sources/preference-check.ts';
 import type { FetchContext } from './context.ts';
 import { PreferredSources } from './preferred-sources.ts';
 
+/** The pieces that a source may have in transit at once. */
+const UNDELIVERED_PIECES_MAX = 6;
+
 /** What a download that takes hints says about itself. */
 export interface Demand {
   /** The number of sources that it can use at once. */
@@ -34,6 +37,7 @@ export function demandOf(swarm: Swarm): Demand {
 interface Options {
   readonly file: FileRef;
   readonly manifestHash: Uint8Array;
+  readonly pieceSize: number;
   readonly demand: Demand;
   /** Returns the listed holders that may be dialled, in the order of choice. */
   holders(): PeerInfo[];
@@ -44,7 +48,7 @@ export class DownloadPreference {
   readonly sources: PreferredSources;
   readonly #options: Options;
   /** The bytes of each connection that are counted in `#totals`. */
-  readonly #counted = new Map<PeerConnection, { receivedBytes: number; readonly isProbe: boolean }>();
+  readonly #counted = new Map<PeerConnection, number>();
   readonly #totals = { receivedBytes: 0, reportedBytes: 0, probedBytes: 0 };
 
   constructor(context: FetchContext, options: Options) {
@@ -54,6 +58,7 @@ export class DownloadPreference {
       groupId: file.groupId,
       items: [{ fileName: file.fileName, hash: hexOf(manifestHash) }],
       neighbours: demand.neighbours,
+      undeliveredBytesMax: UNDELIVERED_PIECES_MAX * options.pieceSize,
       totals: () => this.#count(),
       isWaiting: () => demand.isWaiting() && ![...this.#counted.keys()].some(({ isPaused }) => isPaused),
       parents: () => (this.#parent ? [this.#parent] : []),
@@ -84,8 +89,7 @@ export class DownloadPreference {
   }
 
   onConnected(connection: PeerConnection): void {
-    const isProbe = connection.fingerprint === this.sources.probed?.fingerprint;
-    this.#counted.set(connection, { receivedBytes: 0, isProbe });
+    this.#counted.set(connection, 0);
   }
 
   /** Replaces the parent if a dial to it has failed, if it was banned, or if the trackers no longer list it. */
@@ -107,9 +111,10 @@ export class DownloadPreference {
   #count(): FetchTotals {
     const totals = this.#totals;
     for (const [connection, counted] of this.#counted) {
-      totals[counted.isProbe ? 'probedBytes' : 'receivedBytes'] += connection.receivedBytes - counted.receivedBytes;
+      const isProbe = connection.fingerprint === this.sources.probed?.fingerprint;
+      totals[isProbe ? 'probedBytes' : 'receivedBytes'] += connection.receivedBytes - counted;
       totals.reportedBytes = Math.max(totals.reportedBytes, connection.comingBytes);
-      counted.receivedBytes = connection.receivedBytes;
+      this.#counted.set(connection, connection.receivedBytes);
       if (!connection.isOpen) this.#counted.delete(connection);
     }
     return { ...totals, missingBytes: this.#options.demand.missingBytes() };

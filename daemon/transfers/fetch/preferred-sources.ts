@@ -33,6 +33,8 @@ let lastFetchNumber = 0;
 export interface PreferredSourcesOptions extends IncomingRequest {
   /** The number of sources that the fetch can use at once. */
   readonly neighbours: number;
+  /** As in `PreferenceCheck`. */
+  readonly undeliveredBytesMax: number;
   totals(): FetchTotals;
   /** Reports whether the fetch waits for its sources, and not for its own disk or rate limit. */
   isWaiting(): boolean;
@@ -60,7 +62,8 @@ export class PreferredSources {
   /** The peers that have failed this fetch. */
   readonly #avoided = new Set<string>();
   #hints: readonly FetchHint[] = [];
-  #check = new PreferenceCheck();
+  #check: PreferenceCheck;
+  #hasLostProbe = false;
   #isWide = false;
   /** The number of the latest request. Responses to earlier ones are ignored. */
   #requestCount = 0;
@@ -72,6 +75,7 @@ export class PreferredSources {
   constructor(context: FetchContext, options: PreferredSourcesOptions) {
     this.#context = context;
     this.#options = options;
+    this.#check = new PreferenceCheck(options.undeliveredBytesMax);
     this.#history = context.dialler.peers.preferences;
     // Before the note, since a follower may come at once.
     this.#incoming = context.resources.incoming.begin(options);
@@ -149,7 +153,7 @@ export class PreferredSources {
     this.#hints = hints.filter(({ any_holder, peers }) => any_holder || peers.length > 0);
     const follows = this.#hints.some(({ any_holder, peers }) => !any_holder && !peers[0]!.peer.complete);
     this.#options.onActivity?.(follows ? 'following' : 'transferring');
-    this.#check = new PreferenceCheck();
+    this.#check = new PreferenceCheck(this.#options.undeliveredBytesMax);
     this.isPending = false;
     this.probed = null;
     this.#options.onChange();
@@ -200,7 +204,7 @@ export class PreferredSources {
     const isSkipped = nowMs - this.#checkedAtMs > PREFERENCE_CHECK_MS + LATE_MS && ++this.#lateCount % 3 !== 0;
     this.#checkedAtMs = nowMs;
     const totals = this.#options.totals();
-    this.#incoming.progressBytes = Math.max(totals.receivedBytes + totals.probedBytes, totals.reportedBytes);
+    this.#incoming.progressBytes = Math.max(totals.receivedBytes, totals.reportedBytes);
     if (this.isPending) return;
 
     // A fetch without progress lets its note expire, so that no follower is referred to it.
@@ -217,13 +221,16 @@ export class PreferredSources {
   #checkParents(parents: readonly string[], totals: FetchTotals, nowMs: number): void {
     const holder = this.probed ?? this.#options.otherHolder();
     const verdict = this.#check.step(totals, {
-      isIndirect: this.#hints.every(({ indirect }) => indirect),
+      depth: Math.min(...this.#hints.map(({ depth }) => depth)),
       belowBytesPerS: holder ? Math.max(...parents.map((parent) => this.#history.probeBelow(parent, nowMs))) : 0,
     });
     if (verdict === 'failed') {
       // Without a probe's evidence, the cause of a stall may be the holder itself.
-      if (this.#check.isProbeAhead(totals)) this.#blameParents();
-      return this.widen();
+      if (!this.#check.isProbeAhead(totals)) return this.widen();
+      this.#blameParents();
+      if (this.#hasLostProbe || this.#avoided.has(parents[0]!)) return this.widen();
+      this.#hasLostProbe = true;
+      return this.replace(parents[0]!, 'failed');
     }
 
     const probed = verdict === 'probing' ? holder : null;

@@ -114,6 +114,7 @@ export class Sources {
   readonly #sources = new Map<string, Source>();
   readonly #stop = new AbortController();
   #ticket: Uint8Array | null = null;
+  #pieceSize = 0;
   #renewing = false;
   /** When to renew the ticket, by performance.now(), since this computer's wall clock may be wrong. */
   #renewAtMs = 0;
@@ -344,7 +345,14 @@ export class Sources {
         .flatMap(({ info }) => (info.complete ? info : []));
     if (!demand || onlyUser !== null || holders().length === 0) return null;
     const onChange = (): void => this.#onPreferenceChanged(this.#preference!);
-    return new DownloadPreference(this.#context, { file, manifestHash, demand, holders, onChange });
+    return new DownloadPreference(this.#context, {
+      file,
+      manifestHash,
+      pieceSize: this.#pieceSize,
+      demand,
+      holders,
+      onChange,
+    });
   }
 
   #onPreferenceChanged(preference: DownloadPreference): void {
@@ -485,6 +493,7 @@ export class Sources {
       return;
     }
     this.#ticket = located.ticket;
+    this.#pieceSize = located.file.piece_size;
     this.#renewAtMs = performance.now() + ticketTtlMs(located.ticket) - RENEW_AHEAD_MS;
     for (const peer of located.peers) this.#add(peer, false);
     onTicket(located.ticket);

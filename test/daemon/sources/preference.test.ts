@@ -8,14 +8,14 @@ import { PreferenceHistory } from '../../../daemon/sources/preference-history.ts
 const test = suite('preferred sources');
 
 /** Runs a check for 20 s at steady rates in KB/s, with at most one probe. */
-function outcomeOf({ received = 0, reported = 0, holder = 0, isIndirect = false, missingBytes = 1e9 }) {
-  const check = new PreferenceCheck();
+function outcomeOf({ received = 0, reported = 0, holder = 0, depth = 0, missingBytes = 1e9 }) {
+  const check = new PreferenceCheck(4_000_000);
   let probedBytes = 0;
   let probes = false;
   for (let ms = 0; ms < 20_000; ms += PREFERENCE_CHECK_MS) {
     const totals = { receivedBytes: received * ms, reportedBytes: reported * ms, probedBytes, missingBytes };
-    const verdict = check.step(totals, { isIndirect, belowBytesPerS: probes || holder === 0 ? 0 : Infinity });
-    if (verdict === 'failed') return `widens within ${Math.ceil(ms / 1_000)} s`;
+    const verdict = check.step(totals, { depth, belowBytesPerS: probes || holder === 0 ? 0 : Infinity });
+    if (verdict === 'failed') return `leaves it within ${Math.ceil(ms / 1_000)} s`;
     if (verdict === 'probing') probedBytes += holder * PREFERENCE_CHECK_MS;
     probes ||= verdict === 'probing';
   }
@@ -25,13 +25,14 @@ function outcomeOf({ received = 0, reported = 0, holder = 0, isIndirect = false,
 for (const [what, rates, outcome] of [
   ['as slow as the holder', { received: 100, reported: 100, holder: 100 }, 'stays after a probe'],
   ['still getting its first piece', { reported: 100, holder: 100 }, 'stays after a probe'],
-  ['much slower than the holder', { received: 50, holder: 1_000 }, 'widens within 3 s'],
+  ['much slower than the holder', { received: 50, holder: 1_000 }, 'leaves it within 3 s'],
   ['slow, but nearly done', { received: 50, holder: 1_000, missingBytes: 100_000 }, 'stays'],
-  ['paused', { holder: 100 }, 'widens within 3 s'],
-  ['paused, with no holder to probe', {}, 'widens within 8 s'],
-  ['reporting progress that it never passes on', { reported: 10_000 }, 'widens within 9 s'],
-  ['a follower that keeps up', { received: 100, reported: 100, holder: 1_000, isIndirect: true }, 'stays'],
-  ['a follower that lags', { received: 50, reported: 5_000, holder: 1_000, isIndirect: true }, 'widens within 5 s'],
+  ['paused', { holder: 100 }, 'leaves it within 3 s'],
+  ['paused, beside a crowded holder', { holder: 20 }, 'leaves it within 4 s'],
+  ['paused, with no holder to probe', {}, 'leaves it within 8 s'],
+  ['reporting progress that it never passes on', { reported: 10_000 }, 'leaves it within 9 s'],
+  ['a follower that keeps up', { received: 100, reported: 100, holder: 1_000, depth: 1 }, 'stays'],
+  ['a follower that lags', { received: 50, reported: 5_000, holder: 1_000, depth: 1 }, 'leaves it within 4 s'],
 ] as const) {
   test(`a fetch whose parent is ${what} ${outcome}`, () => assert.is(outcomeOf(rates), outcome));
 }

@@ -4,11 +4,14 @@
  *     node test/sim/swarm/main.ts --cases [--seeds 10]         the table: time ÷ fluid bound, our policy and
  *                                                              rarest-first pull
  *     node test/sim/swarm/main.ts --seed 7 [--case base]       one run, told line by line
+ *     node test/sim/swarm/main.ts --sites [--case photos]      many files between sites, with up to 1,000 peers
  */
+
 import { parseArgs } from 'node:util';
 import { Transfer } from '../../../daemon/pieces/transfer.ts';
 import { type SwarmCase, swarmCases } from './cases.ts';
 import { PullPolicy } from './pull.ts';
+import { runSitesCase, sitesCases } from './sites/cases.ts';
 import { type PolicyMaker, Swarm, type SwarmResult } from './swarm.ts';
 
 const policies: Record<string, PolicyMaker> = {
@@ -20,6 +23,7 @@ const policies: Record<string, PolicyMaker> = {
 const { values } = parseArgs({
   options: {
     cases: { type: 'boolean', default: false },
+    sites: { type: 'boolean', default: false },
     seeds: { type: 'string', default: '5' },
     seed: { type: 'string' },
     case: { type: 'string' },
@@ -65,6 +69,22 @@ function printTable(cases: readonly SwarmCase[], names: readonly string[], seeds
       );
     }
   }
+}
+
+if (values.sites) {
+  const seeds = values.seed ? [Number(values.seed)] : Array.from({ length: Number(values.seeds) }, (_, at) => at + 1);
+  for (const name of Object.keys(sitesCases).filter((name) => name.includes(values.case ?? ''))) {
+    for (const seed of seeds) {
+      const { summary, broken } = await runSitesCase(
+        name,
+        seed,
+        values.seed && !values.quiet ? console.log : undefined,
+      );
+      console.log(`${name.padEnd(16)} seed ${seed}: ${summary}${broken.map((rule) => `; BROKEN: ${rule}`).join('')}`);
+      if (broken.length > 0) process.exitCode = 1;
+    }
+  }
+  process.exit();
 }
 
 const chosen = swarmCases.filter(({ name }) => values.case === undefined || name === values.case);

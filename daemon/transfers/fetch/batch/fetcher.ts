@@ -5,6 +5,7 @@
 // and cost a ticket and round trips of its own.
 
 import { isMtError, MtError } from '../../../../codec/errors.ts';
+import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
@@ -158,6 +159,7 @@ export class BatchFetcher {
       items,
       signal: request.requesterSignal,
       neighbours: 1,
+      undeliveredBytesMax: 2 * (BLOCK_SIZE + Math.max(...items.map(({ sizeBytes }) => sizeBytes))),
       totals: () => round()?.totals ?? NO_TOTALS,
       isWaiting: () => !round()?.isLimited,
       parents: () => round()?.parents ?? [],
