@@ -8,7 +8,7 @@ import type { Activity } from './activity.ts';
 export const PRIORITIES = ['interactive', 'small', 'bulk'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
-const SLOTS_MAX = 16;
+export const SLOTS_MAX = 16;
 /** A lane borrows further slots only below these counts, so that the next publisher finds a free one. */
 const BORROWING = { slotsMax: 12, classSlotsMax: 8 };
 /** The fetches of one lane that run at once. A few saturate a network path, but each command should show progress. */
