@@ -16,7 +16,7 @@ import { until } from '../../../harness/until.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
 export const WAYS = ['swarm', 'batch', 'delta', 'reader'] as const;
-export const FAULTS = ['slow', 'frozen', 'lying', 'vanishing'] as const;
+export const FAULTS = ['slow', 'trickling', 'frozen', 'lying', 'vanishing'] as const;
 export const ROLES = ['holder', 'preferred source'] as const;
 
 interface Case {
@@ -29,6 +29,9 @@ interface Case {
 const NEW_BYTES = 1_000_000;
 const BATCH_FILES = 20;
 const SLOW_BYTES_PER_S = 20_000;
+/** Enough to count as progress, while one piece takes 20 s. */
+const TRICKLE_BYTES_PER_S = 3_000;
+const PIECE_BYTES = 65_536;
 /** More than a handshake, and less than a piece or a file. */
 const FREEZES_AT_BYTES = 20_000;
 const DEADLINE_MS = 60_000;
@@ -42,7 +45,7 @@ export function addCases(test: Test, cases: readonly Case[]): void {
 }
 
 /** Fetches beside a faulty source, and checks the content, who sent it, and how much was fetched. */
-export async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
+async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
   const world = new DataPlaneWorld();
   const faulty = await world.daemon('faulty');
   const good = await world.daemon('good');
@@ -59,6 +62,7 @@ export async function fetchBesideFault({ way, fault, role }: Case): Promise<void
       return { ...good.sync(`f${index}`, content), basis };
     });
     if (fault === 'slow') faulty.plane.limits({ up: SLOW_BYTES_PER_S, down: null });
+    if (fault === 'trickling') faulty.plane.limits({ up: TRICKLE_BYTES_PER_S, down: null });
     if (fault === 'frozen' || fault === 'vanishing') faultyWire.stallsAt = FREEZES_AT_BYTES;
     if (role === 'preferred source') prefer(receiver, faulty);
     goodWire.stallsAt = 0;
@@ -74,6 +78,7 @@ export async function fetchBesideFault({ way, fault, role }: Case): Promise<void
     const { bytesUploaded } = good.plane.rates();
     assert.ok(bytesUploaded > 0.7 * NEW_BYTES, `the fetch waited: the good holder sent only ${bytesUploaded} bytes`);
     assert.ok(bytesUploaded < 2 * NEW_BYTES, `the good holder sent ${bytesUploaded} bytes`);
+    if (fault === 'trickling') assert.ok(faulty.plane.rates().bytesUploaded < PIECE_BYTES, 'a piece was awaited');
     if (fault !== 'lying') assert.equal(world.reported, []);
     else if (way !== 'batch') assert.equal(world.reported, ['faulty: corrupt']);
   } finally {
@@ -84,8 +89,8 @@ export async function fetchBesideFault({ way, fault, role }: Case): Promise<void
 }
 
 /**
- * Makes the trackers name this holder as the receiver's only source, until it asks to avoid it. A reader takes no hints,
- * so the holder is also known as very fast.
+ * Makes the trackers name this holder as the receiver's only source, until it asks to avoid it. A reader takes no
+ * hints, so the holder is also known as very fast.
  */
 function prefer({ fetching }: TestDaemon, { user, address, identity: { fingerprint } }: TestDaemon): void {
   const peer = { user_id: user, fingerprint, address, complete: true, reach: { addresses: [] } };
