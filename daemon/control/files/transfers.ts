@@ -11,6 +11,7 @@ import type { DownloadRequest, DownloadResult, LimitChange, TransferLimits } fro
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
+import { type DownloadStart, DownloadStarts } from './download-starts.ts';
 
 type Methods =
   | 'download_file'
@@ -44,9 +45,13 @@ function remember(settings: SettingsTable, { up, down, scope }: LimitChange): vo
 export function transferHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { dataPlane, settings } = context;
   const calls = new Set<DownloadCall>();
+  const starts = new DownloadStarts();
   return {
     download_file: async (params, { signal, emit }) => {
-      const call = { ...fileRefOf(params), signal, result: downloadFile(context, params, { signal, emit }) };
+      const result = starts.run(params.destination, (start) =>
+        downloadFile(context, params, { ...start, signal, emit }),
+      );
+      const call = { ...fileRefOf(params), signal, result };
       calls.add(call);
       return await call.result.finally(() => calls.delete(call));
     },
@@ -82,7 +87,12 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
 async function downloadFile(
   context: ControlContext,
   params: DownloadRequest,
-  { signal, emit }: { signal: AbortSignal; emit(event: DownloadRow | PublicationEvent): void },
+  {
+    signal,
+    emit,
+    isBulk,
+    onBegun,
+  }: DownloadStart & { signal: AbortSignal; emit(event: DownloadRow | PublicationEvent): void },
 ): Promise<DownloadResult> {
   const ports = await downloadPortsOf(context, params, signal);
   // The command itself warns about a copy in the group's own folder.
@@ -92,8 +102,9 @@ async function downloadFile(
   const onProgress = (row: DownloadRow): void => {
     if (!hasBegun) warnAbout(row.destination);
     hasBegun = true;
+    onBegun();
     emit(row);
   };
-  const result = await downloadSingle(params, { ...ports, onProgress });
+  const result = await downloadSingle(params, { ...ports, onProgress, isBulk });
   return { ...result, warning: joinWarnings(warnAbout(result.destination), result.warning) };
 }

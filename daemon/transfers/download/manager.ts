@@ -50,8 +50,8 @@ const PROGRESS_MS = 200;
 const SOURCELESS_MS_MAX = 30_000;
 /** A download that waits for its turn reports only every so often, since thousands may wait. */
 const WAITING_PROGRESS_MS = 2_000;
-/** The downloads that are created or deleted at once, in all and in one directory. Each has a directory open. */
-const DISK_JOBS = { total: 16, each: 8 };
+/** The cancelled downloads that are deleted at once. Each has its directory open. */
+const REMOVALS = { total: 8, each: 8 };
 
 type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
 
@@ -71,7 +71,6 @@ export class DownloadManager implements Managed {
   readonly #downloads = new Map<string, Download>();
   /** The same downloads, by `destinationKey`. */
   readonly #byDestination = new Map<string, Download[]>();
-  readonly #diskJobs = new FairQueue(DISK_JOBS);
   /** Downloads being started: a second call for the same file waits for the first one's checks. */
   readonly #starting = new Map<string, Promise<unknown>>();
   /** Runs only while a download is due. */
@@ -102,7 +101,7 @@ export class DownloadManager implements Managed {
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     const unchanged = request.update && (await answerIfUpToDate(this.#context, request, options.signal));
     if (unchanged) return unchanged;
-    const isBulk = options.isBulk || this.#starting.size >= FEW_FILES_MAX;
+    const isBulk = options.isBulk ?? false;
     const download = await this.#startOnce({ ...request, placement: options.placement, isBulk });
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);
@@ -146,7 +145,8 @@ export class DownloadManager implements Managed {
     const downloads = this.#require(file);
     // All stop first, or each would pass its slot to the next.
     for (const download of downloads) download.abort();
-    await allSettled(downloads.map((download) => this.#diskJobs.run(file.fileName, () => this.#remove(download))));
+    const removals = new FairQueue(REMOVALS);
+    await allSettled(downloads.map((download) => removals.run(file.fileName, () => this.#remove(download))));
   }
 
   partials(): ReturnType<Downloads['partials']> {
@@ -256,35 +256,28 @@ export class DownloadManager implements Managed {
     const existing = this.#downloads.get(key);
     const { ports } = this.#context;
     const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
-    const onDisk = (job: () => Promise<Download>) => this.#diskJobs.run(dirname(request.destination), job);
-    if (existing?.isActive && !isOther) return await onDisk(() => this.#join(existing, request));
+    if (existing?.isActive && !isOther) return await this.#join(existing, request);
 
     const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
     if (isHere && !request.placement) await this.#refuseShared(file, request);
-    // Many calls wait for the trackers together, or their timeouts would add up. A bad destination is still refused first.
-    const locating = !wanted && request.isBulk ? locate(ports.trackers, file, request.timeout_ms) : null;
-    await locating?.catch(() => {});
-
-    return await onDisk(async () => {
-      const destination = await resolveDestination(
-        request,
-        file.fileName,
-        request.force,
-        request.placement ? 'examined' : earlier,
-      );
-      try {
-        if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
-        const found = wanted ?? (await (locating ?? locate(ports.trackers, file, request.timeout_ms)));
-        return await this.#begin({ ...file, userId, ...standing }, request, {
-          destination,
-          existing,
-          earlier,
-          ...found,
-        });
-      } finally {
-        await destination.directory.close();
-      }
-    });
+    const destination = await resolveDestination(
+      request,
+      file.fileName,
+      request.force,
+      request.placement ? 'examined' : earlier,
+    );
+    try {
+      if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
+      const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
+      return await this.#begin({ ...file, userId, ...standing }, request, {
+        destination,
+        existing,
+        earlier,
+        ...found,
+      });
+    } finally {
+      await destination.directory.close();
+    }
   }
 
   async #begin(
@@ -316,8 +309,9 @@ export class DownloadManager implements Managed {
       placement: { ...request.placement, umask: request.umask },
       peer: request.peer,
       publisher: located.file.publisher,
-      manifestHash: located.file.manifest_hash,
-      manifest,
+      // Copies, because a view would keep the whole buffer of the trackers' responses in memory.
+      manifestHash: new Uint8Array(located.file.manifest_hash),
+      manifest: new Uint8Array(manifest),
       sizeBytes: content.size,
       version: request.version ?? located.file.version ?? 1,
       isKept: false,

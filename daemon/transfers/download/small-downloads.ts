@@ -109,7 +109,7 @@ export function fitsBatch(record: DownloadRecord): boolean {
 }
 
 /**
- * Writes a content into the part file. Opening the download then hashes it, as any part file without a map.
+ * Writes a content into the part file. Opening the download then hashes it, like every part file without a map.
  * @returns false if that is not the download's own file.
  */
 export async function fillPart({ partPath, inode }: DownloadRecord, bytes: Uint8Array): Promise<boolean> {

@@ -1,4 +1,4 @@
-// Runs the real queue under a seeded workload, and checks its rules after every call. The oracles see only the places of
+// Runs the real queue under a seeded workload, and checks its rules after every call. The oracles see the places of
 // turns, and have their own copy of the documented limits.
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';

@@ -109,7 +109,7 @@ export class FetchLanes {
   }
 }
 
-/** Returns those of a publisher's arrivals that may pass bulk: a few edits, and a few new files that are small in sum. */
+/** Returns a publisher's arrivals that may pass bulk: a few edits, and a few new files that are small in sum. */
 function savesAmong(rows: readonly Row[]): Row[] {
   const { edits = [], added = [] } = Object.groupBy(rows, ({ local }) => (hasContent(local) ? 'edits' : 'added'));
   const saves = edits.length <= FEW_FILES_MAX ? edits : [];

@@ -67,7 +67,7 @@ testOrSkip(test, 'queued downloads say so, open nothing, and then share a batch'
 
   free();
   await expectAll(bob);
-  assert.equal(batchSizes, [16]);
+  assert.equal(batchSizes, [8]);
 });
 
 test("a batch does not overwrite a file that has taken a part file's place", async ({ bob }) => {
