@@ -1,22 +1,33 @@
 import * as Args from '@oclif/core/args';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { requireProtocol } from '../common/downloads.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
-import { groupArg, pathArg } from '../input/arguments.ts';
+import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Relocate extends BaseCommand<'relocate'> {
-  static override description = `Tells the daemon where a shared file is now, after you moved or renamed it.
+  static override description = `Tells the daemon where shared files are now, after you moved or renamed them.
 
-The daemon reads the file once. If its content is the same, it is shared from its new place. You rarely need this command: the daemon finds files by itself that were moved nearby. mt show_shares lists those that are missing.`;
-  static override examples = ['mt relocate lab node.tar /archive/2026/node.tar'];
+The daemon reads the file once. If its content is the same, it is shared from its new place. Other missing shares that have moved with it are found too, each in its own group. With only a directory, the daemon searches it for all missing shares.
+
+You rarely need this command: the daemon finds files by itself that were moved nearby. mt show_shares lists those that are missing.`;
+  static override examples = [
+    'mt relocate lab node.tar /archive/2026/node.tar',
+    { description: 'After moving many shares to another disk:', command: 'mt relocate lab /mnt/archive' },
+  ];
   static override args = {
     group_id: groupArg,
-    file_name: pathArg,
-    new_path: Args.string({
+    file_name: Args.string({
       required: true,
       ignoreStdin: true,
-      description: 'Where the file is now',
+      description: 'Its path in the group, or on this disk. As the last argument: the directory to search',
+    }),
+    new_path: Args.string({
+      ignoreStdin: true,
+      description: 'Where the file is now, or the directory that has it',
     }),
   };
   static override errors = [
@@ -33,9 +44,18 @@ The daemon reads the file once. If its content is the same, it is shared from it
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Relocate);
     const group_id = requireId('group', args.group_id);
-    const { path: place, fileName: file_name } = await this.readPath(group_id, args.file_name);
-    const path = this.absolutePath(args.new_path);
-    const found = await this.rpcWithProgress(`Reading ${place}`, 'relocate', { group_id, file_name, path });
-    this.done(found, `${escapeForTerminal(place)} is now shared from ${escapeForTerminal(found.path)}.`);
+    const named = args.new_path === undefined ? null : await this.readPath(group_id, args.file_name);
+    const path = this.absolutePath(args.new_path ?? args.file_name);
+    if (!named) requireProtocol(await this.client(), PROTOCOL_SINCE.leftovers, 'a search of a directory');
+    const request = named ? { group_id, file_name: named.fileName, path } : { group_id, path };
+    const found = await this.rpcWithProgress(`Reading ${named?.path ?? path}`, 'relocate', request);
+
+    const { others = [], others_count = 0 } = found;
+    const lines = [found, ...others].map((share) =>
+      escapeForTerminal(`${pathOfFileName(share.file_name)} is now shared from ${share.path}.`),
+    );
+    if (others_count > others.length)
+      lines.push(`Found ${others_count - others.length} more. List them with: mt show_shares`);
+    this.done(found, lines.join('\n'));
   }
 }

@@ -88,6 +88,12 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   if (shares > 0 || status.shares === 0) {
     lines.push(['shares', `${shares}${outdated ? `, ${outdated} of them with a newer version in the group` : ''}`]);
   }
+  const unavailable = status.singles?.unavailable;
+  if (unavailable) {
+    const files =
+      unavailable === 1 ? '1 shared file has changed or is' : `${unavailable} shared files have changed or are`;
+    lines.push(['problem', `${files} missing, and cannot be fetched from you. See: mt show_shares`]);
+  }
   const alone = describeOnlyHere(status);
   if (alone !== null) lines.push(['copies', alone]);
 

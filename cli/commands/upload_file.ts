@@ -23,7 +23,7 @@ export default class UploadFile extends BaseCommand<'upload_file'> {
   static override description =
     `Shares a file or a directory with a group. It stays where it is; members fetch it from your computer.
 
-The trackers get its name, size and checksums, never its content. A directory is shared as a whole, with everything in it except symbolic links and special files, which are refused. If you change the file later, share it again with --replace: it becomes the new version, and members who have the old one fetch only what differs.
+The trackers get its name, size and checksums, never its content. A directory is shared as a whole, with everything in it except symbolic links and special files, which are refused. OS metadata such as .DS_Store is left out. If you change the file later, share it again with --replace: it becomes the new version, and members who have the old one fetch only what differs.
 
 If the group already has the same file, you become one more source for it. If it has a different file of this name, yours is refused, unless --replace makes it the new version. Only the one who first shared the file, the owner and admins may do that, unless the group lets everyone edit; a version that you have not had yet is replaced only with --force.
 

@@ -37,9 +37,19 @@ export function callerFieldsFor(
   newFlag: string | null,
 ): { umask?: number; warns_early?: boolean } {
   if (protocolVersion >= PROTOCOL_SINCE.downloadRecords) return { umask: process.umask(), warns_early: true };
-  if (newFlag === null) return {};
+  if (newFlag !== null) requireProtocol({ protocolVersion }, PROTOCOL_SINCE.downloadRecords, newFlag);
+  return {};
+}
+
+/** Refuses a feature that the running daemon does not know. @throws MtError DAEMON_VERSION */
+export function requireProtocol(
+  { protocolVersion }: { protocolVersion: number },
+  since: number,
+  feature: string,
+): void {
+  if (protocolVersion >= since) return;
   const advice = 'Restart it: mt daemon stop, then mt daemon start';
-  throw new MtError('DAEMON_VERSION', `The running daemon is too old for ${newFlag}`, advice);
+  throw new MtError('DAEMON_VERSION', `The running daemon is too old for ${feature}`, advice);
 }
 
 /** Shows a download's events. */

@@ -190,7 +190,9 @@ export const controlApi = {
       /** The number of shares of which the group has a newer version. */
       outdated: v.optional(countSchema),
       /** `shares` and `outdated` without the files of folders. Daemons up to release 0.3.0 omit it. */
-      singles: v.optional(v.strictObject({ shares: countSchema, outdated: countSchema })),
+      singles: v.optional(
+        v.strictObject({ shares: countSchema, outdated: countSchema, unavailable: v.optional(countSchema) }),
+      ),
       downloads: v.strictObject({
         downloading: countSchema,
         complete: countSchema,

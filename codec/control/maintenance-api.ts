@@ -8,7 +8,16 @@ import { change, pathSchema, rate, read } from './control-method.ts';
 export const maintenanceApi = {
   /** Points a share at a new path, and streams the hashing progress. Size and hashes must match the manifest. */
   relocate: {
-    ...change({ ...fileFields, path: pathSchema }, v.strictObject({ ...fileFields, path: v.string() })),
+    ...change(
+      // Without `file_name`, `path` is a directory that is searched for the missing shares.
+      { ...fileFields, file_name: v.optional(fileFields.file_name), path: pathSchema },
+      v.strictObject({
+        ...fileFields,
+        path: v.string(),
+        others: v.optional(v.array(v.strictObject({ ...fileFields, path: v.string() }))),
+        others_count: v.optional(countSchema),
+      }),
+    ),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
   /** Verifies every piece of a share at once, and streams the progress. Repairs follow in the background. */

@@ -12,6 +12,7 @@ import { listShares } from '../../transfers/shares/listing.ts';
 import { type ControlContext, callOptions, fileRefOf } from '../base/context.ts';
 
 const COUNT_MS_MIN = 1_000;
+const RELOCATED_LISTED_MAX = 20;
 
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
@@ -46,9 +47,13 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
     relocate: async ({ path, ...params }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const { group_id, file_name } = params;
-      const file = fileRefOf(params);
-      const [inFolder] = folders.files.named(file).map(versionOf);
-      return { group_id, file_name, path: await maintenance.relocate({ file, path, inFolder, signal, onProgress }) };
+      const file = file_name === undefined ? null : fileRefOf({ group_id, file_name });
+      const [inFolder] = file ? folders.files.named(file).map(versionOf) : [];
+      const relocated = await maintenance.relocate({ file, path, inFolder, signal, onProgress });
+      const [first, ...others] = relocated
+        .slice(0, RELOCATED_LISTED_MAX)
+        .map((share) => ({ group_id: share.groupId, file_name: share.fileName, path: share.path }));
+      return others.length === 0 ? first! : { ...first!, others, others_count: relocated.length - 1 };
     },
 
     scrub: async (params, { signal, emit }) => {

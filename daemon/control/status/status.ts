@@ -150,9 +150,11 @@ export function countShares({ shares, folders }: ControlContext): { shared: numb
   };
 }
 
-function countSingles({ shares }: ControlContext): { shares: number; outdated: number } {
+function countSingles({ shares }: ControlContext): { shares: number; outdated: number; unavailable?: number } {
   const records = shares.records();
-  return { shares: records.length, outdated: records.filter((record) => shares.newerVersion(record) !== null).length };
+  const outdated = records.filter((record) => shares.newerVersion(record) !== null).length;
+  const unavailable = records.filter((record) => shares.files.problemOf(record)).length;
+  return { shares: records.length, outdated, ...(unavailable > 0 && { unavailable }) };
 }
 
 function formatMapping({ address, problem }: NonNullable<ControlContext['about']['mapping']>) {

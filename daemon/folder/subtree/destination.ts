@@ -204,7 +204,7 @@ export class Destination {
 
   /** Compares the directory with a bundle, which may have been published with or without its OS metadata. */
   async #equalsBundle(signature: Signature): Promise<boolean> {
-    const isStaging: Skips = (_, name) => name.startsWith(TEMPORARY_PREFIX);
+    const isStaging = (_: string, name: string): boolean => name.startsWith(TEMPORARY_PREFIX);
     const isIgnored: Skips = (directory, name) =>
       isStaging(directory, name) || ignoredAs(name, join(directory, name), false) === 'metadata';
     for (const skips of [isIgnored, isStaging]) {

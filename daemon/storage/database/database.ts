@@ -13,7 +13,7 @@ import { shrinkWhenIdle } from '../../../codec/system/process/idle-memory.ts';
 export type Sqlite = Database.Database;
 
 /** The schema version after schema.sql and all migrations. */
-const SCHEMA_VERSION = 16;
+const SCHEMA_VERSION = 17;
 /** The value that SQLite reports for PRAGMA synchronous = FULL. */
 const SYNCHRONOUS_FULL = 2;
 
@@ -172,7 +172,31 @@ const MIGRATIONS: readonly string[] = [
      PRIMARY KEY (path, kind, source, group_id)
    ) STRICT;
    CREATE INDEX destinations_by_check ON destinations (checked_at);`,
+  // Other paths of a shared content. The triggers end them with their share or earlier copy, however that ends.
+  `CREATE TABLE spare_copies (
+     user_id       TEXT NOT NULL,    -- who shares it
+     group_id      TEXT NOT NULL,    -- in which group
+     file_name     TEXT NOT NULL,    -- under which name
+     manifest_hash BLOB NOT NULL,    -- SHA-256: which version
+     path          TEXT NOT NULL,    -- absolute, symlinks resolved
+     inode         TEXT NOT NULL,    -- decimal; with the mtime, detects a change since hashing
+     mtime_ns      TEXT NOT NULL,    -- decimal Unix ns
+     tree          BLOB,             -- of a directory: tree/tree-index.ts
+     corrupt       BLOB,             -- a bitfield of corrupt pieces, or null
+     scrubbed_at   INTEGER NOT NULL, -- Unix ms: when it was last verified
+     PRIMARY KEY (user_id, group_id, file_name, path)
+   ) STRICT;
+   CREATE TRIGGER share_ended AFTER DELETE ON shares BEGIN ${dropUnusedSpares('OLD')} END;
+   CREATE TRIGGER share_replaced AFTER INSERT ON shares BEGIN ${dropUnusedSpares('NEW')} END;
+   CREATE TRIGGER earlier_copy_ended AFTER DELETE ON earlier_copies BEGIN ${dropUnusedSpares('OLD')} END;`,
 ];
+
+/** Returns the body of version 17's triggers. */
+function dropUnusedSpares(row: 'OLD' | 'NEW'): string {
+  const ofFile = `user_id = ${row}.user_id AND group_id = ${row}.group_id AND file_name = ${row}.file_name`;
+  return `DELETE FROM spare_copies WHERE ${ofFile} AND manifest_hash NOT IN (
+    SELECT manifest_hash FROM shares WHERE ${ofFile} UNION SELECT manifest_hash FROM earlier_copies WHERE ${ofFile});`;
+}
 
 /**
  * Opens or creates the database. Every write is durable when it returns.

@@ -19,10 +19,12 @@ import type {
   ShareRecord,
   ShareTable,
 } from '../../storage/database/share-table.ts';
+import { SpareCopyTable } from '../../storage/database/spare-copy-table.ts';
 import { FILE_IS_GONE, notSharedHere, unrecordedDownloadWarning, unreportedStopError } from './errors.ts';
 import { type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
 import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, verifiedScrubState } from './records.ts';
+import { findIntactSpare } from './spares.ts';
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
 /** How long a finished download waits for the trackers before it is reported with a warning instead. */
@@ -45,6 +47,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   readonly files: ShareFiles;
   /** Earlier versions, and copies of removed files. */
   readonly versions: ShareVersions;
+  readonly spares: SpareCopyTable;
   /** The current session. With null, nothing is served. */
   session: StoredSession | null = null;
   /** Set once the folders exist, which need the registry. */
@@ -54,6 +57,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.#deps = deps;
     this.files = new ShareFiles((record) => deps.table.manifest(record.userId, record));
     this.versions = new ShareVersions(this, new EarlierCopyTable(deps.db));
+    this.spares = new SpareCopyTable(deps.db);
     this.#records = new ShareRecords(deps.table.all());
   }
 
@@ -116,7 +120,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.session ? this.#records.of(this.session.userId) : [];
   }
 
-  /** Stats a share's file. A missing or changed one is no longer served. */
+  /** Stats a share's file. A missing or changed one falls back to a spare copy, or is no longer served. */
   async checkFile({ userId, ...file }: ShareRecord): Promise<FileProblem | null> {
     const current = () => this.#records.get(userId, file);
     let record = current();
@@ -127,6 +131,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       seen = checked;
       before = this.files.problemOf(checked);
       problem = await this.files.checkFile(checked, () => current() === checked);
+      const spare = problem && (await findIntactSpare(this, checked));
+      if (spare && current() === checked) this.#move(checked, spare);
     }
     if (record && problem && !before && this.record(record)) {
       this.reportChanged(record, problem);
@@ -216,11 +222,12 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const isSame = known !== null && sameBytes(known.manifestHash, share.manifestHash);
     // The same content at another path. Announcing it again would make the trackers forget the local earlier versions.
     if (isSame && known.path !== share.path && known.announced === this.session?.token) {
-      this.files.forget(known);
-      this.change(known, relocationChangeOf(share));
+      this.#move(known, relocationChangeOf(share));
       this.folders.onShared(share.groupId, share.path);
       return null;
     }
+
+    if (isSame && known.path !== share.path) this.spares.add(known);
 
     // An earlier version is recorded beside the current share, and does not replace it.
     const isBeside = isEarlierCopy(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
@@ -285,12 +292,19 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /** Serves the share from a new path, or with new stat data, after its content was verified. */
-  relocate(file: FileRef, path: string, identity: FileIdentity, tree: Uint8Array | null = null): void {
+  relocate(file: LocalVersion, path: string, identity: FileIdentity, tree: Uint8Array | null = null): void {
     const record = this.record(file);
-    if (!record) return;
-    this.files.forget(record);
-    this.change(record, { path, ...identity, tree, ...verifiedScrubState() });
+    // Another version may have taken the name during the verification.
+    if (!record || !sameBytes(record.manifestHash, file.manifestHash)) return;
+    this.#move(record, { path, ...identity, tree, ...verifiedScrubState() });
     this.folders.onShared(file.groupId, path);
+  }
+
+  /** Serves the share from another copy. Even a missing one stays a spare, because its disk may return. */
+  #move(record: ShareRecord, copy: ShareChange): void {
+    if (copy.path !== record.path) this.spares.add(record);
+    this.files.forget(record);
+    this.change(record, copy);
   }
 
   /**

@@ -3,6 +3,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { decodeTree } from '../../../codec/content/tree.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { isKeyBackup, KEY_BACKUP_HEAD_SIZE } from '../../../codec/system/files/key-backups.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
@@ -19,6 +20,7 @@ import {
 } from '../../base/system/other-users.ts';
 import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
 import type { HashSource } from '../../storage/disk/hash.ts';
+import { isOsMetadata } from '../../storage/disk/tree/metadata.ts';
 import { type Skips, scanTree } from '../../storage/disk/tree/scan.ts';
 import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { findChangedFile, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
@@ -48,7 +50,7 @@ export interface UploadSource {
 export async function openUpload(
   typed: string,
   signal: AbortSignal,
-  skips: Skips = (_, name) => name === SET_ASIDE_DIRECTORY,
+  skips: Skips = (directory, name) => name === SET_ASIDE_DIRECTORY || isOsMetadata(directory, name),
 ): Promise<UploadSource> {
   if (isRefusedName(basename(typed))) throw noFilesName(typed);
 
@@ -80,6 +82,13 @@ export async function openUpload(
     await handle?.close();
     throw error instanceof MtError ? error : pathError(typed, error as NodeJS.ErrnoException);
   }
+}
+
+/** Selects exactly the entries of a known bundle. Up to release 0.9.0, those included OS metadata. */
+export function skipsLike({ tree }: { readonly tree?: Uint8Array | null }): Skips | undefined {
+  if (!tree) return undefined;
+  const listed = new Set(decodeTree(readTreeIndex(tree).document).entries.map(({ path }) => path));
+  return (_directory, _name, path) => !listed.has(path);
 }
 
 function containsKey(path: string): MtError {

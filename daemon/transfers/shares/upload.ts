@@ -16,10 +16,13 @@ import { COMMAND_MS_DEFAULT, type TrackerClient } from '../../network/trackers/c
 import { groupMadeAt } from '../../network/trackers/group-identity.ts';
 import type { LocalVersion, ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
+import { isOsMetadata } from '../../storage/disk/tree/metadata.ts';
+import type { Skips } from '../../storage/disk/tree/scan.ts';
+import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { findHiddenEdit } from './hidden-edits.ts';
 import type { Shares } from './registry.ts';
-import { openUpload, type UploadSource } from './upload-source.ts';
+import { openUpload, skipsLike, type UploadSource } from './upload-source.ts';
 
 export interface UploadRequest {
   /** Absolute, with symlinks unresolved. */
@@ -103,11 +106,36 @@ export class Uploads {
     }
   }
 
+  /**
+   * Opens a directory with its OS metadata, if the group has exactly that content from a release up to 0.9.0.
+   * @param bare the same directory without metadata.
+   */
+  async #openWithMetadata(bare: UploadSource, request: UploadRequest, fileName: string): Promise<UploadSource | null> {
+    const file = { groupId: request.groupId, fileName };
+    const known = this.#shares.record(file) ?? request.inFolder;
+    if (!bare.tree || (known && isSameSource(known, bare))) return null;
+    const listed = await this.#locate(file, request);
+    if (!listed || listed.size <= bare.identity.sizeBytes) return null;
+
+    // Metadata may have been added since this daemon hashed the directory.
+    const isUnlisted = known && sameBytes(known.manifestHash, listed.manifest_hash) ? skipsLike(known) : undefined;
+    const skips: Skips = (directory, name, path) =>
+      name === SET_ASIDE_DIRECTORY || (isUnlisted?.(directory, name, path) === true && isOsMetadata(directory, name));
+    const open = (): Promise<UploadSource | null> =>
+      openUpload(request.path, request.signal, skips).catch(nullOn('INVALID_NAME', 'INVALID_ARGUMENT', 'PERMISSION'));
+    await using whole = closing(await open());
+    if (whole?.identity.sizeBytes !== listed.size) return null;
+    const manifest = await this.#hash(whole, request, `${file.groupId}/${fileName}`);
+    return sameBytes(manifestHash(encodeManifest(manifest)), listed.manifest_hash) ? await open() : null;
+  }
+
   async #upload(request: UploadRequest, fileName: string): Promise<UploadResult> {
     const { groupId } = request;
     const file: FileRef = { groupId, fileName };
     const userId = this.#shares.session?.userId;
-    await using source = closing(await openUpload(request.path, request.signal));
+    await using bare = closing(await openUpload(request.path, request.signal));
+    await using withMetadata = closing(await this.#openWithMetadata(bare, request, fileName));
+    const source = withMetadata ?? bare;
 
     const known = this.#shares.record(file);
     const isReplacing = request.mode !== 'add';

@@ -1,6 +1,8 @@
 // Tracks which shares are outdated, and the local copies of earlier versions and removed files. Those copies are served
 // to ticket holders, so that an earlier version can be fetched and a removed file restored. `mt show_shares` does not
 // list them.
+
+import { existsSync } from 'node:fs';
 import { isMtError } from '../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
@@ -10,9 +12,10 @@ import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earli
 import type { StoredSession } from '../../storage/database/settings-table.ts';
 import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
+import { findIntactSpare, type SpareSource, sparesOf } from './spares.ts';
 
 /** The part of the share registry that this file uses. */
-export interface VersionsOwner {
+export interface VersionsOwner extends SpareSource {
   readonly session: StoredSession | null;
   record(file: FileRef): ShareRecord | null;
   copyOf(file: FileRef): ServableShare | null;
@@ -99,16 +102,21 @@ export class ShareVersions {
   }
 
   /**
-   * Keeps the current share as an earlier copy before another content takes its name, unless the path or the content is
-   * the same.
+   * Keeps the current share as an earlier copy before another content takes its name, unless the content is the same.
+   * If its path was overwritten, a spare copy stands in.
    * @returns the kept copy, which must be announced.
    */
   keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
     const before = this.#owner.copyOf(file);
-    if (!before || (next && (before.path === next.path || sameBytes(before.manifestHash, next.manifestHash))))
-      return null;
-    this.add(before);
-    return before;
+    if (!before || (next && sameBytes(before.manifestHash, next.manifestHash))) return null;
+    const place =
+      before.path === next?.path
+        ? sparesOf(this.#owner, this.#owner.record(file)!).find(({ path, corrupt }) => !corrupt && existsSync(path))
+        : before;
+    if (!place) return null;
+    const kept = { ...before, ...place };
+    this.add(kept);
+    return kept;
   }
 
   /**
@@ -133,8 +141,11 @@ export class ShareVersions {
       addedAtMs: Date.now(),
       isUnanswered: isUnconfirmed,
     };
-    this.#delete(this.#record(copy, manifestHash));
+    const replaced = this.#record(copy, manifestHash);
+    if (replaced) this.#publishing.delete(copyKey(userId, copy, manifestHash));
     this.#table.put(copy, manifest);
+    if (replaced && replaced.path !== path)
+      this.#owner.spares.add({ ...replaced, corrupt: null, scrubbedAtMs: replaced.addedAtMs });
     this.#copies.set(copyKey(userId, copy, manifestHash), copy);
     this.#fresh.add(copy);
   }
@@ -184,8 +195,13 @@ export class ShareVersions {
     const unreadable = new Set<EarlierCopy>();
     for (const copy of this.#own()) {
       const state = await copyStateOf(copy);
+      const spare = state === 'intact' ? null : await findIntactSpare(this.#owner, copy);
       // Moved during the check.
       if (this.#record(copy, copy.manifestHash) !== copy) continue;
+      if (spare && !spare.corrupt) {
+        this.#change(copy, spare);
+        continue;
+      }
       if (state === 'renumbered') renumbered.push(copy);
       if (state !== 'intact') unreadable.add(copy);
       if (this.#isOver(copy, state, nowMs)) {

@@ -3,7 +3,8 @@
 import { readdir } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
 import { decodeTree } from '../../../../codec/content/tree.ts';
-import { SYSTEM_FILES } from './system-files.ts';
+import { osMetadataVerdict } from '../../../../codec/os-metadata.ts';
+import { isOsMetadata } from './metadata.ts';
 import type { TreeIndex } from './tree-index.ts';
 
 /** Returns the first entry below `root` that is not in the index; null if there is none. */
@@ -14,7 +15,8 @@ export async function findAddedEntry(root: string, { document }: TreeIndex): Pro
   for (const { parentPath, name } of await readdir(root, { recursive: true, withFileTypes: true })) {
     // Computed once per directory, which may hold thousands of files.
     if (parentPath !== parent) [parent, within] = [parentPath, `${relative(root, parentPath).replaceAll(sep, '/')}/`];
-    if (!known.has(`${within}${name}`.normalize('NFC')) && !SYSTEM_FILES.has(name)) return join(within, name);
+    if (known.has(`${within}${name}`.normalize('NFC'))) continue;
+    if (!isOsMetadata(parent, name) && osMetadataVerdict(within, true) === 'no') return join(within, name);
   }
   return null;
 }

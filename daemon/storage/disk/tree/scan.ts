@@ -4,6 +4,7 @@ import { constants } from 'node:fs';
 import { join } from 'node:path';
 import { encodeTree, type TreeEntry } from '../../../../codec/content/tree.ts';
 import { MtError } from '../../../../codec/errors.ts';
+import { join as joinNames } from '../../../../codec/group-path.ts';
 import { requireFileName } from '../../../../codec/ids.ts';
 import { TREE_DEPTH_MAX, TREE_ENTRIES_MAX } from '../../../../codec/limits.ts';
 import type { DirectoryHandle } from '../../../base/system/directory-handle.ts';
@@ -15,8 +16,8 @@ import { runTreeJob, STATS_LENGTH, TreeJobError } from './tree-thread.ts';
 /** Directories requested at once, so that the thread never waits for its next job. */
 const DIRECTORIES_AT_ONCE = 8;
 
-/** Selects the entries that a scan leaves out. `directory` is absolute. */
-export type Skips = (directory: string, name: string) => boolean;
+/** Selects the entries that a scan leaves out. `directory` is absolute, and `path` as in the tree document. */
+export type Skips = (directory: string, name: string, path: string) => boolean;
 
 interface Found {
   readonly entry: TreeEntry;
@@ -75,7 +76,7 @@ async function scanDirectory(
   const stats = answer.stats!;
 
   for (const [i, name] of names.entries()) {
-    if (skips?.(directory, name)) continue;
+    if (skips?.(directory, name, joinNames(at.listed, name.normalize()))) continue;
     const listed = requireName(directory, name);
     const twin = seen.get(listed);
     if (twin !== undefined) {

@@ -13,6 +13,7 @@ import { userFileKey } from '../../../../codec/ids.ts';
 import { lruLimit } from '../../../../codec/maps.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
+import { hexOf } from '../../../base/system/hex.ts';
 import type { EarlierCopy } from '../../../storage/database/earlier-copy-table.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
@@ -20,6 +21,7 @@ import { matchTreeBySizes, piecesOf } from '../../../storage/disk/tree/same-tree
 import { compareShare, findChangedFile, readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../storage/disk/tree/tree-source.ts';
 import type { Shares } from '../registry.ts';
+import { sparesOf } from '../spares.ts';
 import type { PieceChecker } from './check-pieces.ts';
 import { type Candidate, isSearchDue, rankCandidates, type SearchState } from './search-plan.ts';
 import { SharedWalks } from './shared-walks.ts';
@@ -101,6 +103,19 @@ export class MovedShareFinder {
     await this.#work;
   }
 
+  /** Serves the share from `path` if that has its content. @returns whether it does. */
+  async adopt(record: ShareRecord, path: string): Promise<boolean> {
+    const { shares, log } = this.#deps;
+    if (record.tree) return Boolean(await this.#isTreeAt(record, path));
+    const candidate = await candidateAt(path);
+    if (candidate?.identity.sizeBytes !== record.sizeBytes) return false;
+    if (!(await this.#isContent(record, candidate, shares.manifestOf(record)))) return false;
+    this.forget(record);
+    shares.relocate(record, path, candidate.identity);
+    log.info({ file: record.fileName, path }, 'the content of a shared file was found again');
+    return true;
+  }
+
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#work;
@@ -114,6 +129,8 @@ export class MovedShareFinder {
     // The file was moved into a folder, or a folder has another copy.
     if (problem === 'missing' && shares.folders.holds(record.groupId, record.manifestHash))
       return shares.handOver([record]);
+    // A spare copy may have been touched, or have a new inode after a remount.
+    for (const { path } of sparesOf(shares, record)) if (await this.adopt(record, path)) return;
     if (record.tree && problem === 'changed') return void (await this.#isTreeAt(record, record.path));
 
     const likely: Candidate[] = [];
@@ -146,11 +163,7 @@ export class MovedShareFinder {
     if (record.tree) return await this.#searchTree(record, trees);
     for (const candidate of rankCandidates(likely, { ...record, name: basename(record.path) })) {
       if (this.#closing.signal.aborted) return;
-      if (!(await this.#isContent(record, candidate, shares.manifestOf(record)))) continue;
-      this.forget(record);
-      shares.relocate(record, candidate.path, candidate.identity);
-      log.info({ file: record.fileName, path: candidate.path }, 'the content of a shared file was found again');
-      return;
+      if (await this.adopt(record, candidate.path)) return;
     }
   }
 
@@ -186,7 +199,7 @@ export class MovedShareFinder {
     if (!likely) return null;
     const seen = hash('sha256', likely.tree);
     // This directory was found to differ, and has not changed since.
-    if (this.#otherTrees.get(path) === seen) return null;
+    if (this.#otherTrees.get(mismatchKey(record, path)) === seen) return null;
 
     const manifest = decodeManifest(encoded);
     const index = readTreeIndex(likely.tree);
@@ -196,7 +209,7 @@ export class MovedShareFinder {
     try {
       for (const piece of piecesOf(likely.others, manifest.pieceSize)) {
         if (await checker.matches(source, manifest, piece, () => signal.throwIfAborted())) continue;
-        if (!(await findChangedFile(path, index))) this.#otherTrees.set(path, seen);
+        if (!(await findChangedFile(path, index))) this.#otherTrees.set(mismatchKey(record, path), seen);
         return false;
       }
     } finally {
@@ -215,7 +228,7 @@ export class MovedShareFinder {
     { path, identity }: Candidate,
     encoded: Uint8Array | null,
   ): Promise<boolean> {
-    const known = this.#others.get(path);
+    const known = this.#others.get(mismatchKey(record, path));
     if (!encoded || (known && sameFile(known, identity))) return false;
     try {
       await using handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
@@ -223,7 +236,7 @@ export class MovedShareFinder {
       const isRight = await this.#compare(handle, decodeManifest(encoded), record);
       const after = await candidateAt(path);
       if (!after || !sameFile(after.identity, identity)) return false; // modified meanwhile: the next search decides
-      if (!isRight) this.#others.set(path, identity);
+      if (!isRight) this.#others.set(mismatchKey(record, path), identity);
       return isRight;
     } catch (error) {
       if (this.#closing.signal.aborted) throw error;
@@ -240,6 +253,11 @@ export class MovedShareFinder {
     const found = manifestHash(encodeManifest(await this.#deps.hasher.hash(request)));
     return Buffer.compare(found, record.manifestHash) === 0;
   }
+}
+
+/** Returns the cache key of a mismatch. It names the content, because another share may have the same size. */
+function mismatchKey({ manifestHash }: ShareRecord | EarlierCopy, path: string): string {
+  return `${hexOf(manifestHash)} ${path}`;
 }
 
 async function candidateAt(path: string): Promise<Candidate | null> {

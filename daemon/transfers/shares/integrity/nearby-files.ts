@@ -30,6 +30,11 @@ export async function* nearbyFiles(path: string, uid = ownUid()): AsyncGenerator
   if (above !== home && (await isOwn(above))) yield* below(above, seen, budget);
 }
 
+/** Yields the regular files and directories below `root`, within the same bounds. */
+export function filesBelow(root: string): AsyncGenerator<Candidate> {
+  return below(root, new Set(), { entries: ENTRIES_MAX });
+}
+
 async function* below(root: string, seen: Set<string>, budget: { entries: number }): AsyncGenerator<Candidate> {
   let level = [root];
   for (let depth = 0; depth < DEPTH_MAX && level.length > 0; depth++) {

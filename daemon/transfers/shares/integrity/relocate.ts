@@ -9,7 +9,7 @@ import type { LocalVersion } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
 import { notSharedHere } from '../errors.ts';
 import type { Shares } from '../registry.ts';
-import { openUpload, type UploadSource } from '../upload-source.ts';
+import { openUpload, skipsLike, type UploadSource } from '../upload-source.ts';
 
 /** A request to point a share at a new path that has the same content. */
 export interface RelocateRequest {
@@ -27,14 +27,14 @@ export interface RelocateRequest {
  * @returns that path, symlinks resolved.
  * @throws MtError NO_SUCH_SHARE, PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT; INTEGRITY when it is another content.
  */
-export async function relocate(
+export async function relocateOne(
   { shares, hasher }: { shares: Shares; hasher: FileHasher },
   request: RelocateRequest,
 ): Promise<string> {
   const { file, path: typed, signal } = request;
   const record = shares.record(file) ?? request.inFolder;
   if (!record) throw notSharedHere(file);
-  await using source = closing(await openUpload(typed, signal));
+  await using source = closing(await openUpload(typed, signal, skipsLike(record)));
   const { path, identity, tree } = source;
   const is = identity.sizeBytes;
   const was = record.sizeBytes;
@@ -43,7 +43,7 @@ export async function relocate(
   if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)
     throw otherContent(typed, record, 'its hashes differ');
   await source.requireUnchanged();
-  if (shares.record(file)) shares.relocate(file, path, identity, tree);
+  if (shares.record(file)) shares.relocate(record, path, identity, tree);
   else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree, manifest });
   else throw notSharedHere(file);
   return path;

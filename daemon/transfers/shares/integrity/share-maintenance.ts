@@ -8,7 +8,7 @@ import type { Shares } from '../registry.ts';
 import { PieceChecker } from './check-pieces.ts';
 import { MovedShareFinder } from './finder.ts';
 import { PeriodicCheck } from './periodic-check.ts';
-import { type RelocateRequest, relocate } from './relocate.ts';
+import { type RelocateAllRequest, type Relocated, relocateAll } from './relocate-all.ts';
 import { Repairer } from './repairer.ts';
 import { ShareScrub } from './share-scrub.ts';
 
@@ -43,9 +43,9 @@ export class ShareMaintenance {
     this.scrub = new ShareScrub({ shares, checker, repairer: this.#repairer, log });
   }
 
-  /** Points a share at the path that the user gave. */
-  relocate(request: RelocateRequest): Promise<string> {
-    return relocate({ shares: this.#shares, hasher: this.#hasher }, request);
+  /** Points shares at the path that the user gave. */
+  relocate(request: RelocateAllRequest): Promise<Relocated[]> {
+    return relocateAll({ shares: this.#shares, hasher: this.#hasher, finder: this.#finder }, request);
   }
 
   async close(): Promise<void> {

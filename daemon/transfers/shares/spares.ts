@@ -1,0 +1,22 @@
+// Chooses among the spare copies of a shared content. A fallback only changes the path of a share or an earlier copy
+// that exists, and announces nothing.
+import type { SharedContent, SpareCopy, SpareCopyTable } from '../../storage/database/spare-copy-table.ts';
+import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import type { FolderPort } from './folder-port.ts';
+
+export interface SpareSource {
+  readonly spares: SpareCopyTable;
+  readonly folders: FolderPort;
+}
+
+/** Returns the spare copies outside the group's folders, which track their own files. */
+export function sparesOf({ spares, folders }: SpareSource, content: SharedContent): SpareCopy[] {
+  const isInFolder = ({ path }: { path: string }): boolean => folders.owns(content.groupId, path);
+  return spares.of(content).filter((spare) => !isInFolder(spare) && !isInFolder(content));
+}
+
+/** Returns the first spare copy that a stat shows to be unchanged. */
+export async function findIntactSpare(source: SpareSource, content: SharedContent): Promise<SpareCopy | null> {
+  for (const spare of sparesOf(source, content)) if ((await compareShare(spare)) === 'intact') return spare;
+  return null;
+}
