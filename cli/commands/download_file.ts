@@ -9,7 +9,14 @@ import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { downloadInPlace } from '../common/download-in-place.ts';
-import { callerFieldsFor, DownloadEvents, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
+import {
+  callerFieldsFor,
+  DownloadEvents,
+  refuseStdout,
+  requireProtocol,
+  savedOf,
+  warningsOf,
+} from '../common/downloads.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { pathBelow } from '../input/group-paths.ts';
@@ -25,11 +32,11 @@ A progress bar shows how far it is. The download belongs to the daemon: it conti
 
 If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy.
 
-A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory: an earlier version is replaced as a whole. If you changed it, add --force, which keeps yours as <name>.old.
+A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. An earlier version is replaced as a whole. If you changed it, add --force, which keeps yours as <name>.old. With -T, another existing directory, such as a volume, is filled like a subdirectory's copy.
 
 Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection.
 
-Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; files that the group has deleted stay. Files that you changed are refused, and --force moves them to <directory>.old. In a script, add -T, so that the destination itself is always the copy.`;
+Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; files that the group has moved or deleted stay with a warning, unless you add --delete. Files that you changed are refused, and --force moves them to <directory>.old. In a script, add -T, so that the destination itself is always the copy.`;
   static override examples = [
     'mt download_file lab node.tar',
     {
@@ -40,7 +47,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     { description: 'A subdirectory of a synced folder:', command: 'mt download_file lab photos/2026/' },
     {
       description: 'Keep the directory out up to date, in a script:',
-      command: 'mt download_file lab set/ out -T --update',
+      command: 'mt download_file lab set/ out -T --update --delete',
     },
     { description: 'In the background:', command: 'mt download_file lab node.tar --detach' },
   ];
@@ -59,6 +66,9 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     'no-target-directory': Flags.boolean({
       char: 'T',
       description: 'Make the destination itself the copy, even if it is a directory',
+    }),
+    delete: Flags.boolean({
+      description: "Remove a directory's downloaded, unchanged files that the group no longer has there",
     }),
     detach: Flags.boolean({ description: 'Start the download and return at once' }),
     version: Flags.string({ description: 'An earlier version, if somebody still has it', helpValue: 'NUMBER' }),
@@ -129,6 +139,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     };
     if (update) common.update = true;
     if (isExact) common.no_target_directory = true;
+    if (flags.delete) {
+      requireProtocol(await this.client(), PROTOCOL_SINCE.leftovers, '--delete');
+      common.delete = true;
+    }
 
     // Try the path as a subdirectory first. If there is none, it may be a directory that was shared as one item.
     const request: Params<ControlApi, 'download_subdirectory'> = { ...common, path };
@@ -145,7 +159,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
       }
       for (const warning of warningsOf(result)) this.warning(warning);
-      this.done(events.withWarning(result), describeDownload(result));
+      this.done(events.withWarning(result), describeDownload(result) + describeDeleted(result));
     } catch (error) {
       bar.stop();
       if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) throw oldDaemonError();
@@ -174,7 +188,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     if (up_to_date) sentence = `${place} is up to date (${contents}).`;
     if (state !== 'complete')
       sentence = 'The downloads run in the background. Watch them with: mt show_downloads --watch';
-    this.done(events.withWarning(answer.fetched), sentence);
+    this.done(events.withWarning(answer.fetched), sentence + describeDeleted(answer.fetched));
     return 'fetched';
   }
 }
@@ -187,6 +201,10 @@ function describeDownload(result: Result<ControlApi, 'download_file'>): string {
   const sha1 = `SHA-1 ${shortHash(result.sha1)}`;
   if (result.up_to_date) return `${destination} is up to date (${formatSize(result.size)}, ${sha1}).`;
   return `Fetched ${destination} (${formatSize(result.size)}${savedOf(result)}, ${sha1}).`;
+}
+
+function describeDeleted({ deleted }: { deleted?: number | undefined }): string {
+  return deleted ? ` Deleted ${plural(deleted, 'file')} that the group no longer has there.` : '';
 }
 
 function oldDaemonError(): MtError {

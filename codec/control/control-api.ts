@@ -29,7 +29,7 @@ import { changesApi } from './changes-api.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
 import { kindFields, versionMethods } from './control-versions.ts';
-import { placementFields, publicationEventSchema, upToDateField } from './download-fields.ts';
+import { directoryOutcomeFields, placementFields, publicationEventSchema } from './download-fields.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
 import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
@@ -314,7 +314,7 @@ export const controlApi = {
         size: countSchema,
         sha1: v.string(),
         state: downloadStateSchema,
-        ...upToDateField,
+        ...directoryOutcomeFields,
         /** A problem that did not fail the download, such as a share that is not recorded yet. */
         warning: v.nullable(v.string()),
       }),

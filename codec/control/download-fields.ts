@@ -18,15 +18,24 @@ export const placementFields = {
   ...callerFields,
   /** The destination is the copy itself, even if it is a directory. */
   no_target_directory: v.optional(v.boolean()),
+  /** Removes a directory's unchanged files that the group no longer has there. Since protocol 11. */
+  delete: v.optional(v.boolean()),
 };
 
-/** Nothing had to be written. */
-export const upToDateField = { up_to_date: v.optional(v.boolean()) };
-
 export const treeOutcomeFields = {
-  ...upToDateField,
+  /** Nothing had to be written or deleted, and there are no leftovers. */
+  up_to_date: v.optional(v.boolean()),
   /** The directory into which `force` has moved the user's changes, the first of their paths, and their number. */
   kept_in: v.optional(v.string()),
   kept: v.optional(v.array(v.string())),
   kept_count: v.optional(countSchema),
+};
+
+export const directoryOutcomeFields = {
+  ...treeOutcomeFields,
+  /** The first files that stay although the group no longer has them there, and their number. */
+  leftovers: v.optional(v.array(v.string())),
+  leftovers_count: v.optional(countSchema),
+  /** The number of files that `delete` has removed. */
+  deleted: v.optional(countSchema),
 };

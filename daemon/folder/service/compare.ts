@@ -128,7 +128,11 @@ async function readEntries({
 }
 
 /** Reads the group's history. @returns null if the trackers are too old to list it. */
-async function readPast({ client, wait, groupId }: CompareRequest): Promise<GroupHistory | null> {
+export async function readPast({
+  client,
+  wait,
+  groupId,
+}: Pick<CompareRequest, 'client' | 'wait' | 'groupId'>): Promise<GroupHistory | null> {
   if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.listPast) return null;
   const past = new GroupHistory();
   const read = (after: PastPosition | null) => client.read('list_past', { group_id: groupId, after }, wait);

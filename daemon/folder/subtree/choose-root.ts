@@ -121,7 +121,7 @@ function makeCopy(path: string, request: SubdirectoryRequest): string {
 }
 
 /** Returns the name of the staging directory, which also marks the destination of an unfinished run. */
-export function stagingName({ group_id, path }: SubdirectoryRequest): string {
+export function stagingName({ group_id, path }: Pick<SubdirectoryRequest, 'group_id' | 'path'>): string {
   return `.mt-tmp-${digest('sha256', `${group_id}/${path}`).slice(0, 16)}`;
 }
 

@@ -29,8 +29,9 @@ import { ifSupported } from '../../storage/disk/permissions.ts';
 import type { Skips } from '../../storage/disk/tree/scan.ts';
 import { isSameSignature, type Plan, planDownload, type Signature, type Situation } from '../core/download-plan.ts';
 import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
+import { readMembers } from './bundle-members.ts';
 import { STAGING, TRANSIENT_PREFIX } from './directory-lock.ts';
-import { hashCopy, ignoredAs, statOrNull } from './inspect.ts';
+import { type HashedCopy, hashCopy, ignoredAs, signaturesOf, statOrNull } from './inspect.ts';
 import { findInSnapshots, findKnownVersions } from './known-versions.ts';
 import type { DownloadPorts } from './ports.ts';
 import { type Found, type ScanOptions, TreeScanner } from './scan-tree.ts';
@@ -60,6 +61,8 @@ export class Destination {
   unfinished: string | null = null;
   /** By path, what downloads have written there. */
   readonly recorded = new Map<string, Signature[]>();
+  /** The recorded paths that were found as wanted, and not written. */
+  readonly adopted = new Set<string>();
   readonly #key: DestinationKey;
   readonly #ports: DownloadPorts;
   #features: DiskFeatures | null = null;
@@ -109,11 +112,17 @@ export class Destination {
     // A restored cache or another daemon may have left the executable bit that another snapshot has.
     if (update && options.snapshots)
       for (const entry of await findInSnapshots(withOtherMode, options.snapshots)) versions.add(entry);
-    return planDownload({
+    const plan = planDownload({
       ...options,
       found,
       knownAt: (entry) => (versions.has(entry) ? [entry.signature!] : knownAt(entry)),
     });
+
+    if (this.#key.kind === 'snapshot') return plan;
+    for (const path of plan.missing) this.adopted.delete(path);
+    for (const [path, entry] of plan.current)
+      if (!knownAt(entry).some((known) => isSameSignature(entry.signature, known))) this.adopted.add(path);
+    return plan;
   }
 
   /** Reports whether a download has written this directory while its source was a bundle. */
@@ -123,20 +132,14 @@ export class Destination {
     const { ino, birthtimeMs } = statSync(this.root, { bigint: true });
     // A new directory may have the inode number of a deleted one.
     const isSame = written.inode === String(ino) && Number(birthtimeMs) <= written.writtenAtMs;
-    return isSame || (await this.#equalsBundle(written.signature));
+    return isSame || (await this.#readAsBundle(written.signature)) !== null;
   }
 
   /** Records the files of an unchanged bundle, once the group has replaced it with a subdirectory. */
-  async adoptBundle(wanted: ReadonlyMap<string, Signature>): Promise<void> {
+  async adoptBundle(): Promise<void> {
     const bundle = this.written ? null : this.#bundleRecord();
-    if (!bundle) return;
-    // The files are read first, so that an edit between the two reads is not recorded.
-    const found = await this.scanner.scan({ wanted, skipsExtras: true });
-    if (!(await this.#equalsBundle(bundle.signature))) return;
-    for (const { path, diskPath, signature } of found) {
-      const isInBundle = ignoredAs(diskPath, join(this.root, diskPath), false) === null;
-      if (signature && isInBundle) this.allow([[path, signature]]);
-    }
+    const copy = bundle && (await this.#readAsBundle(bundle.signature));
+    if (copy) this.allow(signaturesOf(await readMembers(copy.tree!, this.scanner)));
   }
 
   /** Adds to what the paths may hold. */
@@ -155,7 +158,7 @@ export class Destination {
   }
 
   /** Stores the record. Before an installation it must be durable, or a power cut would leave unknown files. */
-  save(state: Pick<Written, 'unfinished' | 'verifiedAtMs'>, { isDurable = false } = {}): void {
+  save(state: Pick<Written, 'unfinished' | 'verifiedAtMs' | 'bundlePaths'>, { isDurable = false } = {}): void {
     const { ino, birthtimeNs, ctimeNs } = statSync(this.root, { bigint: true });
     const written: Written = {
       ...state,
@@ -165,6 +168,7 @@ export class Destination {
       entries: [...this.recorded].flatMap(([path, all]) => all.map((signature) => [path, signature] as const)),
       writtenAtMs: Date.now(),
       features: this.#features ?? this.written?.features,
+      adopted: [...this.adopted],
       aliases: [...this.scanner.aliases],
     };
     this.#ports.trees.records.put(this.#key, written, { isDurable });
@@ -180,6 +184,7 @@ export class Destination {
     this.written = written;
     this.unfinished = written.unfinished ?? null;
     this.allow(written.entries);
+    for (const path of written.adopted ?? []) this.adopted.add(path);
   }
 
   /** Recognises the directory by its inode, or by one of its files: a restore or a remount changes inodes. */
@@ -202,16 +207,16 @@ export class Destination {
     return written?.signature.startsWith('bundle ') ? written : null;
   }
 
-  /** Compares the directory with a bundle, which may have been published with or without its OS metadata. */
-  async #equalsBundle(signature: Signature): Promise<boolean> {
+  /** Returns the directory if it equals a bundle, which may have been published with or without its OS metadata. */
+  async #readAsBundle(signature: Signature): Promise<HashedCopy | null> {
     const isStaging = (_: string, name: string): boolean => name.startsWith(TEMPORARY_PREFIX);
     const isIgnored: Skips = (directory, name) =>
       isStaging(directory, name) || ignoredAs(name, join(directory, name), false) === 'metadata';
     for (const skips of [isIgnored, isStaging]) {
       const copy = await hashCopy(this.root, this.#ports, skips);
-      if (copy && signature === `bundle ${copy.hash}`) return true;
+      if (copy && signature === `bundle ${copy.hash}`) return copy;
     }
-    return false;
+    return null;
   }
 
   #readOldRecord(): Written | null {

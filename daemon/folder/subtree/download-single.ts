@@ -1,11 +1,13 @@
 // `mt download_file` for one file or bundle. A download replaces the daemon's own share of the file by itself. For
 // anything else at the destination, this reads it, and decides by the record and the group's versions.
 
-import { realpathSync, statSync } from 'node:fs';
+import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isMtError } from '../../../codec/errors.ts';
+import { isMtError, nullOn } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { mountPoints } from '../../../codec/system/files/folders.ts';
+import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
 import { isErrno } from '../../base/system/disk-error.ts';
 import { sameFile } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -15,7 +17,10 @@ import type { ServableShare } from '../../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
 import { editedCopyError, lastNameOf } from '../../transfers/download/destination.ts';
 import { upToDateResult } from '../../transfers/download/up-to-date.ts';
+import { runningDownloads } from './choose-root.ts';
+import { excluding, holdsNothing } from './compare-snapshot.ts';
 import { Destination } from './destination.ts';
+import { downloadBundleInto } from './download-bundle.ts';
 import { type HashedCopy, inspect, statOrNull } from './inspect.ts';
 import { findHeldElsewhere, findKnownVersions, isListedVersion } from './known-versions.ts';
 import type { DownloadPorts } from './ports.ts';
@@ -23,9 +28,67 @@ import type { DownloadPorts } from './ports.ts';
 type Call = DownloadPorts & DownloadCallOptions;
 
 export async function downloadSingle(typed: DownloadRequest, call: Call): Promise<DownloadResult> {
-  const { transfers } = call;
+  const file = { groupId: typed.group_id, fileName: typed.file_name };
   call.trees.sweepRecords();
+  // A share that is about to fall back to a spare copy does so before the download relies on its path.
+  const share = call.shares.record(file);
+  if (share && call.shares.spares.of(share).length > 0) await call.shares.checkFile(share);
+
   const request = (await namesEarlierCopy(typed, call)) ? { ...typed, no_target_directory: true } : typed;
+  const path = orNull(() => targetOf(request));
+  const stats = path === null ? null : orNull(() => statOrNull(path));
+  if (stats?.isDirectory()) return await downloadOverDirectory(path!, request, call);
+  // A deleted download is written again, although the share has fallen back to another copy.
+  const isDeleted = path !== null && !stats && call.trees.records.ofFile({ ...file, path }) !== null;
+  const hasFallenBack =
+    isDeleted && share && call.shares.spares.of(call.shares.record(file) ?? share).some((spare) => spare.path === path);
+  return await replaceWhole(hasFallenBack ? { ...request, update: true } : request, call);
+}
+
+/** Replaces an earlier copy of a bundle as a whole, and fills any other directory that is meant as the copy. */
+async function downloadOverDirectory(path: string, request: DownloadRequest, call: Call): Promise<DownloadResult> {
+  const file = await locateWanted(request, call);
+  if (file.tree_size === undefined) return await replaceWhole(request, call);
+  const destination = await openAsSubdirectory(path, request, call);
+  const fill = (): Promise<DownloadResult> => downloadBundleInto(path, { request, file }, call);
+  const isRunning = runningDownloads(call).get(request.file_name) === path;
+  const mayFill = request.no_target_directory === true && !isRunning;
+  if (destination.written || (mayFill && (!canBeRenamed(path) || (await isEmpty(destination))))) return await fill();
+
+  try {
+    return await replaceWhole(request, call);
+  } catch (error) {
+    if (!isMtError(error, 'DESTINATION_EXISTS') || call.pathOfCopy(request.file_name) === path) throw error;
+    if (await destination.wasBundle()) {
+      if (!request.force) throw editedCopyError(path, { isDirectory: true });
+      return await call.transfers.download(request, { ...call, placement: { setsAside: true } });
+    }
+    if (!mayFill) throw error;
+    return await fill();
+  }
+}
+
+function canBeRenamed(directory: string): boolean {
+  const parent = dirname(directory);
+  const isMountPoint = statSync(parent).dev !== statSync(directory).dev || mountPoints().has(directory);
+  return !isMountPoint && orNull(() => accessSync(parent, constants.W_OK)) !== null;
+}
+
+function isEmpty(destination: Destination): Promise<boolean> {
+  return holdsNothing(destination, excluding([], []).exclusion);
+}
+
+function openAsSubdirectory(path: string, { file_name }: DownloadRequest, call: Call): Promise<Destination> {
+  return Destination.open({ path, kind: 'subdirectory', source: pathOfFileName(file_name) }, call);
+}
+
+async function locateWanted({ group_id, file_name, version = null }: DownloadRequest, call: Call): Promise<FileInfo> {
+  const selector = version === null ? { group_id, file_name } : { group_id, file_name, version };
+  return (await call.client.read('locate_file', selector, call.wait)).file;
+}
+
+async function replaceWhole(request: DownloadRequest, call: Call): Promise<DownloadResult> {
+  const { transfers } = call;
   // With --update, --force is the last resort: an up-to-date file stays as it is.
   const defersForce = request.force && request.update && orNull(() => statOrNull(targetOf(request)));
   try {
@@ -72,14 +135,22 @@ async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<
 
   const file = { groupId: group_id, fileName: file_name, path };
   const written = call.trees.records.ofFile(file);
-  const found = await inspect(path, call, (hash) => written?.signature === `bundle ${hash}`);
+  const wanted = statOrNull(path) && (await locateWanted(request, call).catch(nullOn('NO_SUCH_FILE')));
+  if (!wanted) return null;
+  const isExpected = (hash: string): boolean =>
+    hash === hexOf(wanted.manifest_hash) || written?.signature === `bundle ${hash}`;
+  const found = await inspect(path, call, isExpected);
   const { content } = found;
   if (!content) return null;
 
-  const selector = version === null ? { group_id, file_name } : { group_id, file_name, version };
-  const wanted = (await call.client.read('locate_file', selector, call.wait)).file;
   if (content.hash === hexOf(wanted.manifest_hash)) {
-    if (!update) return null;
+    // Without --update, a file that is shared already stays refused.
+    if (
+      !update &&
+      !request.force &&
+      (call.shares.find(file, wanted.manifest_hash) || call.pathOfCopy(file_name) === path)
+    )
+      return null;
     call.trees.records.putFile({ ...content, ...file, manifestHash: wanted.manifest_hash });
     const added = version === null && shareFor(file_name, wanted.manifest_hash, content, call);
     const warning = added ? await call.shares.addDownloaded(added) : null;
@@ -106,11 +177,16 @@ async function namesEarlierCopy(request: DownloadRequest, call: Call): Promise<b
   if (request.no_target_directory || !orNull(() => statSync(request.destination))?.isDirectory()) return false;
   const path = realpathSync.native(request.destination);
   // The group may have had a subdirectory of this name.
-  const destination = await Destination.open(
-    { path, kind: 'subdirectory', source: pathOfFileName(request.file_name) },
-    call,
-  );
-  return destination.written !== null || (await destination.wasBundle());
+  const destination = await openAsSubdirectory(path, request, call);
+  if (destination.written !== null || (await destination.wasBundle())) return true;
+
+  // An empty directory, such as a new volume, may have taken the copy's place.
+  const { records } = call.trees;
+  const { group_id: groupId, file_name: fileName } = request;
+  const wasCopy =
+    records.ofFile({ groupId, fileName, path })?.signature.startsWith('bundle ') ||
+    records.get({ groupId, path, kind: 'subdirectory', source: pathOfFileName(fileName) })?.bundlePaths;
+  return Boolean(wasCopy) && (await isEmpty(destination));
 }
 
 /** Returns the path that the file would get, without symlinks among its directories. */

@@ -1,5 +1,5 @@
 // `mt download_file <group_id> <path>/`: fetches a subdirectory of a group's tree once. Each file is installed as it
-// arrives, and becomes a share. Files that the group lacks stay, and the user's changes are refused last.
+// arrives, and becomes a share. The user's changes are refused last. leftovers.ts handles what the group lacks.
 
 import { type BigIntStats, symlinkSync, unlinkSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -27,6 +27,7 @@ import { shareFor } from './download-single.ts';
 import { isSmall } from './fetch-contents.ts';
 import { kindOf, signatureOf, signaturesOf, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
+import { settleLeftovers } from './leftovers.ts';
 import { LocalChanges } from './local-changes.ts';
 import { downloadEach, isObstructed } from './ordinary-downloads.ts';
 import type { DownloadPorts } from './ports.ts';
@@ -38,6 +39,7 @@ import { TreeProgress } from './tree-progress.ts';
 import {
   applyNewModes,
   joinWarnings,
+  leftOutWarning,
   listed,
   makeDirectory,
   type NamedEntry,
@@ -85,9 +87,6 @@ export async function downloadSubdirectory(
     }),
   );
 
-  const [refusal] = refusals;
-  const count = refusals.length === 1 ? '1 path' : `${refusals.length} paths`;
-  const leftOut = refusal ? `Left out ${count}, such as ${path}/${refusal.path}: ${refusal.reason}.` : null;
   return {
     group_id,
     file_name: fileNameOfPath(path),
@@ -98,7 +97,7 @@ export async function downloadSubdirectory(
     bytes_fetched: progress.bytesFetched,
     ...outcome,
     ...changes.report(),
-    warning: joinWarnings(warning, leftOut, outcome.warning),
+    warning: joinWarnings(warning, leftOutWarning(path, refusals), outcome.warning),
   };
 }
 
@@ -111,7 +110,7 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
   );
   const { entries, warning } = storableEntries(all, destination.features());
   const wanted = signaturesOf(entries);
-  await destination.adoptBundle(wanted);
+  await destination.adoptBundle();
   const plan = await planSubdirectory(destination, wanted, start);
   const { removals } = plan;
   for (const [removal] of removals.values()) {
@@ -150,10 +149,19 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
   }
 
   const failure = failureOf(entries, changes, run);
+  const awaited = new Set(run.state === 'complete' ? [] : missing.flatMap(({ hash }) => (hash ? hexOf(hash) : [])));
+  // A failed run deletes nothing: a leftover may be the last copy of a moved file that has not arrived.
+  const deletes = !failure && request.delete === true;
+  const leftovers = await settleLeftovers({ ...run, wanted, source: request.path, deletes, awaited });
   destination.save(failure || run.state !== 'complete' ? {} : { verifiedAtMs: Date.now() });
   if (lock.isHeld) await rm(directory.at(staging), { recursive: true, force: true });
   if (failure) throw failure;
-  return { state: run.state, warning: joinWarnings(warning, run.warning), up_to_date: missing.length === 0 };
+  return {
+    ...leftovers.fields,
+    state: run.state,
+    warning: joinWarnings(warning, run.warning, leftovers.warning),
+    up_to_date: missing.length === 0 && leftovers.isClean,
+  };
 }
 
 async function planSubdirectory(

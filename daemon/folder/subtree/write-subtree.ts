@@ -63,6 +63,13 @@ export function refusalOf(
   return kind === 'link' && !isInsideSymlink(path, target) ? invalid('the link leaves the directory') : null;
 }
 
+/** Describes the refused entries of the group's directory `source`. */
+export function leftOutWarning(source: string, refusals: readonly Refusal[]): string | null {
+  const [refusal] = refusals;
+  const count = refusals.length === 1 ? '1 path' : `${refusals.length} paths`;
+  return refusal ? `Left out ${count}, such as ${source}/${refusal.path}: ${refusal.reason}.` : null;
+}
+
 /** Leaves out the symlinks if the disk has none, with a warning. */
 export function storableEntries<T extends SubtreeEntry>(
   all: readonly T[],

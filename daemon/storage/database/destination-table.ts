@@ -36,6 +36,10 @@ export interface Written {
   readonly born: string | null;
   /** Pairs of path and signature. A path may have several until a run has finished. A single file's path is ''. */
   readonly entries: readonly (readonly [string, string])[];
+  /** The paths that were as wanted before a run wrote them. `--delete` leaves those. */
+  readonly adopted?: readonly string[];
+  /** The paths of the bundle that was last installed here file by file. */
+  readonly bundlePaths?: readonly string[] | undefined;
   /** The snapshot whose installation has begun and not ended. */
   readonly unfinished?: string | null;
   /** Unix ms: when a run last wrote the record, and when one last left every file as wanted. */

@@ -20,6 +20,8 @@ export interface Placement {
   readonly executable?: boolean;
   /** The manifest hashes, in hex, that are no change of the user's. Absent: the daemon's share of the file decides. */
   readonly replaces?: readonly string[];
+  /** The destination is a changed copy that is no share. `force` keeps it beside the new one. */
+  readonly setsAside?: boolean;
 }
 
 export interface DownloadRecord extends FileRef {

@@ -100,7 +100,15 @@ async function requireUsable(
   if (isEarlier && earlier.isEdited && !force) throw editedCopyError(path, { isDirectory: taken.isDirectory() });
   const isReplaced = isEarlier && (!earlier.isEdited || taken.isDirectory());
   if (taken?.isDirectory() && !isReplaced)
-    throw new MtError('DESTINATION_EXISTS', `"${path}" is a directory`, 'Move it away, or choose another destination.');
+    throw new MtError(
+      'DESTINATION_EXISTS',
+      `"${path}" is a directory`,
+      withCommand(
+        'Move it away, or choose another destination. To fill it with a directory of the group, name it with ',
+        '-T',
+        '.',
+      ),
+    );
   if (taken && !force && !isReplaced) {
     throw new MtError(
       'DESTINATION_EXISTS',

@@ -15,7 +15,6 @@ import type { LocatedFile } from '../../network/flow/ports.ts';
 import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
-import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
 import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
@@ -28,7 +27,7 @@ import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { newerVersion, switchToNewerVersion } from './newer-version.ts';
 import { Waiters } from './outcome.ts';
-import { findReplaceable } from './placement.ts';
+import { chooseBasis } from './placement.ts';
 import { locateWithdrawn, storedStallReasonOf, swarmRequestOf } from './record.ts';
 import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
@@ -329,10 +328,7 @@ export class Download {
       {
         signal: this.#opening.signal,
         located: this.#located,
-        basis:
-          (await findIdenticalCopy(ports, this.record)) ??
-          ports.shares.copyOf(this.record) ??
-          (await findReplaceable(this.record, ports)),
+        basis: await chooseBasis(this.record, ports),
       },
     );
     this.#mustReopen = false;

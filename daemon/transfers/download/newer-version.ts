@@ -70,7 +70,8 @@ export async function earlierVersionStateOf(
   if (!record.isEarlier && (await isAnyUntouched(ports, ports.shares.copiesAt(record, record.destination))))
     return 'untouched';
   // Even --force does not destroy bytes in a folder that the group never received.
-  if (record.force && ports.folders.isUnpublished(record.destination)) return 'differing';
+  if (record.force && (record.placement.setsAside || ports.folders.isUnpublished(record.destination)))
+    return 'differing';
   if (record.isEarlier) return null;
   const isThere = () => lstat(record.destination).then(Boolean, () => false);
   return ports.shares.copyOf(record)?.path === record.destination && (await isThere()) ? 'edited' : null;

@@ -9,11 +9,30 @@ import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { newModesIn, setBundlePermissions, setPermissionsOfOpen } from '../../storage/disk/permissions.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
+import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import type { BasisFile } from '../fetch/delta/basis.ts';
+import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { withDownloadDirectory } from '../fetch/directory.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import { unpackDirectoryName } from './finish-tree.ts';
 import { isUntouched } from './newer-version.ts';
 import { ctimeOf } from './old-content.ts';
+
+/** Chooses the local copy in which a download looks for its pieces. Each piece is verified, so any file may serve. */
+export async function chooseBasis(record: DownloadRecord, ports: DataPlanePorts): Promise<BasisFile | null> {
+  const { destination: path, manifest, sizeBytes } = record;
+  const identical = await findIdenticalCopy(ports, record);
+  if (identical) return identical;
+
+  const share = ports.shares.copyOf(record);
+  const stats = await lstat(path, { bigint: true }).catch(() => null);
+  if (!stats || (share?.path === path && (await compareShare(share)) === 'intact')) return share;
+  if (stats.isDirectory()) return (await ports.hashCopy?.(path, record.placement.replaces ?? [])) ?? share;
+  // Another version is more promising than an unknown file of another size.
+  if (!stats.isFile() || stats.size === 0n || (share && Number(stats.size) !== sizeBytes)) return share;
+  // With the wanted manifest, each piece is tried at its own position.
+  return (await findReplaceable(record, ports)) ?? { path, inode: stats.ino, manifest };
+}
 
 /** Reads the destination. @returns it if it has one of the contents that the caller has allowed to be replaced. */
 export async function findReplaceable(record: DownloadRecord, ports: DataPlanePorts): Promise<ServableShare | null> {

@@ -1,0 +1,268 @@
+// Downloads a bundle into a directory that cannot be replaced as a whole, such as a volume. The bundle is staged inside
+// it, and its files are then planned and installed like those of a subdirectory.
+
+import { lstatSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import { type FileIdentity, identityOf } from '../../base/system/file-identity.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
+import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
+import { encodeTreeIndex, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { upToDateResult } from '../../transfers/download/up-to-date.ts';
+import type { Plan } from '../core/download-plan.ts';
+import { readMembers } from './bundle-members.ts';
+import { stagingName } from './choose-root.ts';
+import { Destination } from './destination.ts';
+import type { DirectoryLock } from './directory-lock.ts';
+import { flush, type Job, runJobs } from './fetch-contents.ts';
+import { type HashedCopy, hashCopy, ignoredAs, signatureOf, signaturesOf, statOrNull } from './inspect.ts';
+import { Installer } from './installer.ts';
+import { findKnownVersions } from './known-versions.ts';
+import { settleLeftovers } from './leftovers.ts';
+import { LocalChanges } from './local-changes.ts';
+import type { DownloadPorts } from './ports.ts';
+import { type Found, TreeScanner } from './scan-tree.ts';
+import type { Turn } from './tree-downloads.ts';
+import { TreeProgress } from './tree-progress.ts';
+import {
+  applyNewModes,
+  joinWarnings,
+  leftOutWarning,
+  listed,
+  makeDirectory,
+  resetModes,
+  type SubtreeEntry,
+  screenEntries,
+} from './write-subtree.ts';
+
+/** The bundle's name in the staging directory. */
+const STAGED = 'bundle';
+
+interface Run extends DownloadPorts, Pick<Turn, 'offers'> {
+  readonly request: DownloadRequest;
+  readonly file: FileInfo;
+  /** The bundle's path in the group. */
+  readonly source: string;
+  readonly directory: DirectoryHandle;
+  readonly staging: string;
+  readonly destination: Destination;
+  readonly changes: LocalChanges;
+  readonly progress: TreeProgress;
+  readonly lock: DirectoryLock;
+}
+
+interface Bundle {
+  readonly manifest: Uint8Array;
+  readonly tree: Uint8Array;
+  readonly members: readonly SubtreeEntry[];
+}
+
+/** The files that are as wanted, by path in the bundle, each with its spelling on the disk. */
+type Installed = Map<string, FileIdentity & { path: string }>;
+
+/** Fills the existing directory `root`. @throws MtError as `downloadSubdirectory` */
+export async function downloadBundleInto(
+  root: string,
+  { request, file }: Pick<Run, 'request' | 'file'>,
+  call: DownloadPorts & DownloadCallOptions,
+): Promise<DownloadResult> {
+  const { group_id, file_name, force } = request;
+  const source = pathOfFileName(file_name);
+  const staging = stagingName({ group_id, path: source });
+  const changes = new LocalChanges(root, { ...call, force, refusesInFolder: false });
+  await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
+  const row = { group_id, file_name, destination: root, state: 'downloading', peers: 0, reason_code: null } as const;
+  using progress = new TreeProgress(file.size, ({ bytes_done, size, rate = 0, reason = null }) =>
+    call.onProgress({ ...row, bytes_done, size, rate, reason }),
+  );
+
+  const work = async (turn: Turn): Promise<DownloadResult> => {
+    using lock = await turn.lock();
+    const destination = await Destination.open({ path: root, kind: 'subdirectory', source }, call);
+    return await synchronize({
+      ...call,
+      ...turn,
+      request,
+      file,
+      source,
+      directory,
+      staging,
+      destination,
+      changes,
+      progress,
+      lock,
+    });
+  };
+  return await call.trees.run({ ...call, directory, progress }, work).catch((error: unknown) => {
+    throw changes.explain(error);
+  });
+}
+
+async function synchronize(run: Run): Promise<DownloadResult> {
+  const { request, file, destination, directory, changes, progress } = run;
+  const local = await readLocal(run);
+  const isExplained = destination.written !== null || (await adoptVersion(local, run));
+  const isLocal = local?.hash === hexOf(file.manifest_hash);
+  const bundle = isLocal
+    ? { ...local, tree: local.tree!, members: await readMembers(local.tree!, destination.scanner) }
+    : await stage(local, run);
+  progress.complete({ path: STAGED, size: file.size });
+
+  const { allowed: entries, refusals } = screenEntries(bundle.members);
+  const wanted = signaturesOf(entries);
+  const plan = await destination.plan({
+    wanted,
+    update: request.update ?? false,
+    skipsExtras: true,
+    comparesModes: false,
+  });
+  // Nothing is staged to replace a file that has changed since it was read, or a database with a log.
+  if (isLocal && plan.missing.length > 0) await stage(local, run);
+  const bundlePaths = [...wanted.keys()];
+  destination.allow(wanted);
+  destination.save({ bundlePaths }, { isDurable: true });
+  using installer = new Installer({ ...run, wanted, removals: plan.removals });
+  const installed = await install(entries, plan, installer, run);
+
+  const refused = [...installer.refused].sort();
+  const deletes = refused.length === 0 && request.delete === true;
+  const leftovers = await settleLeftovers({ ...run, wanted, deletes, awaited: new Set() });
+  destination.save({ bundlePaths });
+  if (run.lock.isHeld) await rm(directory.at(run.staging), { recursive: true, force: true });
+  if (refused.length > 0) throw changes.refusal(refused);
+
+  // The group's history has no paths inside a bundle, so without a record any other file may be stale.
+  const others = isExplained || !local ? [] : pathsOf(local).filter((path) => !wanted.has(path));
+  const warning = joinWarnings(
+    leftOutWarning(run.source, refusals) ?? (await share(bundle, installed, run)),
+    leftovers.warning,
+    others.length === 0 ? null : `${directory.path} also has files that ${run.source}/ lacks: ${listed(others)}.`,
+  );
+  const copy = { ...bundle, groupId: run.groupId, fileName: request.file_name, path: directory.path };
+  return {
+    ...upToDateResult(copy, request.version ?? file.version ?? 1),
+    ...changes.report(),
+    ...leftovers.fields,
+    up_to_date: plan.missing.length === 0 && leftovers.isClean && others.length === 0,
+    bytes_fetched: progress.bytesFetched,
+    warning,
+  };
+}
+
+/** Hashes the directory as a bundle: the paths of the last run or, without a record, all that a bundle can have. */
+function readLocal(run: Run): Promise<HashedCopy | null> {
+  const { written, root } = run.destination;
+  const paths = written && new Set(written.bundlePaths ?? written.entries.map(([path]) => path));
+  return hashCopy(root, run, (directory, name, path) => {
+    if (paths) return !paths.has(path);
+    const stats = statOrNull(join(directory, name));
+    if (!stats?.isFile() && !stats?.isDirectory()) return true;
+    return ignoredAs(path, join(directory, name), stats.isDirectory()) !== null;
+  });
+}
+
+function pathsOf({ tree }: HashedCopy): string[] {
+  return readTreeIndex(tree!).files.map(({ path }) => path.normalize());
+}
+
+/** Records the files of a version that a download could replace as a whole. @returns whether it is one. */
+async function adoptVersion(local: HashedCopy | null, run: Run): Promise<boolean> {
+  if (!local || pathsOf(local).length === 0) return false;
+  const candidate = { path: run.source, signature: `bundle ${local.hash}`, content: local };
+  const known = await findKnownVersions([candidate], { source: '', update: run.request.update ?? false }, run);
+  if (known.size > 0) run.destination.allow(signaturesOf(await readMembers(local.tree!, run.destination.scanner)));
+  return known.size > 0;
+}
+
+/** Fetches the bundle into the staging directory, reusing what the destination has. */
+async function stage(local: HashedCopy | null, run: Run): Promise<Bundle> {
+  const { groupId, request, file, directory, progress, signal } = run;
+  run.lock.check();
+  makeDirectory(join(directory.path, run.staging), { mode: 0o700 });
+  const destination = join(directory.path, run.staging, STAGED);
+  // An interrupted run may have moved some of its files into place.
+  await rm(directory.at(`${run.staging}/${STAGED}`), { recursive: true, force: true });
+  if (local) run.offers.own.set(local.hash, local);
+
+  let bundle: Bundle | undefined;
+  const fetch: Job = async () => {
+    const { manifest, tree } = await run.transfers.fetchToStaging({
+      groupId,
+      fileName: request.file_name,
+      hash: hexOf(file.manifest_hash),
+      sizeBytes: file.size,
+      basis: local && pathsOf(local).length > 0 ? local.hash : null,
+      destination,
+      peer: request.peer,
+      signal,
+      onFetched: (bytes) => progress.addFetched(bytes),
+      onProgress: (bytesDone) => progress.advance(STAGED, bytesDone),
+    });
+    bundle = { manifest, tree: tree!, members: await readMembers(tree!, new TreeScanner(destination, run)) };
+  };
+  await runJobs([fetch], { ...run, peer: request.peer });
+  return bundle!;
+}
+
+/** Moves the missing entries into place, parents first. */
+async function install(
+  entries: readonly SubtreeEntry[],
+  plan: Plan<Found>,
+  installer: Installer,
+  run: Run,
+): Promise<Installed> {
+  const { directory, destination } = run;
+  const modes = newModesIn(directory.path, run.request.umask);
+  if (!run.changes.mayMove) for (const path of plan.changed) installer.refused.add(path);
+  const installed: Installed = new Map();
+  const directories = new Set(['']);
+
+  for (const entry of entries) {
+    const { path, executable } = entry;
+    const current = plan.current.get(path);
+    const isRefused = plan.removals.get(path)?.some((removal) => installer.refused.has(removal.entry.path));
+    if (isRefused || !directories.has(parentOf(path))) continue;
+
+    if (entry.kind === 'directory') {
+      if (!current && !(await installer.vacate(path))) continue;
+      if (!current && makeDirectory(installer.at(path))) applyNewModes(installer.at(path), modes);
+      directories.add(path);
+    } else if (current) {
+      if (current.signature !== signatureOf(entry) && destination.features()?.hasModes && run.lock.isHeld)
+        setPermissions(installer.at(path), { bits: null, executable });
+      installed.set(path, { ...current.content!, path: current.diskPath });
+    } else {
+      const staged = `${run.staging}/${STAGED}/${path}`;
+      await resetModes(directory.at(staged), entry, modes);
+      if (!(await installer.install(entry, staged))) continue;
+      installed.set(path, { ...identityOf(lstatSync(installer.at(path), { bigint: true })), path });
+    }
+    destination.recorded.set(path, [signatureOf(entry)]);
+  }
+
+  const parents = [...new Set(plan.missing.map(parentOf)).intersection(directories)];
+  await flush(
+    directory.path,
+    [],
+    parents.map((path) => join(directory.path, path)),
+  );
+  return installed;
+}
+
+/** Serves the bundle from the directory. Its other files are not in the index. @returns a warning, or null. */
+async function share({ manifest, tree: verified }: Bundle, installed: Installed, run: Run): Promise<string | null> {
+  const { groupId, request, file, shares } = run;
+  const { path, inode } = run.directory;
+  const named = { groupId, fileName: request.file_name };
+  const tree = encodeTreeIndex(readTreeIndex(verified).document, [...installed.values()]);
+  const known = shares.record(named);
+  if (known?.path === path && known.tree && sameBytes(known.tree, tree)) return null;
+  const content = { manifest, manifestHash: file.manifest_hash, sizeBytes: file.size };
+  const standing = { isEarlier: (request.version ?? null) !== null, isRemoved: false };
+  return await shares.addDownloaded({ ...named, ...content, path, inode, mtimeNs: 0n, tree }, standing);
+}

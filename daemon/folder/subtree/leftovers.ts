@@ -1,0 +1,193 @@
+// Finds the files of a downloaded directory that the group has moved or removed since. `--delete` removes those that
+// this daemon has written and nobody has changed. The others are named.
+
+import { type Dirent, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { nullOn } from '../../../codec/errors.ts';
+import { fileNameOfPath, join as joinNames, leafName } from '../../../codec/group-path.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
+import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import { isSameSignature, type Removal, type Signature } from '../core/download-plan.ts';
+import type { GroupHistory } from '../core/group-history.ts';
+import { readPast } from '../service/compare.ts';
+import type { Destination } from './destination.ts';
+import type { DirectoryLock } from './directory-lock.ts';
+import { type Inspected, ignoredAs, statOrNull } from './inspect.ts';
+import { Installer } from './installer.ts';
+import { wasVersion } from './known-versions.ts';
+import { LocalChanges } from './local-changes.ts';
+import type { DownloadPorts } from './ports.ts';
+import type { Found } from './scan-tree.ts';
+import { LISTED_MAX, listed, makeDirectory } from './write-subtree.ts';
+
+interface Run extends DownloadPorts {
+  readonly directory: DirectoryHandle;
+  readonly staging: string;
+  readonly destination: Destination;
+  readonly lock: DirectoryLock;
+  readonly wanted: ReadonlyMap<string, Signature>;
+  /** The directory's path in the group. */
+  readonly source: string;
+  readonly deletes: boolean;
+  /** The hashes that running downloads need. A moved file's old copy may be their only source. */
+  readonly awaited: ReadonlySet<string>;
+}
+
+interface Leftover extends Pick<Found, 'path' | 'diskPath'> {
+  /** False for a bundle. */
+  readonly isDirectory: boolean;
+}
+
+export interface LeftoverReport {
+  /** No file was deleted, and none remains. */
+  readonly isClean: boolean;
+  readonly warning: string | null;
+  readonly fields: { leftovers?: string[]; leftovers_count?: number; deleted?: number };
+}
+
+/** Deletes or names the leftovers, once the wanted entries are in place. The caller saves the record. */
+export async function settleLeftovers(run: Run): Promise<LeftoverReport> {
+  const { destination, wanted, deletes } = run;
+  const found = await new LeftoverSearch(run).find();
+  const staying = deletes && found.length > 0 ? await deleteUnchanged(found, run) : found;
+
+  // Whatever appears at a vacated path later is the user's.
+  const occupied = new Set(staying.map(({ path }) => path));
+  for (const path of destination.recorded.keys()) {
+    if (wanted.has(path) || occupied.has(path)) continue;
+    destination.recorded.delete(path);
+    destination.adopted.delete(path);
+  }
+
+  const paths = filesAmong(staying);
+  const deleted = filesAmong(found).length - paths.length;
+  const fields = deletes ? { deleted } : {};
+  if (paths.length === 0) return { isClean: deleted === 0, warning: null, fields };
+  const advice = deletes
+    ? 'They stay because they were changed, were not written by this daemon, or a running download needs them.'
+    : 'To remove the unchanged ones, add --delete.';
+  return {
+    isClean: false,
+    warning: `${destination.root} has files that ${run.source}/ no longer has: ${listed(paths)}. ${advice}`,
+    fields: { ...fields, leftovers: paths.slice(0, LISTED_MAX), leftovers_count: paths.length },
+  };
+}
+
+function filesAmong(leftovers: readonly Leftover[]): string[] {
+  return leftovers.flatMap(({ path, isDirectory }) => (isDirectory ? [] : path)).sort();
+}
+
+/** Deletes through the installer, which reads each file again. @returns the leftovers that stay. */
+async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promise<Leftover[]> {
+  run.lock.check();
+  makeDirectory(join(run.directory.path, run.staging), { mode: 0o700 });
+  const removals = new Map<string, Removal<Found>[]>();
+  // A change that is in nobody's way is not set aside, even with --force.
+  const changes = new LocalChanges(run.directory.path, { ...run, force: false, refusesInFolder: false });
+  using installer = new Installer({ ...run, removals, changes });
+
+  const staying: Leftover[] = [];
+  for (const leftover of leftovers) {
+    const read = await readIfDeletable(leftover, run);
+    if (read)
+      removals.set(leftover.path, [
+        { entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false },
+      ]);
+    if (!read || !(await installer.vacate(leftover.path))) staying.push(leftover);
+  }
+  // Others must no longer count on the copies of removed files.
+  run.shares.versions.check(0).catch(() => {});
+  return staying;
+}
+
+async function readIfDeletable({ path, diskPath, isDirectory }: Leftover, run: Run): Promise<Inspected | null> {
+  const { destination, groupId } = run;
+  const written = destination.recorded.get(path);
+  if (!written || destination.adopted.has(path)) return null;
+  const absolute = join(destination.root, diskPath);
+  if (isDirectory) {
+    const isMetadata = (child: Dirent): boolean =>
+      ignoredAs(`${path}/${child.name}`, join(absolute, child.name), child.isDirectory()) === 'metadata';
+    const isEmptied = written.includes('directory') && entriesOf(absolute)?.every(isMetadata);
+    return isEmptied ? { signature: 'directory', content: null } : null;
+  }
+
+  const read = await destination.scanner.read(diskPath, written);
+  if (read.content && run.awaited.has(read.content.hash)) return null;
+  // A detached download may have followed a newer version than its run knew.
+  const followed = run.trees.records.ofFile({
+    groupId,
+    fileName: fileNameOfPath(`${run.source}/${path}`),
+    path: absolute,
+  });
+  return [...written, followed?.signature].some((known) => isSameSignature(read.signature, known)) ? read : null;
+}
+
+function entriesOf(directory: string): Dirent[] | null {
+  return orNull(() => readdirSync(directory, { withFileTypes: true }));
+}
+
+/** Walks the directories that the group has or had. It follows no symlink. */
+class LeftoverSearch {
+  readonly #run: Run;
+  readonly #found: Leftover[] = [];
+  #byFolded: Map<string, string> | null = null;
+  #history: Promise<GroupHistory | null> | null = null;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  /** Returns the leftovers, children first. */
+  async find(): Promise<Leftover[]> {
+    await this.#visit({ path: '', diskPath: '', isDirectory: true });
+    return this.#found;
+  }
+
+  async #visit(parent: Leftover): Promise<void> {
+    const { destination, wanted, signal } = this.#run;
+    signal.throwIfAborted();
+    const children = (await timeSliced(() => entriesOf(join(destination.root, parent.diskPath)))) ?? [];
+    const names = new Set(children.map(({ name }) => name));
+
+    for (const child of children) {
+      const path = this.#pathOf(joinNames(parent.path, child.name), names);
+      const entry = { path, diskPath: joinNames(parent.diskPath, child.name), isDirectory: child.isDirectory() };
+      const written = destination.recorded.get(path);
+      if (wanted.has(path)) {
+        if (entry.isDirectory && wanted.get(path) === 'directory') await this.#visit(entry);
+      } else if (written) {
+        entry.isDirectory &&= !written.some((signature) => signature.startsWith('bundle '));
+        if (entry.isDirectory) await this.#visit(entry);
+        this.#found.push(entry);
+      } else if (!ignoredAs(path, join(destination.root, entry.diskPath), entry.isDirectory))
+        await this.#visitUnrecorded(entry);
+    }
+  }
+
+  /** Recognises by the group's history what another daemon has left, as in a volume or a restored cache. */
+  async #visitUnrecorded(entry: Leftover): Promise<void> {
+    const run = this.#run;
+    this.#history ??= readPast(run).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'FORBIDDEN'));
+    const history = await this.#history;
+    if (!history) return;
+
+    const path = `${run.source}/${entry.path}`;
+    const hasMoved = !entry.isDirectory && history.placesOf(path).length > 1;
+    const isSuspect = hasMoved || history.hashPrefixesAt(path).length > 0;
+    if (isSuspect && (await wasVersion(path, await run.destination.scanner.read(entry.diskPath), run)))
+      this.#found.push({ ...entry, isDirectory: false });
+    else if (entry.isDirectory && history.concerns(path)) await this.#visit(entry);
+  }
+
+  /** Returns the wanted path for a name that this disk spells in another case or Unicode form. */
+  #pathOf(literal: string, siblings: ReadonlySet<string>): string {
+    const { wanted, destination } = this.#run;
+    if (wanted.has(literal)) return literal;
+    this.#byFolded ??= new Map([...wanted.keys()].map((path) => [path.toLowerCase(), path]));
+    const twin = this.#byFolded.get(literal.normalize().toLowerCase());
+    if (twin && !siblings.has(leafName(twin)) && orNull(() => statOrNull(join(destination.root, twin)))) return twin;
+    return siblings.has(leafName(literal).normalize()) ? literal : literal.normalize();
+  }
+}
