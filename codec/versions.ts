@@ -198,5 +198,10 @@ export const PROTOCOL_SINCE = {
   /** `note_fetch`. */
   fetchHints: 11,
   /** A download's `delete`, `relocate` without a file, and `changed_holder` of `locate_file`. */
+  /** A download's `delete`. */
   leftovers: 11,
+  /** `relocate` without a file. */
+  relocateAll: 11,
+  /** `changed_holder` of `locate_file`. */
+  changedHolder: 11,
 } as const;

@@ -46,7 +46,7 @@ You rarely need this command: the daemon finds files by itself that were moved n
     const group_id = requireId('group', args.group_id);
     const named = args.new_path === undefined ? null : await this.readPath(group_id, args.file_name);
     const path = this.absolutePath(args.new_path ?? args.file_name);
-    if (!named) requireProtocol(await this.client(), PROTOCOL_SINCE.leftovers, 'a search of a directory');
+    if (!named) requireProtocol(await this.client(), PROTOCOL_SINCE.relocateAll, 'a search of a directory');
     const request = named ? { group_id, file_name: named.fileName, path } : { group_id, path };
     const found = await this.rpcWithProgress(`Reading ${named?.path ?? path}`, 'relocate', request);
 

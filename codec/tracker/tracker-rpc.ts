@@ -124,6 +124,8 @@ export const passwordStatusSchema = v.strictObject({ is_drawn: v.boolean() });
 const locatedSchema = v.strictObject({
   file: fileInfoSchema,
   peers: v.array(peerSchema),
+  /** If no peer is complete: a user who is online, but whose copy has changed or is missing. Since protocol 11. */
+  changed_holder: v.optional(idSchema),
   ticket: v.instance(Uint8Array),
   ticket_expires_at: countSchema,
   /** The log index that this response reflects. */

@@ -18,7 +18,7 @@ import type { State } from '../../state/model/state.ts';
 import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queries/computer-queries.ts';
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
-import { locateFile, resolveVersion } from '../../state/queries/locating.ts';
+import { findChangedHolder, locateFile, resolveVersion } from '../../state/queries/locating.ts';
 import type { LossViewer } from '../../state/queries/losses.ts';
 import { findDisplayName, listColleagues, listOwnGroups, previewGuest } from '../../state/queries/people-queries.ts';
 import {
@@ -135,8 +135,12 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
   );
   const { group_id, file_name } = params;
   const { manifest_hash } = file;
+  const needsReason = caller.version() >= PROTOCOL_SINCE.changedHolder && !peers.some(({ complete }) => complete);
+  const changed_holder =
+    needsReason && findChangedHolder(state, actorOf(caller, params), params, context.leases.servablePiecesOf);
   return {
     file,
+    ...(changed_holder && { changed_holder }),
     peers: withReach(context, caller, peers),
     ...ticketFor(context, { user_id, fingerprint: caller.fingerprint, group_id, epoch, file_name, manifest_hash }),
     index: state.index,

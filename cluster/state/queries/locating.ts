@@ -14,7 +14,7 @@ import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { findContent, mayFetchVersion, versionsOf, versionsWithContent } from '../tree/versions.ts';
-import { allPiecesServable, type FileParams, peerInfo, type ServablePiecesOf } from './queries.ts';
+import { allPiecesServable, type FileParams, peerInfo, remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 /** As `versionSelectorFields` in codec/tracker/tracker-events.ts. */
 export interface ContentParams extends FileParams {
@@ -65,6 +65,22 @@ function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
   const around = [...file.sharers.values(daemon), ...file.sharers.values()].slice(0, size);
   const whole = around.filter(({ complete }) => complete).slice(0, PEERS_REPORTED_MAX / 2);
   return new Set([...whole, ...around]);
+}
+
+/** Returns the user of another online daemon that is recorded as a holder, but can serve nothing of the file. */
+export function findChangedHolder(
+  state: State,
+  actor: Actor,
+  params: ContentParams,
+  servablePiecesOf: ServablePiecesOf,
+): string | null {
+  const { daemon } = requireSession(state, actor);
+  const file = resolveVersion(state, daemon, params);
+  for (const share of file.sharers.values()) {
+    const isOnlinePeer = share.daemon !== daemon && share.daemon.session?.online;
+    if (isOnlinePeer && remainingPiecesOf(file, share, servablePiecesOf) === 0) return share.daemon.user.id;
+  }
+  return null;
 }
 
 /** Returns the file's metadata, if the caller may read it. */

@@ -134,6 +134,10 @@ async function synchronize(run: Run): Promise<DownloadResult> {
   const leftovers = await settleLeftovers({ ...run, wanted, deletes, awaited: new Set() });
   destination.save({ bundlePaths });
   if (run.lock.isHeld) await rm(directory.at(run.staging), { recursive: true, force: true });
+  if (refused.length + refusals.length > 0) {
+    const named = { groupId: run.groupId, fileName: request.file_name };
+    await run.shares.retractPartials([{ file: named, manifestHash: file.manifest_hash }]);
+  }
   if (refused.length > 0) throw changes.refusal(refused);
 
   // The group's history has no paths inside a bundle, so without a record any other file may be stale.
@@ -185,12 +189,10 @@ async function stage(local: HashedCopy | null, run: Run): Promise<Bundle> {
   run.lock.check();
   makeDirectory(join(directory.path, run.staging), { mode: 0o700 });
   const destination = join(directory.path, run.staging, STAGED);
-  // An interrupted run may have moved some of its files into place.
-  await rm(directory.at(`${run.staging}/${STAGED}`), { recursive: true, force: true });
   if (local) run.offers.own.set(local.hash, local);
 
   let bundle: Bundle | undefined;
-  const fetch: Job = async () => {
+  const fetch: Job = async (onActivity) => {
     const { manifest, tree } = await run.transfers.fetchToStaging({
       groupId,
       fileName: request.file_name,
@@ -200,6 +202,7 @@ async function stage(local: HashedCopy | null, run: Run): Promise<Bundle> {
       destination,
       peer: request.peer,
       signal,
+      onActivity,
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(STAGED, bytesDone),
     });
@@ -245,7 +248,7 @@ async function install(
     destination.recorded.set(path, [signatureOf(entry)]);
   }
 
-  const parents = [...new Set(plan.missing.map(parentOf)).intersection(directories)];
+  const parents = [...new Set(plan.missing.map(parentOf))].filter((path) => directories.has(path));
   await flush(
     directory.path,
     [],

@@ -3,6 +3,7 @@
 
 import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
@@ -39,26 +40,31 @@ export async function downloadSingle(typed: DownloadRequest, call: Call): Promis
   const stats = path === null ? null : orNull(() => statOrNull(path));
   if (stats?.isDirectory()) return await downloadOverDirectory(path!, request, call);
   // A deleted download is written again, although the share has fallen back to another copy.
-  const isDeleted = path !== null && !stats && call.trees.records.ofFile({ ...file, path }) !== null;
-  const hasFallenBack =
-    isDeleted && share && call.shares.spares.of(call.shares.record(file) ?? share).some((spare) => spare.path === path);
+  const current = stats ? null : call.shares.record(file);
+  const hasFallenBack = current && call.shares.spares.of(current).some((spare) => spare.path === path);
   return await replaceWhole(hasFallenBack ? { ...request, update: true } : request, call);
 }
 
 /** Replaces an earlier copy of a bundle as a whole, and fills any other directory that is meant as the copy. */
 async function downloadOverDirectory(path: string, request: DownloadRequest, call: Call): Promise<DownloadResult> {
-  const file = await locateWanted(request, call);
-  if (file.tree_size === undefined) return await replaceWhole(request, call);
   const destination = await openAsSubdirectory(path, request, call);
-  const fill = (): Promise<DownloadResult> => downloadBundleInto(path, { request, file }, call);
+  const isBundle = async (): Promise<boolean> => {
+    const { manifest } = await call.client.read('get_manifest', selectorOf(request), call.wait);
+    return decodeManifest(manifest).treeSize !== undefined;
+  };
+  const fill = async (): Promise<DownloadResult> =>
+    await downloadBundleInto(path, { request, file: await locateWanted(request, call) }, call);
   const isRunning = runningDownloads(call).get(request.file_name) === path;
   const mayFill = request.no_target_directory === true && !isRunning;
-  if (destination.written || (mayFill && (!canBeRenamed(path) || (await isEmpty(destination))))) return await fill();
+  const mustFill = destination.written || (mayFill && (!canBeRenamed(path) || (await isEmpty(destination))));
+  if (mustFill && (await isBundle())) return await fill();
 
   try {
     return await replaceWhole(request, call);
   } catch (error) {
-    if (!isMtError(error, 'DESTINATION_EXISTS') || call.pathOfCopy(request.file_name) === path) throw error;
+    const share = call.shares.record({ groupId: request.group_id, fileName: request.file_name });
+    const isShared = share?.path === path || call.pathOfCopy(request.file_name) === path;
+    if (!isMtError(error, 'DESTINATION_EXISTS') || isShared || !(await isBundle())) throw error;
     if (await destination.wasBundle()) {
       if (!request.force) throw editedCopyError(path, { isDirectory: true });
       return await call.transfers.download(request, { ...call, placement: { setsAside: true } });
@@ -82,9 +88,16 @@ function openAsSubdirectory(path: string, { file_name }: DownloadRequest, call: 
   return Destination.open({ path, kind: 'subdirectory', source: pathOfFileName(file_name) }, call);
 }
 
-async function locateWanted({ group_id, file_name, version = null }: DownloadRequest, call: Call): Promise<FileInfo> {
-  const selector = version === null ? { group_id, file_name } : { group_id, file_name, version };
-  return (await call.client.read('locate_file', selector, call.wait)).file;
+function selectorOf({ group_id, file_name, version = null }: DownloadRequest): {
+  group_id: string;
+  file_name: string;
+  version?: number;
+} {
+  return version === null ? { group_id, file_name } : { group_id, file_name, version };
+}
+
+async function locateWanted(request: DownloadRequest, call: Call): Promise<FileInfo> {
+  return (await call.client.read('locate_file', selectorOf(request), call.wait)).file;
 }
 
 async function replaceWhole(request: DownloadRequest, call: Call): Promise<DownloadResult> {

@@ -31,6 +31,7 @@ interface Stall {
   /** Why the trackers cannot be queried; null when they can. */
   readonly trackers: { readonly code: string; readonly message: string } | null;
   readonly onlyUser: string | null;
+  readonly changedHolder: string | undefined;
   /** Peers that were banned for what they sent; not among the known ones. */
   readonly banned: number;
   /** Whether the trackers have listed the peers yet. */
@@ -56,6 +57,7 @@ export function explainStall(
     failures: sources.failures(),
     trackers: ports.trackers.connectionError() ?? sources.locateError,
     isLocated: sources.isLocated,
+    changedHolder: sources.changedHolder,
     onlyUser,
     limit: limit > 0 && connections.some((connection) => connection.isPaused) ? limit : null,
   });
@@ -82,6 +84,8 @@ function reasonOf(stall: Stall): StallReason {
       useful === 1 ? 'a peer that limits its uploads or serves' : `${useful} peers that limit their uploads or serve`;
     return { code: 'WAITING', ...withCause(`Waiting for ${who} others first`, 'queued') };
   }
+  const changed = changedHolderReason(stall.changedHolder);
+  if (changed && !trackers && !stall.lacksSeeder) return { code: 'NO_SEEDERS', ...changed };
   if (connected > 0 && !stall.lacksSeeder) {
     const who = connected === 1 ? 'The only peer online has' : `The ${connected} peers online have`;
     return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
@@ -126,6 +130,13 @@ function reasonOf(stall: Stall): StallReason {
 export function nobodyOnline(onlyUser: string | null): StallReason {
   const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
   return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
+}
+
+/** Explains why a holder that is online is no source. */
+export function changedHolderReason(user: string | undefined): Reason | undefined {
+  if (user === undefined) return undefined;
+  const message = `${user} is online, but the file has changed or is missing there. Ask ${user} to share it again`;
+  return withCause(message, 'not_sent', { user });
 }
 
 function count(number: number, noun: string): string {

@@ -109,6 +109,8 @@ export interface SourcesOptions extends ConnectionSink {
 }
 
 export class Sources {
+  /** The trackers' last `changed_holder`. */
+  changedHolder: string | undefined;
   readonly #context: FetchContext;
   readonly #options: SourcesOptions;
   readonly #sources = new Map<string, Source>();
@@ -233,6 +235,9 @@ export class Sources {
       const named = new Set(event.up.map(({ fingerprint }) => fingerprint));
       for (const fingerprint of [...this.#sources.keys()]) if (!named.has(fingerprint)) this.#forget(fingerprint);
     }
+    // Only a new query tells why the last seeder has gone.
+    const seeders = [...this.#sources.values()].filter(({ info, isNamed }) => info.complete && isNamed);
+    if (seeders.length > 0 && seeders.every(({ info }) => event.down.includes(info.fingerprint))) this.renewSoon();
     for (const fingerprint of event.down) this.#forget(fingerprint);
     if (event.up.some(({ fingerprint }) => !this.#sources.has(fingerprint))) this.#preference?.sources.renewSoon();
     for (const peer of event.up) this.#add(peer, true);
@@ -494,6 +499,7 @@ export class Sources {
     }
     this.#ticket = located.ticket;
     this.#pieceSize = located.file.piece_size;
+    this.changedHolder = located.changed_holder;
     this.#renewAtMs = performance.now() + ticketTtlMs(located.ticket) - RENEW_AHEAD_MS;
     for (const peer of located.peers) this.#add(peer, false);
     onTicket(located.ticket);

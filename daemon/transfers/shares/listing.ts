@@ -16,7 +16,9 @@ export async function listShares(shares: Shares): Promise<ShareRow[]> {
     const intact = await statUnchanged(some.filter((record) => shares.files.problemOf(record) === null));
     for (const record of some) {
       if (!intact.has(record)) await shares.checkFile(record);
-      rows.push(shares.files.row(record, usualState(shares, record)));
+      // The check may have moved the share to a spare copy.
+      const now = shares.record(record) ?? record;
+      rows.push(shares.files.row(now, usualState(shares, now)));
     }
   }
   return rows;

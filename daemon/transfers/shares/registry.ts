@@ -141,6 +141,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return problem;
   }
 
+  /** Reports whether the share is intact at this record's path. After a fallback, that path may hold an edit. */
+  async isIntactAt(record: ShareRecord): Promise<boolean> {
+    return (await this.checkFile(record)) === null && this.#records.get(record.userId, record)?.path === record.path;
+  }
+
   /** Stops serving the file and ignores its timestamps until the returned function is called. */
   hold(record: ShareRecord): () => void {
     this.files.hold(record);

@@ -40,6 +40,8 @@ interface Disk {
 interface Place {
   readonly root: string;
   readonly isSnapshot: boolean;
+  /** It gets `item`, a bundle with the regular files of `set`. */
+  readonly isBundle: boolean;
   /** The daemons that download there. */
   readonly daemons: readonly Daemon[];
   /** The user's labels that must exist, in place or set aside. */
@@ -69,6 +71,7 @@ class Simulation {
   readonly #keeper: Folder;
   readonly #disk: Disk;
   readonly #snapshots: Files[] = [];
+  #bundleCount = 0;
 
   constructor(seed: number, { source, keeper }: { source: Folder; keeper: Folder }, disk: Disk) {
     this.#random = seededRandom(seed);
@@ -79,6 +82,7 @@ class Simulation {
 
   async run(places: readonly Place[]): Promise<void> {
     await this.#changeGroup();
+    for (const { root, isBundle } of places) if (isBundle) fs.mkdirSync(root);
     // Each daemon of a shared snapshot needs its record.
     for (const place of places) for (const daemon of place.daemons) await daemon.ok(...this.#words(place, 0));
 
@@ -115,6 +119,7 @@ class Simulation {
           mode: this.#pick([0o644, 0o755]),
         });
     }
+    await this.#publishBundle();
     await this.#source.ok('wait');
     await this.#source.ok('snapshot', `s${this.#snapshots.length}`);
     await this.#keeper.ok('wait');
@@ -122,6 +127,18 @@ class Simulation {
       ([, text]) => this.#disk.hasSymlinks || !text.startsWith('->'),
     );
     this.#snapshots.push(Object.fromEntries(storable));
+  }
+
+  get #bundleRoot(): string {
+    return `${this.#source.root}-bundles/${this.#bundleCount}/item`;
+  }
+
+  async #publishBundle(): Promise<void> {
+    const { member, group } = this.#source;
+    this.#bundleCount++;
+    const filter = (path: string): boolean => !fs.lstatSync(path).isSymbolicLink();
+    fs.cpSync(this.#source.path('set'), this.#bundleRoot, { recursive: true, filter });
+    await member.ok('upload_file', this.#bundleRoot, group, '--force');
   }
 
   #edit(place: Place): void {
@@ -154,21 +171,21 @@ class Simulation {
     else if (action === 'browse') fs.writeFileSync(join(isFile ? dirname(absolute) : root, '.DS_Store'), 'view');
   }
 
-  #words({ root, isSnapshot, daemons }: Place, version = this.#snapshots.length - 1): string[] {
+  #words({ root, isSnapshot, isBundle, daemons }: Place, version = this.#snapshots.length - 1): string[] {
     if (isSnapshot) return ['download_snapshot', this.#source.group, `s${version}`, root, '--update'];
-    const words = ['download_file', this.#source.group, 'set/', root, '--update'];
-    return daemons.length > 1 ? [...words, '-T'] : words;
+    const words = ['download_file', this.#source.group, isBundle ? 'item/' : 'set/', root, '--update'];
+    return isBundle || daemons.length > 1 ? [...words, '-T'] : words;
   }
 
   async #download(place: Place, daemon: Daemon, force: boolean): Promise<void> {
     const version = place.isSnapshot ? this.#pick([...this.#snapshots.keys()].slice(-3)) : this.#snapshots.length - 1;
     const root = filesRootOf(place);
-    const wanted = this.#snapshots[version]!;
+    const wanted = place.isBundle ? filesIn(this.#bundleRoot) : this.#snapshots[version]!;
     const before = filesIn(root);
     const isInTheWay = (path: string): boolean =>
       place.isSnapshot ||
       Object.keys(wanted).some((other) => overlap(path, other)) ||
-      Object.entries(contentOf(this.#source.path('set'))).some(
+      Object.entries(contentOf(place.isBundle ? this.#bundleRoot : this.#source.path('set'))).some(
         ([other, text]) => other.startsWith(`${path}/`) || (other === path && text === null),
       );
     const changes = Object.keys(before).filter((path) => before[path]!.startsWith('mine') && isInTheWay(path));
@@ -176,7 +193,11 @@ class Simulation {
     const privateFiles = this.#disk.hasModes ? Object.keys(before).filter(isPrivate) : [];
 
     const words = [...this.#words(place, version), ...(force ? ['--force'] : [])];
+    const deletes = !place.isSnapshot && this.#random() < 0.4;
+    if (deletes) words.push('--delete');
+    if (!place.isSnapshot && this.#random() < 0.3) words.push('--detach');
     const { code, stdout } = await daemon.mt(...words, '--json');
+    if (words.includes('--detach')) await downloadsEnded(daemon);
     this.trace.push(`${daemon.name}: ${words.join(' ')}: ${code} ${stdout.trim()}`);
     this.#requireNothingLost(place);
     assert.is(code, changes.length > 0 && !force ? 10 : 0, 'exactly the changes of the user are refused');
@@ -195,12 +216,22 @@ class Simulation {
     }
 
     const staying = Object.entries(before).filter(([path]) => !isInTheWay(path) && !/\.part$|\.mt-tmp/.test(path));
-    safety.equal(filesIn(root), { ...Object.fromEntries(staying), ...wanted });
+    const after = filesIn(root);
+    const remaining = staying.filter(([path, text]) => !deletes || text.startsWith('mine') || path in after);
+    safety.equal(after, { ...Object.fromEntries(remaining), ...wanted });
+    const stale = remaining.filter(([, text]) => !text.startsWith('mine')).map(([path]) => path);
+    const { kept_in, leftovers = [], up_to_date, state } = JSON.parse(stdout);
+    safety.equal(
+      stale.filter((path) => up_to_date || !leftovers.includes(path)),
+      [],
+      'every stale file is named',
+    );
+    if (deletes && state === 'complete' && place.daemons.length === 1)
+      assert.equal(stale, [], '--delete removes what this daemon wrote');
     assert.equal(
       fs.readdirSync(place.root).filter((name) => name.startsWith('.mt-')),
       [],
     );
-    const { kept_in } = JSON.parse(stdout);
     assert.is(kept_in !== undefined, changes.length > 0, 'only changes are set aside');
     for (const path of changes) safety.is(filesIn(filesRootOf({ ...place, root: kept_in }))[path], before[path]);
     for (const path of privateFiles)
@@ -225,10 +256,7 @@ class Simulation {
     await running;
 
     await daemon.start();
-    await until('the downloads that resume by themselves have ended', async () => {
-      const { downloads } = await daemon.ok<{ downloads: { state: string }[] }>('show_downloads');
-      return downloads.every(({ state }) => state !== 'downloading');
-    });
+    await downloadsEnded(daemon);
     // A kill between creating a part file and recording its download leaves the empty file, as the manual says.
     for (const [path, text] of Object.entries(filesIn(place.root)))
       if (!place.isSnapshot && path.endsWith('.part') && text === '') fs.rmSync(join(place.root, path));
@@ -247,7 +275,10 @@ class Simulation {
       const found = filesIn(filesRootOf(place));
       const isWhole = place.isSnapshot
         ? versions.some((version) => isDeepStrictEqual(found, this.#snapshots[version]))
-        : isDeepStrictEqual(found, { ...found, ...this.#snapshots.at(-1) });
+        : isDeepStrictEqual(found, {
+            ...found,
+            ...(place.isBundle ? filesIn(this.#bundleRoot) : this.#snapshots.at(-1)),
+          });
       safety.ok(isWhole, `${place.root} has ${JSON.stringify(found)}`);
       this.#requireNothingLost(place);
     }
@@ -261,6 +292,13 @@ class Simulation {
       'no change is destroyed',
     );
   }
+}
+
+async function downloadsEnded(daemon: Daemon): Promise<void> {
+  await until('the downloads in the background have ended', async () => {
+    const { downloads } = await daemon.ok<{ downloads: { state: string }[] }>('show_downloads');
+    return downloads.every(({ state }) => state !== 'downloading');
+  });
 }
 
 function filesRootOf({ root, isSnapshot }: Place): string {
@@ -278,9 +316,10 @@ async function simulate(scene: Scene, number: number, disk: Disk, mount: Mount):
   for (const daemon of daemons) await scene.admit(source.member, daemon);
 
   const directory = daemons[0]!.path('disk');
-  const places = ['copy', 'second-copy', 'shared-copy', 'snapshot', 'shared-snapshot'].map((name) => ({
+  const places = ['copy', 'second-copy', 'shared-copy', 'bundle', 'snapshot', 'shared-snapshot'].map((name) => ({
     root: join(directory, name),
     isSnapshot: name.endsWith('snapshot'),
+    isBundle: name === 'bundle',
     daemons: name.startsWith('shared') ? daemons : daemons.slice(0, 1),
     mine: new Set<string>(),
   }));

@@ -406,8 +406,8 @@ runSideBySide('destinations', [
       await a.ok('wait');
       item.write({ 'set/labels': 'three' });
       await a.upload(item.path('set'));
-      await refused(later, 'download_file', 'set/', '--update');
-      safety.equal(later.content(), { labels: 'two' });
+      await get(later, '--update');
+      safety.equal(later.content(), { labels: 'three' });
     },
   },
   {

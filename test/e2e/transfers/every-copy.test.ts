@@ -3,9 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as assert from 'uvu/assert';
-import { Folder, runSideBySide } from '../../harness/folders.ts';
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import { Folder, runSideBySide, startFrom } from '../../harness/folders.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
+import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
+import { until } from '../../harness/until.ts';
 
 interface Answer {
   warning: string | null;
@@ -23,7 +26,8 @@ const fill = (to: Folder, ...flags: string[]) =>
   to.ok<Answer>('download_file', 'set/', to.root, '-T', '--update', ...flags);
 const get = (to: Folder, name: string, ...flags: string[]) =>
   to.ok<Answer>('download_file', name, to.path(name), ...flags);
-const replace = (from: Folder, name: string) => from.member.ok('upload_file', from.path(name), from.group, '--replace');
+const replace = (from: Folder, name: string) =>
+  from.member.ok<{ version: number }>('upload_file', from.path(name), from.group, '--replace');
 
 /** Returns `state path` for each share in the folder's group. */
 async function sharesOf({ member, group }: Folder): Promise<string[]> {
@@ -143,6 +147,56 @@ runSideBySide('every copy', [
       b.write({ 'set/added': 'mine' });
       assert.ok((await again('set', '--force')) < text.length / 4);
       safety.is(b.read('set.old/added'), 'mine');
+    },
+  },
+  {
+    name: 'the seeder and the downloader are told when a file is edited during its download',
+    async run(scene) {
+      const [, b] = await scene.join();
+      const cy = await scene.member('cy');
+      await scene.admit(scene.ann, cy);
+      const a = new Folder(cy, b.group, cy.path('files'));
+      a.write({ data: randomText() });
+      b.write({ other: '' });
+      await cy.ok('limits', '--up', '10k');
+      await a.upload(a.path('data'));
+      await get(b, 'data', '--detach');
+      const row = async () => {
+        const { downloads } = await b.member.ok<{ downloads: DownloadRow[] }>('show_downloads');
+        return downloads.find(({ group_id }) => group_id === b.group)!;
+      };
+      await until('the download has a source', async () => (await row()).via === 'direct');
+
+      a.write({ data: 'edited' });
+      await until(
+        'the downloader is told',
+        async () => /is online, but the file has changed/.test(`${(await row()).reason}`),
+        { timeoutMs: 60_000 },
+      );
+      assert.match((await cy.mt('status')).stdout, '1 shared file has changed');
+    },
+  },
+  {
+    name: 'a directory that release 0.9.0 shared with OS metadata keeps its hash',
+    async run(scene) {
+      const [, b] = await scene.join();
+      const dee = await startFrom(scene.world, unpackRelease('0.9.0', scene.ann.dir), scene.world.daemon('dee'));
+      await scene.admit(scene.ann, await dee.enter());
+      const a = new Folder(dee, b.group, dee.path('files'));
+      for (const folder of [a, b]) folder.write({ 'set/a': 'one', 'set/.DS_Store': 'old' });
+      await a.upload(a.path('set'));
+      await dee.program.stop();
+      await dee.start();
+      await b.upload(b.path('set'));
+
+      a.write({ 'set/Thumbs.db': 'new' });
+      assert.is((await replace(a, 'set')).version, 1);
+      fs.cpSync(a.path('set'), a.path('moved'), { recursive: true });
+      await a.ok('relocate', 'set', a.path('moved'));
+      a.write({ 'set/.DS_Store': 'new' });
+      assert.is((await replace(a, 'set')).version, 2);
+      await get(b, 'set', '--update');
+      assert.equal(fs.readdirSync(b.path('set')), ['a']);
     },
   },
   {

@@ -15,7 +15,7 @@ import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import { findIdenticalCopy } from '../delta/delta-transfer.ts';
 import { hasPeers, locate } from '../locating.ts';
-import { NoSeeders } from '../reasons.ts';
+import { changedHolderReason, NoSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
 import { findSpaceProblem } from '../space.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
@@ -196,7 +196,7 @@ export class StagedDownload {
     // A similar content is useful only with a peer.
     const basis = (await findIdenticalCopy(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
     const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
-    if (isHopeless) throw new NoSeeders(wanted.fileName);
+    if (isHopeless) throw new NoSeeders(wanted.fileName, changedHolderReason(located.changed_holder));
 
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
     await this.#files.inherit(wanted.destination, this.request.predecessors ?? [], manifest);
@@ -212,7 +212,7 @@ export class StagedDownload {
     open.file.writesBack = !isDirectory(wanted);
 
     try {
-      if (!open.isWhole && isAlone) throw new NoSeeders(wanted.fileName);
+      if (!open.isWhole && isAlone) throw new NoSeeders(wanted.fileName, changedHolderReason(located.changed_holder));
       await this.#transfer(wanted, open, located);
       if (!open.isWhole) return 'paused';
       if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;

@@ -5,6 +5,7 @@ import { basename, dirname, join, relative, sep } from 'node:path';
 import { isMtError, MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathOfFileName } from '../../../../codec/group-path.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import { exists } from '../../../base/system/exists.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
@@ -59,7 +60,8 @@ async function searchDirectory(deps: Deps, { path: typed, signal }: RelocateAllR
   const root = await realpath(typed).catch(() => null);
   if (root === null) throw new MtError('PATH_NOT_FOUND', `The directory ${typed} does not exist`);
   const sizeOf = ({ isDirectory, identity }: Candidate): number | null => (isDirectory ? null : identity.sizeBytes);
-  const bySize = Map.groupBy(await Array.fromAsync(filesBelow(root)), sizeOf);
+  const bySize = new Map<number | null, Candidate[]>();
+  for await (const candidate of filesBelow(root)) getOrInsert(bySize, sizeOf(candidate), () => []).push(candidate);
   await adoptMissing(deps, signal, (record) => {
     const similar = record.tree
       ? (bySize.get(null) ?? [])

@@ -158,7 +158,7 @@ export class Repairer {
   async #write(opened: ShareRecord, pieces: readonly number[], fetched: PieceFile, copies: string[]): Promise<number> {
     const { shares } = this.#deps;
     const record = shares.record(opened);
-    if (record?.userId !== opened.userId || (await shares.checkFile(record))) throw editedMeanwhile(opened.path);
+    if (record?.userId !== opened.userId || !(await shares.isIntactAt(record))) throw editedMeanwhile(opened.path);
 
     const release = shares.hold(record);
     try {

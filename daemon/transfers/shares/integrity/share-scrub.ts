@@ -159,7 +159,7 @@ export class ShareScrub implements ScrubSource {
   async #round(record: ShareRecord, { pace, from, onProgress, onCorrupt }: RoundOptions): Promise<number | null> {
     const { shares, checker } = this.#deps;
     const encoded = shares.manifestOf(record);
-    if (!encoded || (await shares.checkFile(record))) return from;
+    if (!encoded || !(await shares.isIntactAt(record))) return from;
     const manifest = decodeManifest(encoded);
     const content = { manifest, manifestHash: record.manifestHash };
     await using file = await PieceFile.openShare(record.path, content, record);
@@ -192,7 +192,7 @@ export class ShareScrub implements ScrubSource {
       return (await check()) || (await check());
     } catch (error) {
       const record = this.#deps.shares.record(opened);
-      if (!record || !isSameShare(record, opened) || (await this.#deps.shares.checkFile(record))) return null;
+      if (!record || !isSameShare(record, opened) || !(await this.#deps.shares.isIntactAt(record))) return null;
       throw error;
     }
   }
@@ -214,7 +214,7 @@ export class ShareScrub implements ScrubSource {
     if (isNoted(shares, record, piece, isRight)) return true;
 
     // A changed mtime means an edit, not corruption.
-    if (await shares.checkFile(record)) return false;
+    if (!(await shares.isIntactAt(record))) return false;
     const edit = isRight ? null : await findHiddenEdit(record, file.locate(piece));
     // Meanwhile the share's content may have changed, or another scrub may have recorded the piece.
     const now = shares.record(opened);
