@@ -197,7 +197,6 @@ export const PROTOCOL_SINCE = {
   snapshotPasswords: 10,
   /** `note_fetch`. */
   fetchHints: 11,
-  /** A download's `delete`, `relocate` without a file, and `changed_holder` of `locate_file`. */
   /** A download's `delete`. */
   leftovers: 11,
   /** `relocate` without a file. */

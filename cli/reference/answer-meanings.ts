@@ -146,7 +146,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   publisher: "The file's present publisher, at first whoever added it; null with older trackers",
   changed_at: 'When this version was published, in Unix ms; null with older trackers',
   'files.outdated': 'This computer has an earlier version',
-  'files.path, shares.path, relocate.path': "Where this computer's copy is",
+  'files.path, shares.path, relocate.path, others.path': "Where this computer's copy is",
   removed_by: 'With `--removed`; null if the history no longer has the removal',
   removed_at: 'With `--removed`, in Unix ms; null likewise',
   new_file: 'False if the group had a file of this name',

@@ -75,6 +75,7 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'download_file.params.force': 'Overwrite a different file at the destination',
   'download_file.params.detach': 'Respond as soon as the download has started',
   'download_file.params.peer': "Fetch only from this user's computers",
+  'download_file.params.delete': "Remove a directory's downloaded, unchanged files that the group no longer has there",
   'download_file.params.no_target_directory': '`destination` is the copy itself, even if it is a directory',
   'download_file.params.update': 'Succeed even if this computer has the file already, here or elsewhere',
   'download_file.params.version': 'Default: the newest',

@@ -9,7 +9,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
-import { headOf } from '../../storage/disk/sqlite-logs.ts';
+import { headOf } from '../../base/system/file-head.ts';
 import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import { statOrNull } from './inspect.ts';
 import { destinationExistsError } from './write-subtree.ts';

@@ -150,7 +150,7 @@ runSideBySide('every copy', [
     },
   },
   {
-    name: 'the seeder and the downloader are told when a file is edited during its download',
+    name: 'the seeder and the downloader are notified when a file is edited during its download',
     async run(scene) {
       const [, b] = await scene.join();
       const cy = await scene.member('cy');
@@ -169,7 +169,7 @@ runSideBySide('every copy', [
 
       a.write({ data: 'edited' });
       await until(
-        'the downloader is told',
+        'the downloader is notified',
         async () => /is online, but the file has changed/.test(`${(await row()).reason}`),
         { timeoutMs: 60_000 },
       );

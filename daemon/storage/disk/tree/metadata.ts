@@ -6,7 +6,7 @@ import {
   OS_METADATA_DIRECTORIES,
   osMetadataVerdict,
 } from '../../../../codec/os-metadata.ts';
-import { headOf } from '../sqlite-logs.ts';
+import { headOf } from '../../../base/system/file-head.ts';
 import { SYSTEM_FILES } from './system-files.ts';
 
 /** Reports whether an entry only describes its directory or the files beside it. */
