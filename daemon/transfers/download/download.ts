@@ -279,7 +279,8 @@ export class Download {
     this.#located = null;
     this.#state.clearPause();
     this.#hopefulAtMs = performance.now();
-    if (this.#admission.isAlone && !this.#admission.idle()) this.#park(nobodyOnline(this.record.peer));
+    if (this.#admission.isAlone && !this.#admission.idle())
+      this.#park(nobodyOnline(this.record.peer, located?.changed_holder));
     else open.connect(located, this.#admission.stall ? RETRY_ANNOUNCE_MS : 0);
   }
 

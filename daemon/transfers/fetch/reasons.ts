@@ -127,9 +127,9 @@ function reasonOf(stall: Stall): StallReason {
 }
 
 /** Returns the reason of a fetch for which the trackers list no source. */
-export function nobodyOnline(onlyUser: string | null): StallReason {
+export function nobodyOnline(onlyUser: string | null, changedHolder?: string): StallReason {
   const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
-  return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
+  return { code: 'NO_SEEDERS', ...(changedHolderReason(changedHolder) ?? withCause(who, 'no_source')) };
 }
 
 /** Explains why a holder that is online is no source. */

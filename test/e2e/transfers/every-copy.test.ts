@@ -128,13 +128,13 @@ runSideBySide('every copy', [
     async run(scene) {
       const [a, b] = await scene.join();
       const text = randomText();
-      a.write({ data: text, 'set/big': randomText() });
+      a.write({ small: 'one', data: text, 'set/big': randomText() });
       b.write({ other: '' });
       const again = async (name: string, ...flags: string[]): Promise<number> => {
         await b.ok('stop_share', name);
         return (await get(b, name, ...flags)).bytes_fetched;
       };
-      for (const name of ['data', 'set']) {
+      for (const name of ['small', 'data', 'set']) {
         await a.upload(a.path(name));
         await get(b, name);
         assert.equal([await again(name), await again(name, '--force')], [0, 0]);
