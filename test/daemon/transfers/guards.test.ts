@@ -287,6 +287,25 @@ downloading('an update refuses an edited copy, and a directory with an added fil
   safety.equal([bob.read('album/photo'), bob.read('album.old/own')], ['second', 'own']);
 });
 
+downloading('a directory that is edited while its update waits for a seeder stays in place', async () => {
+  ann.write('album/photo', 'first');
+  await ann.upload('album');
+  await bob.download('album');
+  ann.write('album/photo', 'second');
+  await ann.upload('album', { replace: true });
+  await ann.call('logout', {});
+  await bob.download('album', { detach: true });
+  bob.write('album/photo', 'edited');
+  await ann.login();
+
+  await until('the update has stopped', async () => {
+    const row = (await bob.call('show_downloads', {})).downloads.find(({ group_id }) => group_id === team.groupId);
+    return row?.reason_code === 'DESTINATION_EXISTS' || row?.state === 'complete';
+  });
+  safety.is(bob.read('album/photo'), 'edited');
+  await bob.call('cancel_download', file('album'));
+});
+
 /** Gives Bob a shared copy of the file's first version. */
 async function shareFirstVersion(name: string, content: string | Buffer): Promise<void> {
   await ann.publish(name, content);

@@ -242,6 +242,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [DATA_PLANE, 'before any of its checks'],
   },
   {
+    name: 'an update without force replaces an edited directory',
+    file: 'daemon/transfers/download/replace.ts',
+    find: "earlier === 'edited' && force",
+    replace: "earlier === 'edited'",
+    test: [TRANSFERS, 'while its update waits'],
+  },
+  {
+    name: 'a read accepts a large piece without its hash',
+    file: 'daemon/transfers/reader/slices.ts',
+    find: 'hash.digest().equals(expected)',
+    replace: 'true',
+    test: ['daemon/transfers/reader/slices', 'a piece with a wrong slice'],
+  },
+  {
     name: "an update deletes a directory's added file",
     file: 'daemon/transfers/download/newer-version.ts',
     find: '!share.tree || ',
