@@ -40,6 +40,7 @@ import { removeKeeperLeftovers } from './transfers/download/keeper-leftovers.ts'
 import { DownloadManager } from './transfers/download/manager.ts';
 import { withFolders } from './transfers/download/with-folders.ts';
 import { BatchFetcher } from './transfers/fetch/batch/fetcher.ts';
+import { BatchProgress } from './transfers/fetch/batch-progress.ts';
 import type { FetchContext } from './transfers/fetch/context.ts';
 import { fetchPieces } from './transfers/fetch/piece-fetch.ts';
 import type { StagedDownload } from './transfers/fetch/staged/staged-download.ts';
@@ -93,6 +94,7 @@ class PeerDataPlane implements DataPlane {
   readonly #manager: DownloadManager;
   readonly #staged: StagedDownloads;
   readonly #batches: BatchFetcher;
+  readonly #batchProgress = new BatchProgress();
   readonly #log: Logger;
   /** Serialises session changes. */
   #sessionChanges: Promise<void> = Promise.resolve();
@@ -177,7 +179,7 @@ class PeerDataPlane implements DataPlane {
   }
 
   fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
-    return this.#batches.fetch(request);
+    return this.#batchProgress.track(request, (tracked) => this.#batches.fetch(tracked));
   }
 
   fetchToStaging(request: StagingRequest): Promise<StagedContent> {
@@ -193,7 +195,12 @@ class PeerDataPlane implements DataPlane {
   }
 
   partials() {
-    return [...this.#manager.partials(), ...this.#staged.partials()];
+    // Of two rows with one name, the trackers keep the later.
+    return [...this.#batchProgress.partials(), ...this.#manager.partials(), ...this.#staged.partials()];
+  }
+
+  runningFetches(groupId: string) {
+    return [...this.#batchProgress.list(), ...this.#staged.list()].filter(({ group_id }) => group_id === groupId);
   }
 
   limits({ up, down, scope }: LimitChange): TransferLimits {

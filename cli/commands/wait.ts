@@ -1,9 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg, hasFlag } from '../input/arguments.ts';
+import { transferPhrases } from '../render/backlog.ts';
 
 export default class Wait extends BaseCommand<'wait'> {
   static override description = `Waits until a group's folder is up to date.
@@ -43,6 +45,16 @@ There is no time limit unless you give --timeout. If only a person can unblock t
     const unbounded = !hasFlag(this.argv, '--timeout');
     const params = { group_id, user_id, everyone, timeout_ms: unbounded ? undefined : this.timeoutMs };
     const reached = await this.rpc('wait_for_folder', params, { unbounded });
+
+    const isOnlyHere = !everyone && user_id === null && !this.globals.json;
+    const folder = isOnlyHere ? await this.rpc('show_folder', { group_id, brief: true }).catch(nullOnFailure) : null;
+    if (folder?.sending) {
+      const [sending] = transferPhrases(folder);
+      return this.done(
+        reached,
+        `${group_id} is published (revision ${reached.revision}). This computer is still ${sending}.`,
+      );
+    }
     const where = everyone ? 'on every computer' : user_id === null ? 'here' : `here and for ${user_id}`;
     this.done(reached, `${group_id} is up to date ${where} (revision ${reached.revision}).`);
   }

@@ -28,12 +28,14 @@ interface Extras {
   readonly update?: Update | null;
   /** For an operator: the server's warnings. */
   readonly serverTitles?: readonly string[];
+  /** The user has chosen Quit while files are being sent, and was asked to confirm. */
+  readonly isQuitAsked?: boolean;
 }
 
 /** Returns the status icon's shape, text and menu for the daemon's observed state. */
 export function iconViewOf(
   observation: Observation,
-  { isStale, undecided, update, serverTitles = [] }: Extras = {},
+  { isStale, undecided, update, serverTitles = [], isQuitAsked }: Extras = {},
 ): IconView {
   const summary = summarize(observation, undecided);
   const { state, text } =
@@ -52,7 +54,9 @@ export function iconViewOf(
   menu.push({ label: 'Open mini-torrent', action: { kind: 'open_page' } });
   if (update)
     menu.push({ label: `Version ${update.version} is available`, action: { kind: 'open_url', url: update.url } });
-  menu.push(null, ...pauseItems(folders), { label: 'Quit', action: { kind: 'quit' } });
+  menu.push(null, ...pauseItems(folders));
+  if (isQuitAsked) menu.push({ label: 'Quit anyway', action: { kind: 'quit_anyway' } });
+  else menu.push({ label: 'Quit', action: { kind: 'quit' } });
 
   // This computer's own stall takes precedence.
   const isOfServer = serverTitles.length > 0 && ['up_to_date', 'syncing', 'no_folder'].includes(state);

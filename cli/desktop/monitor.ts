@@ -20,7 +20,7 @@ import { Notices } from './notices.ts';
 import { observeDaemon, undecidedGroups } from './observe.ts';
 import { RestartBackoff } from './restarts.ts';
 import { ServerWatch } from './server-watch.ts';
-import { foldersOf, type Observation } from './status.ts';
+import { foldersOf, type Observation, quitQuestionOf } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
 
 const POLL_MS = 10_000;
@@ -52,6 +52,7 @@ export class Monitor {
   readonly #running: Promise<void>;
   #staleTimer: NodeJS.Timeout | undefined;
   #hasSeenDaemon = false;
+  #isQuitAsked = false;
   #awayAtMs: number | null = null;
   #update: Update | null = null;
   #findUpdateAtMs = 0;
@@ -100,9 +101,16 @@ export class Monitor {
   }
 
   #show(observation: Observation, undecided: readonly string[]): void {
+    if (quitQuestionOf(observation) === null) this.#isQuitAsked = false;
     const show = (isStale: boolean): void =>
       this.#icon.show(
-        iconViewOf(observation, { isStale, undecided, update: this.#update, serverTitles: this.#server.titles }),
+        iconViewOf(observation, {
+          isStale,
+          undecided,
+          update: this.#update,
+          serverTitles: this.#server.titles,
+          isQuitAsked: this.#isQuitAsked,
+        }),
       );
     show(false);
     clearTimeout(this.#staleTimer);
@@ -163,7 +171,14 @@ export class Monitor {
         await Promise.all(action.groupIds.map((group_id) => this.#rpc('sync', { group_id, ...change })));
         return;
       }
-      case 'quit':
+      case 'quit': {
+        // The last poll may be older than the user's last save. Under `mt server`, the daemon goes on sending.
+        const question = (await isServerRunning()) ? null : quitQuestionOf(await observeDaemon(this.#rpc));
+        if (question === null) return this.#perform({ kind: 'quit_anyway' });
+        this.#isQuitAsked = true;
+        return this.#icon.notify(question);
+      }
+      case 'quit_anyway':
         if (!(await isServerRunning()))
           await daemon.stopDaemon(this.#closed.signal).catch(nullOn('DAEMON_UNREACHABLE'));
         return onQuit();

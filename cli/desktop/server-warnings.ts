@@ -8,7 +8,7 @@ import type { Health } from '../../codec/tracker/health.ts';
 /** Warnings that also appear briefly while the server restarts a program, or an operator admits a group. */
 const BRIEF = ['HEALTH_UNKNOWN', 'NOT_RUNNING', 'NOT_STORED', 'CERTIFICATE'];
 const BRIEF_MS = MINUTE_MS;
-/** The delay for transient warnings: as long as a large upload may take to reach the store. */
+/** The delay for transient warnings: a sender's computer may be back soon. */
 const TRANSIENT_MS = 60 * MINUTE_MS;
 
 /** The stored state of each warning. Times are Unix ms. */
@@ -26,9 +26,9 @@ export function announceWarnings(
 ): { known: KnownWarning[]; due: string[] } {
   const due = new Set<string>();
   const known: KnownWarning[] = [];
-  for (const { code, is_passing: isPassing = false } of warnings) {
+  for (const { code, is_passing: isPassing = false, is_progressing } of warnings) {
     const isSame = (other: KnownWarning): boolean => other.code === code && other.isPassing === isPassing;
-    if (known.some(isSame)) continue;
+    if (is_progressing || known.some(isSame)) continue;
     const { announcedMs = null, sinceMs: firstMs = nowMs } = before.find(isSame) ?? {};
     // Math.min and Math.abs allow for a clock that was set back.
     const sinceMs = Math.min(firstMs, nowMs);

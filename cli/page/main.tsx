@@ -27,7 +27,6 @@ import {
   groups,
   groupsProblem,
   hasKey,
-  hasPlainGroup,
   hrefTo,
   isLoading,
   isServerDown,
@@ -94,15 +93,13 @@ function Page() {
           </>
         ) : (
           <>
-            {(view === 'transfers' || needsTransfers()) && (
-              <BarLink
-                to="transfers"
-                icon="transfers"
-                text="Transfers"
-                isHere={view === 'transfers'}
-                count={activeCount()}
-              />
-            )}
+            <BarLink
+              to="transfers"
+              icon="transfers"
+              text="Transfers"
+              isHere={view === 'transfers'}
+              count={activeCount()}
+            />
             <BarLink to="computer" icon="computer" text="This computer" isHere={view === 'computer'} />
           </>
         )}
@@ -139,16 +136,6 @@ function OwnPassword() {
     <GeneratedPasswordView given={generatedPassword.value?.given} around={isGateway ? renewSession : undefined}>
       {isGateway ? <LogOut /> : <LogOutHere />}
     </GeneratedPasswordView>
-  );
-}
-
-/** Reports whether to offer Transfers. A team's member needs it only to control a download that no folder manages. */
-function needsTransfers(): boolean {
-  return (
-    hasPlainGroup.value ||
-    downloads.value.some(
-      ({ group_id, state }) => state === 'paused' || (state !== 'complete' && !localGroups.value.includes(group_id)),
-    )
   );
 }
 

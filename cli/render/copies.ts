@@ -4,8 +4,11 @@ import { formatSize, plural } from './numbers.ts';
 
 const HOLDERS_LISTED_MAX = 3;
 
-/** Returns the warnings; none if every file has two copies, or the counts are unknown. */
-export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
+/**
+ * Returns the warnings; none if every file has two copies, or the counts are unknown.
+ * @param isInTransit another line says that files are on their way, so single copies are expected.
+ */
+export function copyWarnings(counts: CopyCounts | null | undefined, isInTransit = false): string[] {
   if (!counts) return [];
   const { no_copy, single_copy, single_holders } = counts;
   const subject = ({ files, size }: CopyCounts['no_copy']): string =>
@@ -17,7 +20,7 @@ export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
   const more = single_holders.length > HOLDERS_LISTED_MAX ? ', and the rest on others' : '';
   return [
     ...(no_copy.files > 0 ? [`${subject(no_copy)} no copy on any computer.`] : []),
-    ...(single_copy.files > 0 && !counts.is_offsite
+    ...(single_copy.files > 0 && !counts.is_offsite && !isInTransit
       ? [`${subject(single_copy)} only one copy: ${places.join(', ')}${more}.`]
       : []),
   ];

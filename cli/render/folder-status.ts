@@ -1,9 +1,10 @@
 // Describes a folder's status, for `mt sync`, `mt status`, `mt doctor` and the page.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
+import { transferPhrases } from './backlog.ts';
 import { plural } from './numbers.ts';
 import { withSlashes } from './paths.ts';
 
-export const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
+const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
   up_to_date: 'up to date',
   syncing: 'syncing',
   offline: 'offline',
@@ -12,10 +13,17 @@ export const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
   attention: 'needs attention',
 };
 
+/** Returns a folder's status in a word or two. One that has published everything may still have to send it. */
+export function statusName({ status, sending }: FolderRow): string {
+  return status === 'up_to_date' && sending ? 'sending' : STATUS_NAMES[status];
+}
+
 /** Returns a summary such as `syncing, 12 pending, 1 conflict copy`. */
-export function statusSummary({ status, pending, conflicts, troubles }: FolderRow): string {
-  const parts = [STATUS_NAMES[status]];
-  if (pending > 0) parts.push(`${pending} pending`);
+export function statusSummary(folder: FolderRow): string {
+  const { status, pending, receiving, conflicts, troubles } = folder;
+  const parts = transferPhrases(folder);
+  if (status !== 'up_to_date' || parts.length === 0) parts.unshift(STATUS_NAMES[status]);
+  if (pending > (receiving?.files ?? 0)) parts.push(`${pending} pending`);
   if (troubles.length > 0) parts.push(plural(troubles.length, 'problem'));
   if (conflicts > 0) parts.push(plural(conflicts, 'conflict copy', 'conflict copies'));
   return parts.join(', ');

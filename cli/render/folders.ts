@@ -6,9 +6,10 @@ import { holdAdvice } from '../../codec/control/hold-text.ts';
 import { NO_PATH } from '../../codec/group-path.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
+import { isInTransit, transferPhrases } from './backlog.ts';
 import { copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
-import { DEVICE_REASONS, detailsCommand, folderProblemText, STATUS_NAMES, statusSummary } from './folder-status.ts';
+import { DEVICE_REASONS, detailsCommand, folderProblemText, statusName, statusSummary } from './folder-status.ts';
 import { lockTable } from './locks.ts';
 import { keyValueTable, table } from './table.ts';
 import { formatTime } from './units.ts';
@@ -31,13 +32,16 @@ export function folderList(folders: readonly FolderRow[], copies: readonly (Copy
     { right: 'pending' },
     { right: 'conflicts', spare: 1 },
   ];
-  const rows = folders.map(({ group_id, state, missing, path, status, pending, conflicts }) =>
-    [group_id, state, missing, path, STATUS_NAMES[status], pending, conflicts].map(String),
-  );
+  const rows = folders.map((folder) => {
+    const { group_id, state, missing, path, pending, conflicts } = folder;
+    return [group_id, state, missing, path, statusName(folder), pending, conflicts].map(String);
+  });
   const remarks = folders.flatMap((folder, at) =>
-    [...remarksOn(folder, PROBLEMS_LISTED_MAX), ...copyWarnings(copies[at])].map(
-      (remark) => `${folder.group_id}: ${escapeForTerminal(remark)}`,
-    ),
+    [
+      ...transferPhrases(folder),
+      ...remarksOn(folder, PROBLEMS_LISTED_MAX),
+      ...copyWarnings(copies[at], isInTransit(folder)),
+    ].map((remark) => `${folder.group_id}: ${escapeForTerminal(remark)}`),
   );
   return [table(columns, rows), ...remarks].join('\n');
 }
@@ -45,6 +49,7 @@ export function folderList(folders: readonly FolderRow[], copies: readonly (Copy
 /** Formats the full status of one folder for `mt sync`. */
 export function folderDetails(folder: FolderDetails, copies: CopyCounts | null): string {
   const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
+  const warnings = copyWarnings(copies, isInTransit(folder));
   const summary = keyValueTable([
     ['folder', folder.path],
     ['mode', folder.mode === 'two-way' ? 'two-way' : 'receive only (mt keep)'],
@@ -61,17 +66,17 @@ export function folderDetails(folder: FolderDetails, copies: CopyCounts | null):
     ...troubles.map((problem): Fact => ['problem', folderProblemText(problem)]),
     ...when(folder.held !== null, ['', holdAdvice(group_id)]),
     ...notes.map((note): Fact => ['note', note]),
-    ...copyWarnings(copies).map((warning): Fact => ['copies', warning]),
-    ...when(copyWarnings(copies).length > 0, ['', copyAdvice(group_id)]),
+    ...warnings.map((warning): Fact => ['copies', warning]),
+    ...when(warnings.length > 0, ['', copyAdvice(group_id)]),
   ]);
 
   const tables = [
     table(
       ['member', 'computer', { left: 'status', whole: true }, { left: 'last seen', whole: true, spare: 1 }],
-      devices.map(({ user_id, name, online, up_to_date, status, last_seen }) => [
+      devices.map(({ user_id, name, online, up_to_date, is_sending, status, last_seen }) => [
         user_id,
         name,
-        up_to_date ? 'up to date' : behindText(status),
+        is_sending ? 'sending' : up_to_date ? 'up to date' : behindText(status),
         online ? 'online' : formatTime(last_seen),
       ]),
     ),

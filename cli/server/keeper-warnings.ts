@@ -29,5 +29,15 @@ export function keeperWarning(groupId: string, folder: FolderRow | null): Server
 
   if (missing === 0) return null;
   if (status === 'attention') return warning('lacks files');
-  return { ...warning('does not have all files yet'), is_passing: true };
+  return {
+    ...warning('does not have all files yet'),
+    is_passing: true,
+    ...(isCatchingUp(folder) && { is_progressing: true }),
+  };
+}
+
+/** Reports whether a folder is fetching everything that it lacks, with progress. */
+export function isCatchingUp(folder: FolderRow | null): boolean {
+  if (folder?.state !== 'fetching' || folder.stalled?.includes('receiving')) return false;
+  return folder.troubles.every((trouble) => hasCause(trouble, 'only_in_store'));
 }

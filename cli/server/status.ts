@@ -42,6 +42,8 @@ export interface ServerWarning {
   readonly message: string;
   /** Set if the problem usually clears by itself. */
   readonly is_passing?: true;
+  /** Set while the missing files are arriving, so that nobody need act. */
+  readonly is_progressing?: true;
   /** The first paths that it concerns. Only a shell on the server shows them, since operators need not be members. */
   readonly files?: readonly string[];
 }

@@ -16,7 +16,7 @@ import { socketPath } from '../client/socket-path.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { droppedGroups, droppedWarnings } from './dropped-groups.ts';
 import { logFile, storedOptions } from './files.ts';
-import { keeperWarning } from './keeper-warnings.ts';
+import { isCatchingUp, keeperWarning } from './keeper-warnings.ts';
 import {
   errorSentenceOf,
   RESTART_COMMANDS,
@@ -204,7 +204,8 @@ function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInp
   warnings.push(...problems.slice(0, LISTED_MAX).map(notStored));
   if (lacking.length > 0) {
     const message = `The store does not have all files of ${namesOf(lacking)} yet. They arrive while a computer that has them is online.`;
-    warnings.push({ ...notStored(message), is_passing: true });
+    const isProgressing = unknown.length === 0 && behind.every(({ folder }) => isCatchingUp(folder));
+    warnings.push({ ...notStored(message), is_passing: true, ...(isProgressing && { is_progressing: true }) });
   }
   return warnings;
 }

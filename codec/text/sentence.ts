@@ -4,3 +4,7 @@
 export function asSentence(text: string): string {
   return ['.', '?', '!'].includes(text.at(-1) ?? '') ? text : `${text}.`;
 }
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

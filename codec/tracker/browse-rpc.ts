@@ -5,6 +5,7 @@ import { entryQueryEntries, pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { FLAT_NAME_BYTES_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
+import { sendersField } from './senders.ts';
 
 /** What the trackers know of a file's current version. */
 export const fileFactsSchema = v.strictObject({
@@ -37,6 +38,8 @@ export const copyCountsSchema = v.strictObject({
   single_holders: v.array(
     v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
   ),
+  /** Only for a whole group. */
+  ...sendersField,
 });
 /** How many of a directory's files have no copy or only one, and which computers have the single copies. */
 export type CopyCounts = v.InferOutput<typeof copyCountsSchema>;

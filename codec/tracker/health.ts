@@ -15,8 +15,15 @@ export const healthSchema = v.strictObject({
   /** When the health was read, in Unix ms like the other times; null if it never was. */
   at: countOrNull,
   version: v.nullable(v.string()),
-  /** As in `mt server status`. `is_passing`: the problem is usually transient. */
-  warnings: v.array(v.strictObject({ code: v.string(), message: v.string(), is_passing: v.optional(v.literal(true)) })),
+  /** As in `mt server status`. `is_passing`: the problem is usually transient. `is_progressing`: files are arriving. */
+  warnings: v.array(
+    v.strictObject({
+      code: v.string(),
+      message: v.string(),
+      is_passing: v.optional(v.literal(true)),
+      is_progressing: v.optional(v.literal(true)),
+    }),
+  ),
   /** In bytes, on the store's disk, or on the tracker's if there is no store. */
   disk_free: countOrNull,
   disk_size: countOrNull,

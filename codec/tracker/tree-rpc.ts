@@ -11,6 +11,7 @@ import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from '../limits
 import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { isArchivedSchema } from './archiving-api.ts';
+import { sendersField } from './senders.ts';
 import { since } from './since.ts';
 
 /** Steps of one commit, and contents or paths of one list. */
@@ -504,6 +505,7 @@ export const treeReads = {
     result: v.strictObject({
       revision: countSchema,
       history_since: historySinceSchema,
+      ...sendersField,
       devices: v.array(
         v.strictObject({
           user_id: idSchema,

@@ -1,9 +1,9 @@
 // The server's health: its warnings, then its disk, certificate, backups and store. And the banner that brings a
 // warning to every view.
-import { isPolicyAdvice, warningTitle } from '../../../codec/causes/server-warnings.ts';
+import { warningTitle } from '../../../codec/causes/server-warnings.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { Loading } from '../state/live.tsx';
-import { alarms, type Health, health, healthProblem } from '../state/operator.ts';
+import { alarms, type Health, health, healthProblem, isAlarm } from '../state/operator.ts';
 import { hrefTo } from '../state/page-state.ts';
 import { Banner } from '../widgets/banners.tsx';
 import { Fact } from '../widgets/fact.tsx';
@@ -77,7 +77,7 @@ export function HealthView() {
 function Warnings({ server }: { server: Server }) {
   const { warnings, at } = server;
   const gaps = gapsOf(server);
-  const sorted = warnings.toSorted((a, b) => Number(isPolicyAdvice(a.code)) - Number(isPolicyAdvice(b.code)));
+  const sorted = warnings.toSorted((a, b) => Number(isAlarm(b)) - Number(isAlarm(a)));
 
   return (
     <>
@@ -88,12 +88,12 @@ function Warnings({ server }: { server: Server }) {
         </p>
       )}
       <ul class="cards warnings">
-        {sorted.map(({ code, message }) => (
-          <li key={`${code} ${message}`} class={isPolicyAdvice(code) ? 'is-advice' : 'is-alarm'}>
+        {sorted.map((warning) => (
+          <li key={`${warning.code} ${warning.message}`} class={isAlarm(warning) ? 'is-alarm' : 'is-advice'}>
             <Icon name="warning" />
             <span class="name">
-              {warningTitle(code)}
-              <span class="quiet">{message}</span>
+              {warningTitle(warning.code)}
+              <span class="quiet">{warning.message}</span>
             </span>
           </li>
         ))}

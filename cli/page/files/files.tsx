@@ -8,6 +8,7 @@ import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
+import { inTransit } from '../state/in-transit.ts';
 import { directoryQuery, type Query, useListing } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
@@ -25,7 +26,8 @@ import { Thumbnail } from './thumbnail.tsx';
 
 const LOCKS_MS = 3_000;
 const COLUMNS = { name: 'Name', size: 'Size', changed: 'Changed', editor: 'By' } as const;
-const STATES: Readonly<Record<EntryRow['state'], readonly [IconName, string]>> = {
+const STATES: Readonly<Record<EntryRow['state'] | 'sending', readonly [IconName, string]>> = {
+  sending: ['sync', 'Sending'],
   synced: ['check', 'Synced'],
   pending: ['sync', 'Pending'],
   conflict: ['warning', 'Conflict'],
@@ -341,6 +343,8 @@ function Cells({
 }) {
   const { path, kind, size, changed_at, editor, note, state, totals } = entry;
   const name = lastNameOf(path);
+  // A long name wraps before its extension, not within it.
+  const extensionAt = Math.max(0, name.lastIndexOf('.'));
   const hasSize = kind === 'file' || kind === 'bundle';
   return (
     <>
@@ -354,7 +358,9 @@ function Cells({
               </a>
             ) : (
               <button type="button" class="plain" onClick={onOpen}>
-                {name}
+                {name.slice(0, extensionAt)}
+                <wbr />
+                {name.slice(extensionAt)}
               </button>
             )}
             {!isStopped && <CopiesBadge entry={entry} />}
@@ -393,11 +399,18 @@ function Cells({
   );
 }
 
+function shownStateOf({ state, file, totals }: EntryRow): keyof typeof STATES {
+  const isOnlyHere = state === 'synced' && (file ?? totals)?.copies === 1;
+  return isOnlyHere && inTransit.value === 'sending' ? 'sending' : state;
+}
+
 function Status({ groupId, entry, canEdit }: { groupId: Id; entry: EntryRow; canEdit: boolean }) {
-  const { path, kind, state } = entry;
+  const { path, kind } = entry;
+  const state = shownStateOf(entry);
   const fileName = fileNameOf(path);
   const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === fileName);
-  if (transfer && transfer.state !== 'complete' && state !== 'problem') return <ProgressLine transfer={transfer} />;
+  if (transfer && transfer.state !== 'complete' && state !== 'problem')
+    return <ProgressLine transfer={transfer} isBrief={canEdit} />;
 
   if (state === 'remote' && !canEdit) return null;
   if (state === 'outdated') {

@@ -8,6 +8,7 @@ import { copyWarnings } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
+import { inTransit } from '../state/in-transit.ts';
 import { reloadListings } from '../state/listing.ts';
 import { useQuery } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -94,7 +95,7 @@ export function useOffsiteCopy(groupId: Id): void {
 /** A badge for a file with fewer than two copies, or a directory with such a file: one broken disk would lose it. */
 export function CopiesBadge({ entry: { file, totals } }: { entry: EntryRow }) {
   const copies = file?.copies ?? totals?.copies ?? null;
-  if (copies === null || copies >= (isOffsite.value ? 1 : 2)) return null;
+  if (copies === null || copies >= (isOffsite.value || inTransit.value ? 1 : 2)) return null;
   const text = copies === 0 ? 'no copy left' : 'only 1 copy';
   return <span class="badge">{file ? text : `has files with ${text}`}</span>;
 }
@@ -105,10 +106,10 @@ export function CopiesBadge({ entry: { file, totals } }: { entry: EntryRow }) {
  */
 export function CopyWarning({ groupId, progress }: { groupId: Id; progress: string }) {
   const { data, problem, refresh } = useQuery('count_copies', { group_id: groupId }, COPIES_MS);
-  const warnings = problem ? [] : copyWarnings(data);
+  const warnings = problem ? [] : copyWarnings(data, inTransit.value !== null);
   useEffect(() => {
     if (warnings.length > 0) void refresh();
-  }, [progress]);
+  }, [progress, inTransit.value]);
   if (warnings.length === 0) return null;
   return (
     <div class="status-line team-folder copy-warning">

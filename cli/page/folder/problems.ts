@@ -52,7 +52,7 @@ export function folderSummaryOf(folder: FolderRow): string {
   const rest = pending > 0 ? `, ${plural(pending, 'change')} to go` : '';
   const onlyWaits = troubles.length > 0 && folder.troubles.every((problem) => explain(problem).severity === 'waiting');
   return {
-    up_to_date: 'up to date',
+    up_to_date: folder.sending ? 'sending' : 'up to date',
     syncing: `syncing${rest}`,
     offline: `offline${rest}`,
     paused: 'paused',

@@ -4,12 +4,16 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { formatHeldChanges } from '../../../codec/control/hold-text.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
+import { capitalize } from '../../../codec/text/sentence.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
+import { isInTransit, transferPhrases } from '../../render/backlog.ts';
 import { DEVICE_REASONS } from '../../render/folder-status.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
+import { useInTransit } from '../state/in-transit.ts';
 import { useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
+import { hrefTo } from '../state/page-state.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { Banner } from '../widgets/banners.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
@@ -27,7 +31,8 @@ export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 
 const TOTALS_MS = 10_000;
 const REASONS: typeof DEVICE_REASONS = { ...DEVICE_REASONS, held: 'waiting for its user to confirm many changes' };
-const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
+const ICONS: Readonly<Record<SyncedFolder['status'] | 'stalled', IconName>> = {
+  stalled: 'warning',
   up_to_date: 'check',
   syncing: 'sync',
   offline: 'cloud',
@@ -55,7 +60,16 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
     attempt(() => rpc('guard', { group_id, action, only_held: true })).then(onChanged);
 
   const isStopped = problems[0]?.severity === 'stopped';
-  const summary = (
+  const phrases = isStale || isStopped || isPaused || status === 'offline' ? [] : transferPhrases(folder, personName);
+  const isTransferring = phrases.length > 0;
+  const isStalled = isTransferring && !isInTransit(folder);
+  useInTransit(folder.sending ? 'sending' : isTransferring && !isStalled ? 'receiving' : null);
+
+  const summary = isTransferring ? (
+    <a class="name transfer-line" href={hrefTo('transfers')} title="Show the transfers">
+      {phrases.map(capitalize).join('. ').replaceAll(/(\d) /g, '$1\u00a0')}
+    </a>
+  ) : (
     <span class="name">
       <span class="if-wide">Your folder </span>
       <b title={path}>{shortPath(path)}</b>: {isStale ? 'status unknown' : folderSummaryOf(folder)}
@@ -73,12 +87,13 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
     );
   }
 
+  const shown = isStalled ? 'stalled' : isTransferring ? 'syncing' : status;
   return (
-    <div class={`status-line is-${status}`}>
+    <div class={`status-line is-${shown}`}>
       <div class="team-folder summary">
-        <Icon name={ICONS[status]} />
+        <Icon name={ICONS[shown]} />
         {summary}
-        {devices.length > 0 && (
+        {devices.length > 0 && (!isTransferring || isStalled) && (
           <button type="button" class="link" onClick={() => setShowsDevices(true)}>
             <Icon name="computer" />
             <span>
@@ -116,7 +131,7 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
       {showsDevices && (
         <Dialog title={`Computers that sync ${groupName(group_id)}`} onClose={() => setShowsDevices(false)}>
           <ul class="cards">
-            {devices.map(({ user_id, name, online, up_to_date, status: reported, last_seen }, index) => (
+            {devices.map(({ user_id, name, online, up_to_date, is_sending, status: reported, last_seen }, index) => (
               <li key={index}>
                 <Icon name="computer" />
                 <span class="name">
@@ -127,7 +142,9 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
                       .join(' · ')}
                   </span>
                 </span>
-                <span class={up_to_date ? 'state is-synced' : 'state'}>{up_to_date ? 'Up to date' : 'Behind'}</span>
+                <span class={up_to_date ? 'state is-synced' : 'state'}>
+                  {is_sending ? 'Sending' : up_to_date ? 'Up to date' : 'Behind'}
+                </span>
               </li>
             ))}
           </ul>

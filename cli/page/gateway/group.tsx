@@ -13,6 +13,7 @@ import { PeopleView } from '../people/people.tsx';
 import { groupName } from '../state/names.ts';
 import { isGuest } from '../state/operator.ts';
 import { currentRoute, downloads, isArchived, isNonMember, manages, requestCounts } from '../state/page-state.ts';
+import { SendersLine } from '../transfers/senders-line.tsx';
 import { sendPicked, useDrop } from '../transfers/share.tsx';
 import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -45,6 +46,7 @@ export function GatewayGroup({ groupId }: { groupId: Id }) {
         />
       </GroupHead>
       {isArchived(groupId) && <ArchivedLine groupId={groupId} hasFiles={false} />}
+      <SendersLine groupId={groupId} />
       <nav class="tabs" aria-label={`Views of ${groupName(groupId)}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />

@@ -21,8 +21,12 @@ export const isGuest = computed(() => role.value?.guest === true);
 export const health = signal<Health | null>(null);
 /** The error of the last request for the server's health, if it failed. */
 export const healthProblem = signal<RequestError | null>(null);
-/** The warnings that are more than advice about a policy. */
-export const alarms = computed(() => health.value?.server?.warnings.filter(({ code }) => !isPolicyAdvice(code)) ?? []);
+export const alarms = computed(() => health.value?.server?.warnings.filter(isAlarm) ?? []);
+
+/** Reports whether a warning is more than advice about a policy, or a note that files are arriving. */
+export function isAlarm({ code, is_progressing }: NonNullable<Health['server']>['warnings'][number]): boolean {
+  return !isPolicyAdvice(code) && !is_progressing;
+}
 
 async function refreshRole(): Promise<void> {
   const user = userId.value;

@@ -14,6 +14,7 @@ import { folderProblemsOf } from '../folder/problems.ts';
 import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
 import { ArchivedLine, ArchivingSetting } from '../people/archiving.tsx';
 import { PeopleView } from '../people/people.tsx';
+import { inTransit } from '../state/in-transit.ts';
 import { useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import {
@@ -155,16 +156,19 @@ export function GroupHead({ groupId, children }: { groupId: Id; children?: preac
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   const [showsStoring, setShowsStoring] = useState(false);
   const isAtFiles = (currentRoute.value[2] ?? 'files') === 'files';
+  const isStoreBehind = group?.store_problem === 'behind';
   return (
     <>
       <header class={isAtFiles && group?.stored ? 'head is-brief' : 'head'}>
         <a class="back plain" href={hrefTo()} aria-label="All groups">
           <Icon name="back" />
         </a>
-        <div>
+        <div class={isStoreBehind ? 'is-store-behind' : undefined}>
           <h1>{groupName(groupId)}</h1>
           <p class="quiet">{group && `${plural(group.members, 'member')}, owned\u00a0by ${personName(group.owner)}`}</p>
-          {group && <StoringLine group={group} onClick={() => setShowsStoring(true)} />}
+          {group && !(isStoreBehind && inTransit.value) && (
+            <StoringLine group={group} onClick={() => setShowsStoring(true)} />
+          )}
         </div>
         {children}
       </header>

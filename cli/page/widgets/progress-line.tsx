@@ -5,13 +5,15 @@ import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { formatDuration, formatRate, percentOf, timeLeftMs } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
 
-export function ProgressLine({ transfer }: { transfer: DownloadRow }) {
+/** @param isBrief omits the pace of a running download, because its folder has one estimate for all files. */
+export function ProgressLine({ transfer, isBrief }: { transfer: DownloadRow; isBrief?: boolean }) {
   const percent = percentOf(transfer.bytes_done, transfer.size);
+  const shown = isBrief && transfer.state === 'downloading' ? 'brief' : transfer.state;
   return (
-    <div class={`progress-line is-${transfer.state}`}>
+    <div class={`progress-line is-${shown}`}>
       <progress value={percent} max={100} aria-label={`${pathOf(transfer.file_name)}: ${percent} per cent`} />
       <span class="quiet name" title={whyOf(transfer) ?? undefined}>
-        {percent}% · {pace(transfer)}
+        {shown === 'brief' ? `${percent}%` : `${percent}% · ${pace(transfer)}`}
       </span>
     </div>
   );

@@ -139,6 +139,10 @@ export class Leases {
     return this.#progress.get(session)?.get(keyOf(group, file)) ?? 0;
   }
 
+  /** Returns a daemon's running downloads of a group. See `DownloadsOf` in the queries. */
+  readonly downloadsOf = (session: string, group: string): [file: string, pieces: number][] =>
+    rowsOf(session, this.#progress).flatMap(([, id, file, pieces]) => (id === group ? [[file, pieces]] : []));
+
   /** Whether no online daemon reports missing pieces. */
   get areSharesWhole(): boolean {
     return this.#shortfalls.size === 0;

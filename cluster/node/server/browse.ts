@@ -9,6 +9,7 @@ import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
 import { listLargeDeletions } from '../../state/queries/large-deletions.ts';
+import { sendersOf } from '../../state/queries/senders.ts';
 import { directoryTotals } from '../../state/queries/totals.ts';
 import { listDeleted } from '../../state/queries/trash.ts';
 import { planUndo } from '../../state/queries/undo-plan.ts';
@@ -38,9 +39,11 @@ export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeo
     );
   },
   directory_totals: async (context, { fingerprint }, { session, ...params }, { timeoutMs }) => {
-    const totals = await read(context, timeoutMs, () =>
-      directoryTotals(context.state(), { fingerprint, session }, params),
-    );
+    const actor = { fingerprint, session };
+    const totals = await read(context, timeoutMs, () => ({
+      ...directoryTotals(context.state(), actor, params),
+      ...(params.path === '' && sendersOf(context.state(), actor, params.group_id, context.leases.downloadsOf)),
+    }));
     const isOffsite = totals.single_copy.files > 0 && (await isArchivedOffsite(context, params.group_id));
     return isOffsite ? { ...totals, is_offsite: true } : totals;
   },

@@ -14,6 +14,7 @@ import { samplesWith } from '../../state/model/state.ts';
 import { listPast } from '../../state/queries/past-listing.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
 import { remainingPiecesOf } from '../../state/queries/queries.ts';
+import { sendersOf } from '../../state/queries/senders.ts';
 import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
 import { needsCopy } from '../../state/tree/holding.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
@@ -149,8 +150,9 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
   check_contents: treeQueryHandler(({ state, leases }, actor, params) =>
     checkContents(state(), actor, params, leases.servablePiecesOf),
   ),
-  list_devices: treeQueryHandler(({ state, medianClock }, actor, params) =>
-    listDevices(state(), actor, params, medianClock.nowMs()),
-  ),
+  list_devices: treeQueryHandler(({ state, medianClock, leases }, actor, params) => ({
+    ...listDevices(state(), actor, params, medianClock.nowMs()),
+    ...sendersOf(state(), actor, params.group_id, leases.downloadsOf),
+  })),
   watch_tree: watchTree,
 };

@@ -141,6 +141,8 @@ async function unstartedRows(folders: ControlContext['folders']): Promise<Folder
     state: 'waiting',
     missing: 0,
     pending: 0,
+    sending: null,
+    receiving: null,
     guard: mode === 'two-way',
     held: null,
     conflicts: 0,
@@ -157,8 +159,19 @@ async function unstartedRows(folders: ControlContext['folders']): Promise<Folder
 export async function listedStatus(client: TrackerClient, folder: Folder, signal: AbortSignal): Promise<FolderStatus> {
   const { engine, record, view } = folder;
   const isInPlace = engine.isDormant && !folder.signal.aborted && !view.failure && hasMarker(record.path, record);
-  if (isInPlace) return engine.status(client.tracker ? engine.notifiedRevision : noTracker());
+  if (isInPlace) return statusOf(folder, client.tracker ? engine.notifiedRevision : noTracker());
   return (await currentStatus(client, folder, signal)).status;
+}
+
+function statusOf({ engine, transferStatus }: Folder, probe: number | MtError): FolderStatus {
+  const status = engine.status(probe);
+  const transfers = transferStatus.fields(status);
+  const resumed = new Set(status.problems.filter((row) => transferStatus.isResumed(row)).map(({ path }) => path));
+  return {
+    ...status,
+    ...transfers,
+    troubles: status.troubles.filter(({ file }) => file === null || !resumed.has(file)),
+  };
 }
 
 /** Lists the group's computers. This one shows its current status, and the others what they last reported. */
@@ -168,7 +181,12 @@ function deviceRowsOf(group: Devices, own: FolderStatus): Result<ControlApi, 'sh
     const { user_id, name, online, last_seen, is_caller } = device;
     const reported = stateOfDevice(device, group.revision);
     const state = is_caller ? ownState : reported === 'unpublished' ? 'attention' : reported;
-    return { user_id, name, online, up_to_date: state === 'up_to_date', status: state, last_seen };
+    const row = { user_id, name, online, up_to_date: state === 'up_to_date', status: state, last_seen };
+    const isSending = is_caller
+      ? Boolean(own.sending)
+      : online &&
+        group.senders?.some((sender) => !sender.is_caller && sender.user_id === user_id && sender.state === 'sending');
+    return row.up_to_date && isSending ? { ...row, is_sending: true } : row;
   });
 }
 
@@ -188,12 +206,19 @@ export async function currentStatus(
     toMtError,
   );
 
+  if (!(answer instanceof MtError)) folder.transferStatus.onSenders(answer.senders);
+
   const { engine } = folder;
   const afterRounds = async (limitMs: number): Promise<FolderStatus> => {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
     while (engine.isBusy && !deadline.aborted && !folder.signal.aborted) await engine.nextChange(20, deadline);
+    // A file that was published during these rounds must count as being sent.
+    if (!(answer instanceof MtError) && folder.view.progress.revision > answer.revision) {
+      const again = await queryDevices().catch(() => null);
+      if (again) folder.transferStatus.onSenders(again.senders);
+    }
     if (folder.signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile');
-    return engine.status(answer instanceof MtError ? answer : answer.revision);
+    return statusOf(folder, answer instanceof MtError ? answer : answer.revision);
   };
 
   engine.wake();

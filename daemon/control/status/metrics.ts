@@ -1,4 +1,7 @@
 // The daemon's Prometheus metrics: transfers, rates, peers and queues. They never name a user, group or file.
+
+import { totalBacklog } from '../../../codec/control/backlog.ts';
+import type { Backlog, FolderTransferFields } from '../../../codec/control/folder-api.ts';
 import { createMetrics, type Metrics } from '../../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../../codec/service/monitor.ts';
 import type { Folder } from '../../folder/service/folder.ts';
@@ -50,6 +53,7 @@ export function describeDaemon(metrics: Metrics, context: ControlContext): void 
 
   describeShares(metrics, context);
   describeKeeps(metrics, context);
+  describeBacklogs(metrics, context);
   gaugeBy(
     'queue',
     'mt_peer_queue_depth',
@@ -79,6 +83,37 @@ function describeKeeps({ gauge }: Metrics, { folders }: ControlContext): void {
       return Math.min(...left);
     },
   );
+}
+
+function describeBacklogs({ gauge }: Metrics, context: ControlContext): void {
+  const awake = (): Folder[] =>
+    context.folders.all.filter(({ record, engine }) => record.isActive && !engine.isResting);
+  const read = async (): Promise<FolderTransferFields[]> => {
+    if (context.client.tracker) await Promise.all(awake().map(({ transferStatus }) => transferStatus.refresh()));
+    return awake().map(({ transferStatus, engine }) => transferStatus.fields(engine.status(0)));
+  };
+  // The gauges of one scrape share a reading.
+  let reading: ReturnType<typeof read> | null = null;
+
+  for (const [direction, verb] of [
+    ['sending', 'send'],
+    ['receiving', 'receive'],
+  ] as const) {
+    const totalOf = (field: keyof Backlog) => async (): Promise<number> => {
+      reading ??= read().finally(() => {
+        reading = null;
+      });
+      const total = totalBacklog((await reading).map((fields) => fields[direction]));
+      return total === null ? 0 : (total[field] ?? Number.POSITIVE_INFINITY);
+    };
+    gauge(`mt_peer_${direction}_files`, `Files that folders have yet to ${verb}`, totalOf('files'));
+    gauge(`mt_peer_${direction}_bytes`, `Bytes that folders have yet to ${verb}`, totalOf('bytes'));
+    gauge(
+      `mt_peer_${direction}_left_seconds`,
+      `Estimated time to ${verb} them; +Inf: no rate is known`,
+      totalOf('seconds_left'),
+    );
+  }
 }
 
 function describeShares({ gauge, gaugeBy }: Metrics, { scrubber, shares }: ControlContext): void {

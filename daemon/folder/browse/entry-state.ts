@@ -59,7 +59,7 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
   }
   if (local && conflictOriginalOf(path, remote?.publisher) !== null)
     return { ...as('conflict'), ...(problem && noteOf(problem)) };
-  if (problem) return { ...as('problem'), ...noteOf(problem) };
+  if (problem && !folder.transferStatus.isResumed(row)) return { ...as('problem'), ...noteOf(problem) };
 
   // A directory shows the state of what is inside it.
   const below = kind === 'directory' ? folder.view.stateBelow(path) : null;

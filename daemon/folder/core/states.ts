@@ -74,6 +74,8 @@ export const UNDER_WAY: readonly RowState[] = [
   'fetching',
   'leaving',
 ];
+/** The states of a row whose content is on its way here. */
+export const INCOMING: readonly RowState[] = ['queued', 'queued-large', 'fetching'];
 /** The states of a row that is being scanned, reconciled or transferred. */
 export const IN_PROGRESS: readonly RowState[] = [...UNDER_WAY, 'unsettled'];
 /** The states that a listing shows as pending. */

@@ -7,7 +7,7 @@ import { hasCause } from '../../../codec/causes/causes.ts';
 import { isMtError, nullOn, toMtError } from '../../../codec/errors.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import type { FolderTransfers, ProofTransfers } from '../../network/flow/folder-ports.ts';
+import type { FolderTransfers, ProofTransfers, TransferMeters } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
 import { checkPurged } from '../../network/trackers/purged.ts';
@@ -25,6 +25,7 @@ import type { FolderTrackers } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { adaptToOlderTrackers } from './older-trackers.ts';
 import { FolderTicker, ownTurn } from './pacing.ts';
+import { TransferStatus } from './transfer-status.ts';
 import { UnderReplicatedFiles } from './under-replicated-files.ts';
 import { listVersions } from './version-listing.ts';
 
@@ -33,6 +34,8 @@ const SLICE_MS = 15;
 const RESUBSCRIBE_MS = 1_000;
 /** After this time without a quorum the folder reports that it is offline, and keeps trying. */
 const CALL_MS_MAX = 10_000;
+/** After this time the metrics get the previous value of `sending`. */
+const SENDERS_MS_MAX = 2_000;
 
 export interface FolderDeps
   extends Pick<
@@ -48,7 +51,7 @@ export interface FolderDeps
     >,
     Pick<MovePorts, 'onMoved'> {
   readonly client: TrackerClient;
-  readonly transfers: FolderTransfers & ProofTransfers;
+  readonly transfers: FolderTransfers & ProofTransfers & TransferMeters;
   readonly hasher: FileHasher;
   readonly log: Logger;
 }
@@ -65,6 +68,7 @@ export class Folder {
   /** The disk, for code outside the engine that reads the folder's files. */
   readonly disk: Pick<RealDisk, 'root' | 'hasMounts' | 'hash'>;
   readonly thinFiles: UnderReplicatedFiles;
+  readonly transferStatus: TransferStatus;
   readonly #watcher: Watcher;
   readonly #tick: FolderTicker;
   readonly #closing = new AbortController();
@@ -96,12 +100,19 @@ export class Folder {
     this.disk = disk;
     this.#watcher = watcher;
     this.thinFiles = new UnderReplicatedFiles(client, groupId, this.signal);
+    const call = { signal: this.signal, timeoutMs: SENDERS_MS_MAX };
+    this.transferStatus = new TransferStatus(this.engine, {
+      meters: deps.transfers,
+      querySenders: async () => (await client.read('list_devices', { group_id: groupId }, call)).senders,
+      monotonicMs: () => performance.now(),
+    });
 
     this.#tick = new FolderTicker(() => {
       const { engine, record } = this;
       if (!engine.isBusy) officeLocks.check();
       if (engine.isResting && !hasMarker(record.path, record)) engine.wake();
       engine.onTick();
+      if (record.isActive) this.transferStatus.onTick();
       return engine.isResting;
     });
     void this.#subscribe(deps);
@@ -138,13 +149,15 @@ export class Folder {
   async #subscribe({ client, log }: FolderDeps): Promise<void> {
     const { engine, signal } = this;
     const { groupId } = this.record;
+    const onEvent: Engine['onTreeEvent'] = (event) => {
+      engine.onTreeEvent(event);
+      this.transferStatus.onGroupChanged();
+    };
     while (!signal.aborted) {
-      await client
-        .watch('watch_tree', { group_id: groupId }, (event) => engine.onTreeEvent(event), signal)
-        .catch((error: unknown) => {
-          log.debug({ code: toMtError(error).code, group: groupId }, "a folder's notifications have ended");
-          engine.onGap();
-        });
+      await client.watch('watch_tree', { group_id: groupId }, onEvent, signal).catch((error: unknown) => {
+        log.debug({ code: toMtError(error).code, group: groupId }, "a folder's notifications have ended");
+        engine.onGap();
+      });
       await sleep(RESUBSCRIBE_MS, null, { signal, ref: false }).catch(() => {});
     }
   }

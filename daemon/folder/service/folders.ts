@@ -15,7 +15,7 @@ import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { attributesOf, type FileAttributes } from '../../base/system/attributes.ts';
 import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { FolderTransfers, ProofTransfers } from '../../network/flow/folder-ports.ts';
+import type { FolderTransfers, ProofTransfers, TransferMeters } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
@@ -47,7 +47,7 @@ export interface FoldersDeps {
   readonly dataDirectories: readonly string[];
   readonly client: TrackerClient;
   readonly shares: Shares;
-  readonly transfers: () => FolderTransfers & ProofTransfers;
+  readonly transfers: () => FolderTransfers & ProofTransfers & TransferMeters;
   readonly hasher: FileHasher;
   readonly isStore: () => boolean;
   readonly storeUndoDays: number | null;

@@ -1,6 +1,7 @@
 // The interfaces between synced folders and the data plane. A folder requests and serves content; the data plane never
 // changes a folder's files or rows, and registers no share for them.
 
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import type { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
@@ -101,6 +102,16 @@ export interface FolderTransfers {
   fetchToStaging(request: StagingRequest): Promise<StagedContent>;
   /** Deletes the unfinished transfers into a staging area, except those to `wanted` destinations. */
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
+}
+
+/** A download into a staging area, or a batch under the name of its first file. A batch counts at most one peer. */
+export type RunningFetch = Pick<DownloadRow, 'group_id' | 'file_name' | 'bytes_done' | 'peers'>;
+
+/** The interface through which a folder's status reads the progress of transfers. */
+export interface TransferMeters {
+  runningFetches(groupId: string): RunningFetch[];
+  /** Returns the whole daemon's current rates, in bytes per second. */
+  rates(): { readonly upload: number; readonly download: number };
 }
 
 /** Another daemon that the trackers list for a content. */

@@ -20,7 +20,7 @@ import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { Sha1StateCache } from '../../storage/disk/sha1-state-cache.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
-import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';
+import type { FolderTransfers, NamedFolderFiles, ProofTransfers, TransferMeters } from './folder-ports.ts';
 
 export type DownloadRequest = InferOutput<ControlApi['download_file']['params']>;
 export type DownloadResult = Result<ControlApi, 'download_file'>;
@@ -133,7 +133,12 @@ export interface FetchRequest {
 }
 
 /** The part of a daemon that transfers content to and from peers. */
-export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers, ProofTransfers {
+export interface DataPlane
+  extends Downloads,
+    DataPlaneEvents,
+    FolderTransfers,
+    ProofTransfers,
+    Pick<TransferMeters, 'runningFetches'> {
   /** Fetches pieces to repair a share (piece-fetch.ts). */
   fetchPieces(request: FetchRequest): Promise<PieceFile>;
   /** Stops listening, ends all transfers and persists their state. */

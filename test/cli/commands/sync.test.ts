@@ -210,7 +210,7 @@ test('wait has a time limit only if one is given, in mt shell too', () =>
     await mt(['shell'], { socket, input: 'wait lab\n' });
     await mt(['shell', '--timeout', '4'], { socket, input: 'wait lab\n' });
     assert.equal(
-      calls.map(({ params }) => params.timeout_ms),
+      calls.filter(({ method }) => method === 'wait_for_folder').map(({ params }) => params.timeout_ms),
       [undefined, 3_000, undefined, 4_000],
     );
   }));

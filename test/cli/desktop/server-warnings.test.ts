@@ -42,6 +42,11 @@ const CASES: [name: string, warningsAt: (minute: number) => Warnings, expected: 
     [60],
   ],
   [
+    'files that keep arriving are never announced',
+    () => [{ ...warning('NOT_STORED'), is_passing: true, is_progressing: true }],
+    [],
+  ],
+  [
     "advice is not announced again after the server's health was briefly unknown",
     (at) => [warning(at === 5 ? 'HEALTH_UNKNOWN' : 'PASSWORD_ONLY')],
     [0],

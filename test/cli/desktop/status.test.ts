@@ -6,7 +6,9 @@ import { drawArgb } from '../../../cli/desktop/icon/shapes.ts';
 import { iconViewOf } from '../../../cli/desktop/menu.ts';
 import { RestartBackoff } from '../../../cli/desktop/restarts.ts';
 import { Stalls } from '../../../cli/desktop/stalls.ts';
-import { type Observation, summarize } from '../../../cli/desktop/status.ts';
+import { type Observation, quitQuestionOf, summarize } from '../../../cli/desktop/status.ts';
+import { statusSummary } from '../../../cli/render/folder-status.ts';
+import { isCatchingUp } from '../../../cli/server/keeper-warnings.ts';
 import { because, problemFromError, withCause } from '../../../codec/causes/causes.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { describeShortfall } from '../../../daemon/folder/engine/keeper/report.ts';
@@ -158,6 +160,32 @@ test('restarts slow down while the daemon fails, and are quick again once it has
     Array.from({ length: seconds / POLL }, (_, at) => at * POLL).filter((now) => restarts.take((from + now) * 1_000));
   assert.equal(attempts(0, 2_000), [0, 10, 30, 70, 150, 310, 630, 1_230, 1_830]);
   assert.equal(attempts(DAY, 40), [0, 10, 30]);
+});
+
+const clips = { files: 8, bytes: 720 * 2 ** 20, seconds_left: 720 };
+
+test('a folder that is sending is never called up to date, and Quit asks first, also while offline', () => {
+  const sender = folder('up_to_date', { sending: clips });
+  const { shape, text } = iconViewOf([folder('up_to_date', club), sender]);
+  assert.equal({ shape, text }, { shape: 'arrows', text: 'Sending 8 files, 12 minutes left' });
+  assert.is(statusSummary(sender), 'sending 8 files (720.0 MB), 12 minutes left');
+  assert.is(summarize([{ ...sender, stalled: ['sending'] }]).text, 'Sending 8 files, without progress');
+  assert.match(quitQuestionOf([{ ...sender, status: 'offline' }])!, 'Still sending 8 files');
+  assert.is(quitQuestionOf(good), null);
+});
+
+test('a receiver has one estimate for all folders, and names the computer that it waits for', () => {
+  const receiver = folder('syncing', { receiving: clips, waiting_for: ['ann'] });
+  const queued = folder('syncing', { ...club, receiving: { ...clips, seconds_left: null } });
+  assert.is(summarize([receiver, queued]).text, 'Receiving 16 files from ann’s computer, 24 minutes left');
+  assert.is(summarize([{ ...receiver, stalled: ['receiving'] }]).text, 'Waiting for ann’s computer');
+});
+
+test("the server's copy raises no alarm only while all of its missing files are arriving", () => {
+  const store = folder('syncing', { state: 'fetching', receiving: clips });
+  assert.ok(isCatchingUp(store));
+  assert.not(isCatchingUp({ ...store, stalled: ['receiving'] }));
+  assert.not(isCatchingUp({ ...store, ...troubled('no source') }));
 });
 
 test.run();

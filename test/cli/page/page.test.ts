@@ -689,7 +689,8 @@ testOrSkip(
     async ({ tab }) => {
       const show = tab.getByRole('button', { name: 'Show 4 notices' });
       await show.waitFor();
-      assert.is(await tab.getByRole('link', { name: /^(Transfers|Groups)$/ }).count(), 0);
+      assert.is(await tab.getByRole('link', { name: /^Groups$/ }).count(), 0);
+      assert.is(await tab.getByRole('link', { name: 'Transfers' }).count(), 1);
       for (const width of [390, 1280]) {
         await tab.setViewportSize({ width, height: 800 });
         const { y } = (await tab.locator('.row').boundingBox())!;

@@ -112,6 +112,17 @@ testOrSkip(
       await hasIcon('unavailable');
       await desktop.startPanel();
 
+      await mt('limits', '--up', '20KB');
+      writeFileSync(join(path, 'clip.mp4'), Buffer.alloc(4_000_000, 'clip'));
+      await until('the icon says that it sends', async () => (await desktop.menu())[0]?.startsWith('Sending 1 file'));
+      await desktop.choose('Quit');
+      await until('Quit asks first', async () => (await desktop.menu()).includes('Quit anyway'));
+      const question = await until('the question is shown', () => desktop.notices()[0]);
+      assert.match(question, 'Still sending 1 file');
+      expected.push(question.split('. ')[0]!);
+      await mt('limits', '--up', '0');
+      await shows('Up to date');
+
       renameSync(path, `${path}.moved`);
       await announces('attention', 'my_lab: The folder cannot be found');
       renameSync(`${path}.moved`, path);

@@ -61,6 +61,8 @@ export class Computer {
   scanStepEntries: number | undefined;
   /** How many small files it has asked its peers for. */
   requestedCount = 0;
+  /** What becomes of its batches, in a scripted test. */
+  fetches: 'work' | 'fail' | 'hang' = 'work';
   /** Chooses the disk calls that fail with an unknown error. */
   fails: Fails | null = null;
   backup: Node | null = null;

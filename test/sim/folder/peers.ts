@@ -31,13 +31,15 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
       async fetchBatch({ items, onContent, signal }) {
         const errors = new Map<number, MtError>();
         computer.requestedCount += items.length;
+        if (computer.fetches === 'hang') await new Promise(() => {});
         for (const [index, { fileName, hash }] of items.entries()) {
           await process.gate();
           if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
           const sources = sim.trackers.holdersOf(fileName, hash).filter(serves);
           const found = sources.flatMap(({ engine }) => engine?.view.holdings.read(hash) ?? []);
           const good = found.find((bytes) => hashBytes(bytes).hash === hash);
-          if (good) onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
+          if (good && computer.fetches !== 'fail')
+            onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
           else errors.set(index, new NoSeeders(fileName));
         }
         return errors;

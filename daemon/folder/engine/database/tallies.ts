@@ -2,7 +2,10 @@
 // and then follow the changes of the rows.
 
 import { parentOf } from '../../../../codec/group-path.ts';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import { hasContent, isIdentical, type Row } from '../../core/entries.ts';
+import type { RowState } from '../../core/states.ts';
+import { isBehind } from './row-codec.ts';
 
 /**
  * The SQL condition for the group's files that have a base here, whatever their state. `isShared` tests the same on a
@@ -10,18 +13,27 @@ import { hasContent, isIdentical, type Row } from '../../core/entries.ts';
  */
 export const IS_SHARED = `base IS NOT NULL AND size IS NOT NULL AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 
+/** The rows in one state, how many of them are files that the disk lacks, and the size of the group's files there. */
+export interface StateCount {
+  rows: number;
+  missing: number;
+  bytes: number;
+}
+
 /** The queries from which `Tallies` computes its initial counts. */
 export interface TallySource {
   sharedCount(): number;
   outdatedPaths(): string[];
   ignoredPaths(): string[];
+  count(state: RowState): StateCount;
 }
 
-/** A folder's counts of shared, outdated and ignored entries, updated incrementally as rows change. */
+/** A folder's counts of shared, outdated, ignored and incoming entries, updated incrementally as rows change. */
 export class Tallies {
   readonly #source: TallySource;
   #shared: { count: number; readonly outdated: Set<string> } | null = null;
   #ignored: Outermost | null = null;
+  readonly #byState = new Map<RowState, StateCount>();
 
   constructor(source: TallySource) {
     this.#source = source;
@@ -39,13 +51,32 @@ export class Tallies {
     return this.#ignored.count;
   }
 
+  count(state: RowState): Readonly<StateCount> {
+    return getOrInsert(this.#byState, state, () => this.#source.count(state));
+  }
+
   /** Updates the counts for a written row. @param before what the table had; null for no row. */
   onWritten(before: Row | null, row: Row): void {
+    if (before) this.#addToState(before, -1);
+    this.#addToState(row, 1);
     this.#ignored?.set(row.path, row.state === 'ignored');
     if (this.#shared === null) return;
     this.#shared.count += Number(isShared(row)) - Number(before !== null && isShared(before));
     if (isShared(row) && !isIdentical(row.remote, row.base!.remote)) this.#shared.outdated.add(row.path);
     else this.#shared.outdated.delete(row.path);
+  }
+
+  #addToState(row: Row, sign: 1 | -1): void {
+    const count = this.#byState.get(row.state);
+    if (!count) return;
+    count.rows += sign;
+    if (!hasContent(row.remote)) return;
+    count.bytes += sign * row.remote!.size;
+    if (isBehind(row)) count.missing += sign;
+  }
+
+  forgetStates(states: readonly RowState[]): void {
+    for (const state of states) this.#byState.delete(state);
   }
 
   forgetIgnored(): void {
@@ -54,6 +85,7 @@ export class Tallies {
 
   forget(): void {
     this.#shared = null;
+    this.#byState.clear();
     this.forgetIgnored();
   }
 }

@@ -17,7 +17,7 @@ import {
   type TreeView,
 } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
-import { isLegalChange, PENDING, UNDER_WAY, UNPUBLISHED } from '../../core/states.ts';
+import { INCOMING, isLegalChange, PENDING, UNDER_WAY, UNPUBLISHED } from '../../core/states.ts';
 import { Arrivals } from './arrivals.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
@@ -40,7 +40,7 @@ import {
 import { RowWriter } from './row-writer.ts';
 import { CHANGED_HERE, QUEUED, STALLED } from './schema.ts';
 import { halvesOf, IS_PLAIN, IS_PLAIN_FILE, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
-import { IS_SHARED, Tallies } from './tallies.ts';
+import { IS_SHARED, type StateCount, Tallies } from './tallies.ts';
 
 const PAGE_ROWS = 1_000;
 /**
@@ -105,6 +105,7 @@ export class Trees implements TreeView {
     sharedCount: () => this.#countOf(IS_SHARED),
     outdatedPaths: () => this.#pathsOf(`${IS_SHARED} AND remote <> '='`),
     ignoredPaths: () => this.#pathsOf(`state = 'ignored' AND state <> 'synced'`),
+    count: (state) => this.#countIn(state),
   });
   /** Caches that no row has a problem, which every report and every round checks. */
   #hasNoProblem = false;
@@ -498,6 +499,7 @@ export class Trees implements TreeView {
     // A row that is stored as unselected is known to have no entry that a crashed run has installed.
     if (waiting.includes('unselected')) this.isRemoteChanged = true;
     if (waiting.includes('ignored')) this.#tallies.forgetIgnored();
+    this.#tallies.forgetStates(waiting);
     this.#db.begin();
     this.#forgetCache();
     return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
@@ -534,12 +536,23 @@ export class Trees implements TreeView {
     return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
   }
 
-  /** Returns how many rows are in a state other than `synced`, and how many of them are files that the disk lacks. */
-  count(state: RowState): { rows: number; missing: number } {
-    if (!this.has(state)) return { rows: 0, missing: 0 };
-    const columns = 'count(*) AS rows, coalesce(sum(behind AND size IS NOT NULL), 0) AS missing';
+  /** Counts the rows in a state other than `synced`. A whole folder may be queued for hours, so those are tallied. */
+  count(state: RowState): Readonly<StateCount> {
+    return INCOMING.includes(state) ? this.#tallies.count(state) : this.#countIn(state);
+  }
+
+  /** Returns the number and size of the files that are queued or being fetched. */
+  incoming(): { files: number; bytes: number } {
+    const sum = (what: keyof StateCount): number =>
+      INCOMING.reduce((total, state) => total + this.count(state)[what], 0);
+    return { files: sum('rows'), bytes: sum('bytes') };
+  }
+
+  #countIn(state: RowState): StateCount {
+    if (!this.has(state)) return { rows: 0, missing: 0, bytes: 0 };
+    const columns = 'count(*) AS rows, coalesce(sum(behind AND size IS NOT NULL), 0) AS missing, total(size) AS bytes';
     const query = `SELECT ${columns} FROM entries WHERE state = ? AND state <> 'synced'`;
-    return this.#prepare(query).get(state) as { rows: number; missing: number };
+    return this.#prepare(query).get(state) as StateCount;
   }
 
   /**

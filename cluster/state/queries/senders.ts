@@ -1,0 +1,101 @@
+// Finds the computers that others wait for (codec/tracker/senders.ts). It reads a group's tallies and its running
+// downloads, so its cost does not depend on the number of files.
+
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
+import { HOLDERS_REPORTED_MAX } from '../../../codec/tracker/path-rpc.ts';
+import { BATCH_PROGRESS_UNIT_BYTES, type Sender } from '../../../codec/tracker/senders.ts';
+import { requireSession } from '../access/guards.ts';
+import type { Actor } from '../log/types.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import type { SharerSet } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import type { Tally } from '../model/tallies.ts';
+import { isReceivingMode } from '../tree/folders.ts';
+import { fileTallies, sumTallies } from './totals.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
+
+/** Returns a session's running downloads of a group, from its last heartbeat. */
+export type DownloadsOf = (session: string, group: string) => [fileName: string, pieces: number][];
+
+/** Verified bytes by file name. Receivers divide small files into different batches, so those share one key. */
+type Verified = Map<string, number>;
+const SMALL_FILES = '';
+
+/** Returns the field `senders` of a response. */
+export function sendersOf(
+  state: State,
+  actor: Actor,
+  groupId: string,
+  downloadsOf: DownloadsOf,
+): { senders?: Sender[] } {
+  const group = requireSyncedGroup(state, actor, groupId);
+  const caller = requireSession(state, actor).daemon;
+  const held = new Map<Daemon, Tally[]>();
+  for (const tally of fileTallies(state, { id: group.number })) {
+    const holder = soleHolderOf(state.sharerSets.get(tally.sharers));
+    if (holder) getOrInsert(held, holder, () => []).push(tally);
+  }
+  if (held.size === 0) return {};
+
+  const { sent, waiting } = readReceivers(state, group, downloadsOf);
+  const senders = [...held].map(([daemon, tallies]): Sender => {
+    const { files, size } = sumTallies(tallies);
+    const isWanted = sent.has(daemon) || waiting.some((receiver) => receiver !== daemon);
+    // A guest does not follow what members fetch from each other.
+    const verified = caller.user.isGuest && daemon !== caller ? [] : [...(sent.get(daemon)?.values() ?? [])];
+    return {
+      user_id: daemon.user.isStore || daemon.session?.gateway ? null : daemon.user.id,
+      is_caller: daemon === caller,
+      state: !daemon.session?.online ? 'offline' : isWanted ? 'sending' : 'idle',
+      files,
+      bytes: Math.max(0, size - verified.reduce((sum, bytes) => sum + bytes, 0)),
+    };
+  });
+
+  const rankOf = (sender: Sender): number => (sender.is_caller ? 2 : Number(sender.state === 'sending'));
+  return { senders: senders.sort((a, b) => rankOf(b) - rankOf(a)).slice(0, HOLDERS_REPORTED_MAX) };
+}
+
+/** Returns what each sole holder has sent so far, and the online computers that may want anybody's files. */
+function readReceivers(state: State, group: Group, downloadsOf: DownloadsOf) {
+  const sent = new Map<Daemon, Verified>();
+  const waiting: Daemon[] = [];
+  for (const { daemon } of state.keepers.of(group)) {
+    if (!daemon.session?.online) continue;
+    const downloads = downloadsOf(daemon.session.id, group.id);
+    // The trackers know no folder's selection. Publishers take turns, so its downloads show whose files it wants.
+    if (isBehind(daemon, group) && (daemon.user.isStore || downloads.length === 0)) waiting.push(daemon);
+
+    const batched = new Map<Daemon, number>();
+    for (const [name, pieces] of downloads) {
+      const file = state.entries.file(group, name);
+      const holder = file && soleHolderOf(file.sharers);
+      if (!holder || holder === daemon) continue;
+
+      const { size, pieceCount } = file.content;
+      const verified = getOrInsert(sent, holder, (): Verified => new Map());
+      const raise = (key: string, bytes: number) => verified.set(key, Math.max(verified.get(key) ?? 0, bytes));
+      if (size > SMALL_FILE_BYTES_MAX) {
+        raise(name, Math.floor(size * Math.min(pieces / pieceCount, 1)));
+      } else {
+        batched.set(holder, (batched.get(holder) ?? 0) + pieces * BATCH_PROGRESS_UNIT_BYTES);
+        raise(SMALL_FILES, batched.get(holder)!);
+      }
+    }
+  }
+  return { sent, waiting };
+}
+
+/** Reports whether a computer's folder works and lacks changes. A paused or failing one has its own trouble. */
+function isBehind({ folders }: Daemon, group: Group): boolean {
+  const [folder] = folders
+    .filter((candidate) => candidate.group === group && isReceivingMode(candidate.mode))
+    .sort((a, b) => b.seenAt - a.seenAt);
+  if (!folder || (folder.state && folder.state !== 'up_to_date' && folder.state !== 'syncing')) return false;
+  return folder.applied < (group.tree?.revision ?? 0);
+}
+
+function soleHolderOf(sharers: SharerSet): Daemon | undefined {
+  return sharers.completeCount === 1 ? sharers.values().find(({ complete }) => complete)?.daemon : undefined;
+}
