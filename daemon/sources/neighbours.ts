@@ -7,8 +7,8 @@ const PIECES_PER_NEIGHBOUR = 8;
 const UNRESTRICTED_MIN = 8;
 /** The most connections of a fetch that gets nothing from its usual number. */
 const STARVED_MAX = 100;
-/** A file of few pieces dials only its parent for this long. On a fast network, it has arrived by then. */
-const PARENT_ONLY_MS = 500;
+/** A file of few pieces dials only its parent for this long. On a local network, handshakes cost more than bytes. */
+const PARENT_ONLY_MS = { near: 4_000, far: 500 };
 /** The most concurrent dials. */
 const DIALS_MAX = 24;
 
@@ -28,6 +28,7 @@ export interface DialTerms {
   readonly neighbours: number;
   /** The time since the fetch got its hints. */
   readonly elapsedMs: number;
+  readonly isParentNear: boolean;
   /** The fetch has waited for content for a while, and has got none. */
   readonly isStarved: boolean;
 }
@@ -45,7 +46,8 @@ export function chooseDials<C extends DialCandidate>(candidates: readonly C[], t
   const due = candidates.filter((peer) => peer.state === 'due' && isEligible(peer)).sort((a, b) => a.order - b.order);
   const required = due.filter(({ preference }) => preference === 'required');
   const isSmall = terms.neighbours < UNRESTRICTED_MIN;
-  if (terms.others === 'none' && isSmall && terms.elapsedMs < PARENT_ONLY_MS) return required;
+  const isEarly = terms.elapsedMs < PARENT_ONLY_MS[terms.isParentNear ? 'near' : 'far'];
+  if (terms.others === 'none' && isSmall && isEarly) return required;
   const optional = due.filter(({ preference }) => preference !== 'required');
 
   const active = candidates.filter(({ state }) => state === 'dialling' || state === 'connected');

@@ -47,6 +47,7 @@ interface Options {
 export class DownloadPreference {
   readonly sources: PreferredSources;
   readonly #options: Options;
+  readonly #peers: FetchContext['dialler']['peers'];
   /** The bytes of each connection that are counted in `#totals`. */
   readonly #counted = new Map<PeerConnection, number>();
   readonly #totals = { receivedBytes: 0, reportedBytes: 0, probedBytes: 0 };
@@ -54,6 +55,7 @@ export class DownloadPreference {
   constructor(context: FetchContext, options: Options) {
     const { file, manifestHash, demand, onChange } = options;
     this.#options = options;
+    this.#peers = context.dialler.peers;
     this.sources = new PreferredSources(context, {
       groupId: file.groupId,
       items: [{ fileName: file.fileName, hash: hexOf(manifestHash) }],
@@ -81,6 +83,12 @@ export class DownloadPreference {
   /** Whether the download leaves a holder unused for its preference, and so could still widen. */
   get isFollowing(): boolean {
     return this.sources.isPending || (this.#parent !== null && this.#otherHolder() !== null);
+  }
+
+  /** Whether the parent seems to be at this site, and no connection has shown otherwise. */
+  get isParentNear(): boolean {
+    const [parent] = this.hinted;
+    return parent?.near === true && this.#peers.get(parent.peer.fingerprint).isNear !== false;
   }
 
   preferenceOf(fingerprint: string): DialCandidate['preference'] {

@@ -325,6 +325,7 @@ export class Sources {
       others: this.#preference?.others ?? 'all',
       neighbours: this.#options.demand?.neighbours ?? NEIGHBOURS_MAX,
       elapsedMs: nowMs - this.#firstDialAtMs,
+      isParentNear: this.#preference?.isParentNear ?? false,
       isStarved: this.#isStarved(usable, nowMs),
     });
     for (const { source } of chosen) this.#dial(source, this.#ticket);

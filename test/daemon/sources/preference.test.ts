@@ -59,6 +59,7 @@ function dialled(terms: Partial<DialTerms>) {
     others: 'none',
     neighbours: 4,
     elapsedMs: 1_000,
+    isParentNear: false,
     isStarved: false,
     ...terms,
   });
@@ -67,6 +68,7 @@ function dialled(terms: Partial<DialTerms>) {
 
 test('a hinted download dials its parent first, and nobody beyond its hint', () => {
   assert.equal(dialled({ elapsedMs: 0 }), { count: 1, holders: 0 });
+  assert.equal(dialled({ isParentNear: true }), { count: 1, holders: 0 });
   assert.equal(dialled({ isStarved: true }), { count: 4, holders: 0 });
 });
 

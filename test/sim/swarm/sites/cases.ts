@@ -49,7 +49,7 @@ function rack(count: number, files: { count: number; sizeBytes: number }): Sites
     isCrowd: count > 24,
     check: ({ daemons, connectionCount }) => {
       const idle = [...daemons.values()].filter(({ up }) => up.bytes === 0).length;
-      if (files.sizeBytes > 1e6 && idle > 0.2 * count) return `${idle} daemons uploaded nothing`;
+      if (files.sizeBytes > 4e6 && idle > 0.2 * count) return `${idle} daemons uploaded nothing`;
       return (
         connectionCount > (files.sizeBytes > 4e6 ? 40 : 8) * count * files.count && `${connectionCount} connections`
       );

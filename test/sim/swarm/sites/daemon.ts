@@ -192,7 +192,7 @@ export class SimFetch {
   }
 
   #dial(): void {
-    const { hinted, others, sources } = this.#preference;
+    const { hinted, others, sources, isParentNear } = this.#preference;
     if (sources.isPending || this.#isStopped) return;
     const hash = Buffer.from(this.file.name).toString('hex');
     for (const [source, connection] of this.#connections)
@@ -214,7 +214,12 @@ export class SimFetch {
       order: random(),
     }));
     const times = { elapsedMs: clock.nowMs - this.#beganMs, isStarved: clock.nowMs - this.#receivedAtMs > 2_000 };
-    for (const { source } of chooseDials(candidates, { others, neighbours: neighboursFor(this.#pieceCount), ...times }))
+    for (const { source } of chooseDials(candidates, {
+      others,
+      isParentNear,
+      neighbours: neighboursFor(this.#pieceCount),
+      ...times,
+    }))
       this.#connect(source);
   }
 
