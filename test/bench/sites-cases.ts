@@ -76,11 +76,11 @@ export const CASES: Readonly<Record<string, Case>> = {
   ping: { what: "the office's ping while it sends 24 MB", rivals: BOTH, run: pingWhileSending },
   'slow-seeder': { what: 'a change of 4 MiB beside a seeder with --up 50K', run: updateBesideSlowSeeder },
   save: {
-    what: '3 MB to the next desk, while a home sends 8 × 12 MB',
+    what: '3 MB to the next desk, while a home sends 8 × 20 MB',
     run: (scene) => saveDuringBulk(scene, { from: 'desk1', to: 'desk2' }),
   },
   'own-save': {
-    what: '3 MB from the home that sends 8 × 12 MB',
+    what: '3 MB from the home that sends 8 × 20 MB',
     run: (scene) => saveDuringBulk(scene, { from: 'ann', to: 'desk2' }),
   },
   'own-save-limited': {
@@ -227,7 +227,7 @@ async function saveDuringBulk(
   const idle = await deliver({ ...idleSave, receivers: [to] });
   await sites.unthrottled(() => arrivals(idleSave));
 
-  const clips = team.prepare('ann', randomFiles(8, 12 * MB));
+  const clips = team.prepare('ann', randomFiles(8, 20 * MB));
   const before = await sites.traffic();
   clips.start();
   const isSending = async () => (await sites.traffic(before)).bytes.annHome!.up > 4 * MB;
