@@ -7,8 +7,8 @@ const PIECES_PER_NEIGHBOUR = 8;
 const UNRESTRICTED_MIN = 8;
 /** The most connections of a fetch that gets nothing from its usual number. */
 const STARVED_MAX = 100;
-/** A file of few pieces dials only its parent for this long. On a local network, handshakes cost more than bytes. */
-const PARENT_ONLY_MS = { near: 4_000, far: 500 };
+/** A file of few pieces dials further fetchers only after this long. Nearby, handshakes cost more than bytes. */
+const MESH_DELAY_MS = { near: 4_000, far: 500 };
 /** The most concurrent dials. */
 const DIALS_MAX = 24;
 
@@ -46,9 +46,9 @@ export function chooseDials<C extends DialCandidate>(candidates: readonly C[], t
   const due = candidates.filter((peer) => peer.state === 'due' && isEligible(peer)).sort((a, b) => a.order - b.order);
   const required = due.filter(({ preference }) => preference === 'required');
   const isSmall = terms.neighbours < UNRESTRICTED_MIN;
-  const isEarly = terms.elapsedMs < PARENT_ONLY_MS[terms.isParentNear ? 'near' : 'far'];
-  if (terms.others === 'none' && isSmall && isEarly) return required;
-  const optional = due.filter(({ preference }) => preference !== 'required');
+  const isEarly = terms.elapsedMs < MESH_DELAY_MS[terms.isParentNear ? 'near' : 'far'];
+  const delaysMesh = terms.others === 'none' && isSmall && isEarly;
+  const optional = due.filter(({ preference, isHolder }) => preference !== 'required' && (isHolder || !delaysMesh));
 
   const active = candidates.filter(({ state }) => state === 'dialling' || state === 'connected');
   const preferredCount = candidates.filter(({ preference }) => preference !== null).length;

@@ -10,6 +10,8 @@
 export const PREFERENCE_CHECK_MS = 200;
 /** The time over which a speed is measured. */
 const WINDOW_MS = 2_000;
+/** The wait for the first progress. A parent that reaches its own source through a relay needs about 2 s. */
+const START_MS = 3_400;
 /** The preference ends after this long without progress, even without a probe. */
 const STALL_MS_MAX = 8_000;
 /** Each level of followers waits this much longer, so that the one next to a fault acts first. */
@@ -105,7 +107,7 @@ export class PreferenceCheck {
     { missingBytes, receivedBytes, reportedBytes }: FetchTotals,
     { depth, belowBytesPerS }: ProbeTerms,
   ): boolean {
-    if (this.#nowMs - this.#trustedAtMs <= WINDOW_MS) return false;
+    if (this.#nowMs - this.#trustedAtMs <= (this.#progressAtMs === 0 ? START_MS : WINDOW_MS)) return false;
     const oldest = this.#window[0]!;
     const reported = reportedBytes - oldest.reportedBytes;
     const keepsUp = reported > 0 && 2 * (receivedBytes - oldest.receivedBytes) >= reported;

@@ -56,12 +56,12 @@ export function planSources<P extends Participant>(own: P, all: Participants<P>,
   const usable = { holders: all.holders, fetchers: running, others: all.others.filter(isUsable) };
 
   const isAtSite = (peer: P): boolean => peer === own || isNear(own, peer);
-  // The author of a new file has more files to send, so those who have just fetched it take over.
+  // The author of a new file has more files to send, so those who have just fetched it take over. One may be slow.
   const noted = new Set(all.fetchers.map(({ fingerprint }) => fingerprint));
   const nearHolders = usable.holders.filter(isAtSite);
   const newHolders = nearHolders.filter(({ fingerprint }) => noted.has(fingerprint));
   const isRelieved =
-    newHolders.length > 0 && nearHolders.length === newHolders.length + 1 && neighbours < LARGE_SWARM_NEIGHBOURS;
+    newHolders.length > 1 && nearHolders.length === newHolders.length + 1 && neighbours < LARGE_SWARM_NEIGHBOURS;
   const site = {
     holders: isRelieved ? newHolders : nearHolders,
     fetchers: usable.fetchers.filter(isAtSite),

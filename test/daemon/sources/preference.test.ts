@@ -27,8 +27,8 @@ for (const [what, rates, outcome] of [
   ['still getting its first piece', { reported: 100, holder: 100 }, 'stays after a probe'],
   ['much slower than the holder', { received: 50, holder: 1_000 }, 'leaves it within 3 s'],
   ['slow, but nearly done', { received: 50, holder: 1_000, missingBytes: 100_000 }, 'stays'],
-  ['paused', { holder: 100 }, 'leaves it within 3 s'],
-  ['paused, beside a crowded holder', { holder: 20 }, 'leaves it within 4 s'],
+  ['paused', { holder: 100 }, 'leaves it within 4 s'],
+  ['paused, beside a crowded holder', { holder: 20 }, 'leaves it within 6 s'],
   ['paused, with no holder to probe', {}, 'leaves it within 8 s'],
   ['reporting progress that it never passes on', { reported: 10_000 }, 'leaves it within 9 s'],
   ['a follower that keeps up', { received: 100, reported: 100, holder: 1_000, depth: 1 }, 'stays'],
@@ -70,6 +70,14 @@ test('a hinted download dials its parent first, and nobody beyond its hint', () 
   assert.equal(dialled({ elapsedMs: 0 }), { count: 1, holders: 0 });
   assert.equal(dialled({ isParentNear: true }), { count: 1, holders: 0 });
   assert.equal(dialled({ isStarved: true }), { count: 4, holders: 0 });
+});
+
+test('a hinted download dials every preferred holder at once, since its parent may be the slow one', () => {
+  const holders = (['required', 'preferred'] as const).map(
+    (preference): DialCandidate => ({ state: 'due', isHolder: true, order: 0, preference }),
+  );
+  const terms: DialTerms = { others: 'none', neighbours: 1, elapsedMs: 0, isParentNear: true, isStarved: false };
+  assert.equal(chooseDials(holders, terms), holders);
 });
 
 test('a wide download gives half of its connections to holders, and dials more when it is starved', () => {
