@@ -41,6 +41,14 @@ export async function startSyncthing(sites: Sites, hosts: readonly string[], dir
     return sockets.split('\n').length >= hosts.length;
   };
   await until('all instances are connected', () => hosts.every(isMeshed), { everyMs: 1_000, timeoutMs: 180_000 });
+  // Instances that have dialled each other at the same moment drop connections, and dial again.
+  let connectionCount = -1;
+  const isSettled = async (): Promise<boolean> => {
+    const before = connectionCount;
+    connectionCount = (await sites.traffic()).connections;
+    return connectionCount === before && hosts.every(isMeshed);
+  };
+  await until('the connections are stable', isSettled, { everyMs: 12_000, timeoutMs: 180_000 });
   await deliver(folderDelivery(folders, hosts[0]!, randomFiles(1, 100)));
   return (from, files) => folderDelivery(folders, from, files);
 }
