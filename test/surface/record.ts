@@ -399,6 +399,12 @@ async function offsite(surface: Surface, server: Computer, other: Computer): Pro
   for (const action of ['status', 'list', 'check']) await run(server, action);
   await run(other, 'restore', recovery, 'back', '--files-only');
   await run(server, 'forget', '--before', '7d', '--yes');
+  if (surface.lines.has('mt offsite accept')) {
+    await server.text('trackerd', 'groups', 'store', 'lab');
+    await server.ok('store', 'lab', 'off', '--yes');
+    const accept = () => server.ok('offsite', 'accept', 'lab').catch(() => null);
+    surface.note('mt offsite accept', await until('the server reports the dropped group', accept));
+  }
   await run(server, 'stop');
   surface.visited.add('offsite');
 }
