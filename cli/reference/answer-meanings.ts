@@ -85,8 +85,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'losses.trash_files': 'How many files in the Trash no other computer has',
   'losses.is_partial': 'There were too many versions to check, so the two counts are lower bounds',
   'losses.offsite_groups': 'Up to 100 groups that new off-site copies will lack',
-  'losses.offline_files':
-    'How many of the current files an offline computer had as a download or single share, which does not count',
+  'losses.downloaded_files':
+    'How many of the current files another computer had as a download or single share that does not count',
   'shares.archived': 'The row is a corrupt earlier version in a folder’s archive',
   large_deletions:
     'The deletions of at least 1 GiB and a third of a group within 14 days, by you or in a group that you own',

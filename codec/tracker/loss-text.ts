@@ -33,10 +33,10 @@ export function lossSections(preview: LossPreview, options: LossTextOptions = {}
   add(fileCount, sentence(fileCount), files);
   if (!preview.losses) return sections;
 
-  const { offline_files, snapshots, snapshot_count, trash_files, is_partial, offsite_groups } = preview.losses;
+  const { downloaded_files, snapshots, snapshot_count, trash_files, is_partial, offsite_groups } = preview.losses;
   add(
-    offline_files,
-    `An offline computer that does not sync the group had ${offline_files} of them. Such a copy does not count, because it may be gone.`,
+    downloaded_files,
+    `A computer that does not sync the group had ${downloaded_files} of them. Such a copy does not count, because it may be gone.`,
   );
   const names = snapshots.map(({ group_id, name }) => `${groupName(group_id)}: ${name}`);
   add(snapshot_count, `Snapshots with files that no other computer has: ${snapshot_count}`, names);

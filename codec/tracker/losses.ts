@@ -12,8 +12,8 @@ const lossesSchema = v.strictObject({
   is_partial: v.boolean(),
   /** The first groups that new off-site copies will lack. */
   offsite_groups: v.array(idSchema),
-  /** How many of the current files an offline computer had as a download or single share, which does not count. */
-  offline_files: countSchema,
+  /** How many of the current files another computer had as a download or single share that does not count. */
+  downloaded_files: countSchema,
 });
 export type Losses = v.InferOutput<typeof lossesSchema>;
 

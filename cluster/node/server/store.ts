@@ -41,7 +41,7 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   const requester = { request, session, fingerprint };
   const isEnding = !payload.on && mayUseGroup(state, payload.group_id, requester);
   const group = isEnding ? state.groups.get(payload.group_id)! : null;
-  const copies = group ? storeCopiesIn(state, [group], offsiteViewer(context)) : {};
+  const copies = group ? storeCopiesIn(state, [group], offsiteViewer(context), fingerprint) : {};
   const isOwner = group !== null && group.owner === findSession(state, requester)?.daemon.user;
   if (isOwner && !payload.force && !hasStoredReply(context, request)) requireStoreUnneeded(context, [group], copies);
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
@@ -55,7 +55,7 @@ const planStoreOff: Handler<'plan_store_off'> = async (
 ) => {
   await context.engine.readBarrier(timeoutMs);
   const group = requireGroupAsMember(context.state(), { fingerprint, session }, group_id);
-  return storeCopiesIn(context.state(), [group], offsiteViewer(context));
+  return storeCopiesIn(context.state(), [group], offsiteViewer(context), fingerprint);
 };
 
 /** The one guard of `mt store GROUP off`, `--store off` and `retire_store`. @throws MtError NEEDS_ATTENTION */

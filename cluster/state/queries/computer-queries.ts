@@ -224,11 +224,16 @@ export function departureOf(group: Group, user: User, fingerprint: string | null
   return { group, own, leaver: fingerprint === null ? user : undefined };
 }
 
-/** Previews what these groups lose without the store. */
-export function storeCopiesIn(state: State, groups: Iterable<Group>, viewer: LossViewer = {}): StoreCopies {
+/** Previews what these groups lose without the store. @param requester see `Departure`. */
+export function storeCopiesIn(
+  state: State,
+  groups: Iterable<Group>,
+  viewer: LossViewer = {},
+  requester?: string,
+): StoreCopies {
   const departures = [...groups]
     .sort((a, b) => compareText(a.id, b.id))
-    .flatMap((group) => (group.storeMember ? departureOf(group, group.storeMember.user) : []));
+    .flatMap((group) => (group.storeMember ? { ...departureOf(group, group.storeMember.user), requester } : []));
   const only_copies: OnlyCopy[] = [];
   let count = 0;
   for (const departure of departures) {

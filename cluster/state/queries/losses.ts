@@ -31,6 +31,8 @@ const IN_SNAPSHOT = `${IN_SET} AND ((retired = 0 AND revision <= ?) OR EXISTS (S
 /** The daemons that stop holding a group's files. */
 export interface Departure extends Omit<Holders, 'absent'> {
   readonly group: Group;
+  /** The fingerprint of the computer that requests the store's departure. */
+  readonly requester?: string | undefined;
 }
 
 export interface LossViewer {
@@ -59,7 +61,7 @@ export function otherLosses(state: State, departures: readonly Departure[], view
     trash_files: 0,
     is_partial: false,
     offsite_groups: [],
-    offline_files: 0,
+    downloaded_files: 0,
   };
 
   for (const departure of departures) {
@@ -70,9 +72,10 @@ export function otherLosses(state: State, departures: readonly Departure[], view
       .filter(({ sharers }) => isOnlyCopyOn(state.sharerSets.get(sharers), holders));
     const sets = [...new Set(tallies.map(({ sharers }) => sharers))];
 
-    const withOffline = { ...holders, absent: missingKeepers(state, group) };
+    const withDownloads = { ...holders, absent: missingKeepers(state, group) };
     for (const { kind, sharers, count } of tallies)
-      if (kind === 'file' && hasOtherCopy(state.sharerSets.get(sharers), withOffline)) losses.offline_files += count;
+      if (kind === 'file' && hasOtherCopy(state.sharerSets.get(sharers), withDownloads))
+        losses.downloaded_files += count;
 
     const { snapshots, isPartial } = lostSnapshots(state, group, holders, sets);
     const named = viewer.seesPaths?.(group) === false ? [] : snapshots.slice(0, LISTED_MAX - losses.snapshots.length);
@@ -87,16 +90,20 @@ export function otherLosses(state: State, departures: readonly Departure[], view
       losses.offsite_groups.push(group.id);
   }
 
-  const total = losses.snapshot_count + losses.trash_files + losses.offsite_groups.length + losses.offline_files;
+  const total = losses.snapshot_count + losses.trash_files + losses.offsite_groups.length + losses.downloaded_files;
   return total > 0 || losses.is_partial ? { losses } : {};
 }
 
 /**
- * Adds the other daemons whose copies do not count. A rule still counts offline downloads, as released logs require. It
+ * Adds the other daemons whose copies do not count. A rule still counts every download, as released logs require. It
  * therefore finds only files that a preview has named too.
  */
-function holdersIn(state: State, { group, own, leaver }: Departure): Holders {
-  const absent = [...missingKeepers(state, group), ...(state.isApplying ? [] : offlineDownloaders(state, group))];
+function holdersIn(state: State, departure: Departure): Holders {
+  const { group, own, leaver } = departure;
+  const absent = [
+    ...missingKeepers(state, group),
+    ...(state.isApplying ? [] : unreliableDownloaders(state, departure)),
+  ];
   return { own, leaver, absent: absent.filter((daemon) => !own.includes(daemon)) };
 }
 
@@ -104,8 +111,13 @@ function missingKeepers(state: State, group: Group): Daemon[] {
   return state.keepers.of(group).flatMap(({ daemon }) => (isFolderMissing(daemon, group) ? daemon : []));
 }
 
-/** Returns the offline daemons without an active folder of the group. Nothing suggests that one of them returns. */
-function offlineDownloaders(state: State, group: Group): Daemon[] {
+/**
+ * Returns the daemons without an active folder of the group that may be gone for good. A destroyed computer counts as
+ * online until its lease expires, so the store, whose departure can wait, relies only on the requester.
+ */
+function unreliableDownloaders(state: State, { group, leaver, requester }: Departure): Daemon[] {
+  const isPresent = ({ fingerprint, session }: Daemon): boolean =>
+    session?.online === true && (!leaver?.isStore || fingerprint === requester);
   const isExpectedBack = (daemon: Daemon): boolean =>
     daemon.session?.gateway?.kind === 'spool' ||
     state.keepers.get(group, daemon) !== undefined ||
@@ -113,7 +125,7 @@ function offlineDownloaders(state: State, group: Group): Daemon[] {
   return group
     .membersAndStore()
     .flatMap(({ user }) => user.daemons.items())
-    .filter((daemon) => daemon.shareCount > 0 && !daemon.session?.online && !isExpectedBack(daemon));
+    .filter((daemon) => daemon.shareCount > 0 && !isPresent(daemon) && !isExpectedBack(daemon));
 }
 
 /** Returns the snapshots that lose a content. @param sets the sets of sharers that lose their last copy. */

@@ -212,7 +212,7 @@ function requireAccepted({ yes }: ConfirmationParams, { logs_out_server, groups 
   const guests = [...new Set(groups.flatMap((group) => group.guests ?? []))];
   const ending = groups.filter(({ ends }) => ends);
   // Snapshots, the Trash and files on offline computers are reported, but never delay a removal.
-  const losing = groups.filter((group) => countOnlyCopies(group) > (group.losses?.offline_files ?? 0));
+  const losing = groups.filter((group) => countOnlyCopies(group) > (group.losses?.downloaded_files ?? 0));
   const effects = [...named('end', ending), ...named('lose the only copy of files in', losing)];
   if (guests.length > 0) effects.push(`end the access of the guests ${guestNames(guests)}`);
   if (logs_out_server) effects.push("log out the server's own daemon, whose folders then stop");

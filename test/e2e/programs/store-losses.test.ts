@@ -51,10 +51,8 @@ story(
     await bob.ok('free', 'lab', 'data');
     const job = await member('job');
     await job.ok('download_file', 'lab', 'data/', 'out');
-    assert.not.match(await server.fails('NEEDS_ATTENTION', 'store', 'lab', 'off'), 'data/plan');
     await job.die();
-    const isNamed = async () => (await server.fails('NEEDS_ATTENTION', 'store', 'lab', 'off')).includes('"data/plan"');
-    await until('the download no longer counts', isNamed, POLL);
+    safety.match(await server.fails('NEEDS_ATTENTION', 'store', 'lab', 'off'), '"data/plan"');
 
     await site.start(site.path('bucket'));
     await server.fails('NO_SUCH_GROUP', 'offsite', 'accept', 'lab');
@@ -71,7 +69,10 @@ story(
     await server.ok('offsite', 'accept', 'lab');
     assert.equal(await warningsOf(server, 'OFFSITE_DROPPED'), []);
 
-    safety.match(await kim.text('unkeep', 'lab'), /data.plan.*offline.*lab: signed.*Trash/s);
+    const isJobOffline = async () =>
+      !(await server.ok('computers', 'lab')).computers.some(({ user_id, online }) => user_id === 'job' && online);
+    await until("the job's lease has expired", isJobOffline, POLL);
+    safety.match(await kim.text('unkeep', 'lab'), /data.plan.*does not count.*lab: signed.*Trash/s);
     const { losses } = await server.ok('remove_member', 'lab', 'kim');
     safety.equal([losses.snapshots, losses.trash_files], [[{ group_id: 'lab', name: 'signed' }], 1]);
   },

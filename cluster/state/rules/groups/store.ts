@@ -231,10 +231,11 @@ export function storeLossError(preview: LossPreview): MtError | null {
   const offsite = preview.losses?.offsite_groups.length
     ? ' New off-site copies lack any group that is not stored.'
     : '';
+  const downloads = preview.losses?.downloaded_files ? 'Downloads and single shares elsewhere do not count. ' : '';
   const remedy = hasHistory ? 'Let a keeper fetch them first with mt keep.' : 'Sync them to another computer first.';
   return new MtError(
     'NEEDS_ATTENTION',
     `Only the server's store has ${parts.join('; ')}`,
-    withCommand(`${remedy} Or add `, '--yes', `: members then cannot get these files.${offsite}`),
+    withCommand(`${downloads}${remedy} Or add `, '--yes', `: members then cannot get these files.${offsite}`),
   );
 }

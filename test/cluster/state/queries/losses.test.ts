@@ -148,18 +148,20 @@ test('every kind of departure previews exactly what becomes unreadable, if an of
       `seed ${seed}`,
     );
   }
-  assert.equal([...seen].sort(), ['offline_files', 'snapshot_count', 'trash_files']);
+  assert.equal([...seen].sort(), ['downloaded_files', 'snapshot_count', 'trash_files']);
 });
 
-test('an offline download stops counting in the preview, but not in the released rule', () => {
+test('only the requester’s download lets the store depart, though the released rule counts any', () => {
   const { world, group, ann, store } = firm();
   ann.commit([ann.put('a')]);
   store.commit([], { hold: ['a'] });
   ann.commit([], { release: ['a'] });
   ok(world.run('job', 'record_share', { ...G, file_name: 'a', manifest_hash: hashOf('a') }));
-  assert.is(storeLossError(storeCopiesIn(world.state, [group])), null);
+  const refusalFor = (daemon) => storeLossError(storeCopiesIn(world.state, [group], {}, fingerprintOf(daemon)));
+  assert.is(refusalFor('job'), null);
+  safety.ok(refusalFor('ann'), 'a destroyed computer is online until its lease expires');
   goOffline(world, 'job');
-  safety.match(storeLossError(storeCopiesIn(world.state, [group])).message, '"a" in g');
+  safety.match(refusalFor('ann').message, '"a" in g');
   ok(world.run('ann', 'store_group', { ...G, on: false, force: false }));
 });
 
