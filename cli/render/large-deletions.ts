@@ -22,7 +22,7 @@ export function deletionLines(deletion: LargeDeletion): string[] {
   const { group_id, user_id, revision } = deletion;
   return [
     deletionSentence(deletion),
-    `  To undo it: mt rewind ${group_id} --to r${revision} --by ${user_id}`,
+    `  To undo it, with ${deletion.is_own ? 'your' : 'their'} later changes: mt rewind ${group_id} --to r${revision} --by ${user_id}`,
     `  To free space on one computer only: mt free ${group_id} <path>`,
   ];
 }
