@@ -410,6 +410,10 @@ export class Engine {
     return this.#tasks.change(() => this.#deps.archive.markCorrupt(name, pieces));
   }
 
+  recheckCorruptArchived(name: string): Promise<void> {
+    return this.#tasks.change(() => this.#deps.archive.recheckCorrupt(name));
+  }
+
   /**
    * Turns the guard on or off, or confirms or undoes the held changes.
    * @returns the hold that the action has resolved, and the files that an undo moves to the archive.

@@ -36,6 +36,7 @@ export async function scrubArchived(
   file: ArchivedCopy,
   call: ScrubCall,
 ): Promise<void> {
+  if (file.isCorrupt) return await folder.engine.recheckCorruptArchived(file.name);
   const found = await checkCopy(checker, folder, file, call);
   if (found === null) folder.engine.reportChanged(file.local.content);
   else if (found.damaged > 0) await folder.engine.markCorruptArchived(file.name, found.damaged);

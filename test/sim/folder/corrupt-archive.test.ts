@@ -1,6 +1,7 @@
 // What a folder does with an archived file that the scrub has found corrupt.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { scrubArchived } from '../../../daemon/folder/scrub/scrub-file.ts';
 import { TestFolder } from '../../cluster/state/folder.ts';
 import { ok } from '../../cluster/state/world.ts';
 import { safety } from '../../harness/safety.ts';
@@ -51,6 +52,14 @@ play('without a good copy, the file stays, is reported, and counts as no copy', 
       { files: desk.archived().length, causes: causesOf(desk) },
       { files: 1, causes: ['corrupt_in_archive'] },
     );
+});
+
+play('after a passing read error, the next scrub makes the file a copy again', async ({ sim, bob }, store) => {
+  await markCorrupt(sim, bob);
+  await markCorrupt(sim, store);
+  const [file] = store.computer.engine.view.archivedAfter('');
+  await Promise.all([scrubArchived(null, store.computer, file, null), sim.rest()]);
+  safety.equal({ copies: copiesOf(sim), causes: causesOf(store) }, { copies: 'v1:1', causes: [] });
 });
 
 test.run();

@@ -219,6 +219,12 @@ export class Archive {
     return true;
   }
 
+  /** Has a corrupt file hashed again. A passing read error must not withdraw an intact version for good. */
+  recheckCorrupt(name: string): void {
+    const file = this.#workspace.archived.get(name);
+    if (file?.isCorrupt) this.#workspace.archived.put({ ...file, isVerified: false });
+  }
+
   #onCorrupt(file: ArchivedFile, pieces: number): void {
     const { archived, ports, groupId } = this.#workspace;
     archived.setCorrupt(file, true);
