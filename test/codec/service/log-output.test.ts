@@ -7,7 +7,6 @@ import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogOutput } from '../../../codec/service/log-output.ts';
-import { onlyOnLinux, testOrSkip } from '../../harness/skip.ts';
 
 const test = suite<{ dir: string }>('log output');
 test.before.each((context) => {
@@ -39,24 +38,19 @@ test('a pipe that nobody empties loses lines, waits for it once, and says how ma
   closeSync(fd);
 });
 
-testOrSkip(
-  test,
-  'writing to a full disk, a closed pipe or an invalid descriptor does not throw',
-  onlyOnLinux('/dev/full'),
-  ({ dir }) => {
-    const path = join(dir, 'pipe');
-    execFileSync('mkfifo', [path]);
-    const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    const writer = openSync(path, constants.O_WRONLY);
-    closeSync(reader);
-    const full = openSync('/dev/full', 'w');
-    for (const fd of [full, writer, 999_999]) {
-      const output = new LogOutput(fd, {});
-      output.write('one\n');
-      output.write('two\n');
-    }
-    for (const fd of [full, writer]) closeSync(fd);
-  },
-);
+test('writing to an unwritable file, a closed pipe or an invalid descriptor does not throw', ({ dir }) => {
+  const path = join(dir, 'pipe');
+  execFileSync('mkfifo', [path]);
+  const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const writer = openSync(path, constants.O_WRONLY);
+  closeSync(reader);
+  const unwritable = openSync(join(dir, 'log'), constants.O_RDONLY | constants.O_CREAT);
+  for (const fd of [unwritable, writer, 999_999]) {
+    const output = new LogOutput(fd, {});
+    output.write('one\n');
+    output.write('two\n');
+  }
+  for (const fd of [unwritable, writer]) closeSync(fd);
+});
 
 test.run();

@@ -66,19 +66,19 @@ async function withOutputs(world: World, stderr: number, body: (lines: Lines) =>
 }
 
 test(
-  'the daemons keep answering when their log and stdout are on a full disk',
+  'the daemons keep answering when every write to their log and stdout fails',
   inWorld(async (world) => {
-    const full = openSync('/dev/full', 'w');
+    const unwritable = openSync(join(world.dir, 'log'), constants.O_RDONLY | constants.O_CREAT);
     await withOutputs(
       world,
-      full,
+      unwritable,
       async ({ ask, answer }) => {
         await ask(3);
         await answer();
       },
-      full,
+      unwritable,
     );
-    closeSync(full);
+    closeSync(unwritable);
   }, 1),
 );
 
