@@ -138,6 +138,8 @@ export const RULES_SINCE = {
   ownTheft: 9,
   /** App passwords that read snapshots, and the snapshot's name in a reported download. */
   snapshotPasswords: 9,
+  /** `report_theft`. */
+  lateTheft: 10,
 } as const;
 
 /**

@@ -29,6 +29,7 @@ export const ACCOUNT_ANSWERS = {
       ...retiredFields,
       ...resultOf('forget_stolen_computer').entries,
     }),
+    'With `--stolen` alone': v.strictObject({ ...resultOf('report_theft').entries, ...stillLoggedInField }),
   },
   sessions: resultOf('list_sessions'),
   revoke_session: v.strictObject({ session: v.string(), ...resultOf('revoke_session').entries }),

@@ -11,7 +11,6 @@ import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
 import {
   computerLabelOf,
-  LATE_THEFT_STEPS,
   otherGroupsSentence,
   returnConditionText,
   revokedAppPasswordLines,
@@ -19,11 +18,8 @@ import {
 } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-const STEPS_AFTER_RETIREMENT = [
-  'A computer that is already retired cannot be reported as stolen. Take these steps instead:',
-  ...LATE_THEFT_STEPS,
-];
-const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen. That cannot be added afterwards.';
+const LATE_THEFT_HINT = 'If it is already retired or logged out, run: mt computers --stolen';
+const THEFT_HINT = 'If it is lost or stolen, answer n and add --stolen.';
 
 export default class Computers extends BaseCommand<'computers'> {
   static override description = `Lists your computers, or a group's, and retires one that is lost or gone.
@@ -35,6 +31,7 @@ Your own computer is also logged out. The owner and admins can retire another me
     'mt computers',
     { description: 'Your laptop was reinstalled:', command: 'mt computers --forget old-laptop' },
     { description: 'It was lost or stolen:', command: 'mt computers --forget old-laptop --stolen' },
+    { description: 'It was stolen, and is already retired:', command: 'mt computers --stolen' },
     { description: "Another member's, by its id:", command: 'mt computers lab --forget 3f9a01c2b7de' },
   ];
   static override args = {
@@ -45,7 +42,6 @@ Your own computer is also logged out. The owner and admins can retire another me
     stolen: Flags.boolean({
       description:
         'For your own: also end your browser sessions, the invitations that you made or used, and what a thief may have made',
-      dependsOn: ['forget'],
     }),
     yes: Flags.boolean({ description: 'Do not ask first' }),
   };
@@ -63,6 +59,8 @@ Your own computer is also logged out. The owner and admins can retire another me
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Computers);
+    if (flags.stolen && flags.forget === undefined) return await this.#reportLateTheft(args.group_id, flags);
+
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
     const { computers } = await this.rpc('list_computers', { group_id });
     if (flags.forget === undefined)
@@ -79,7 +77,7 @@ Your own computer is also logged out. The owner and admins can retire another me
       listCommand,
       forgetCommand: `${listCommand} --forget`,
       hint,
-      ifUnlisted: flags.stolen ? STEPS_AFTER_RETIREMENT : [],
+      ifUnlisted: flags.stolen ? [LATE_THEFT_HINT] : [],
     });
 
     const { computer_id, user_id, name } = computer;
@@ -113,17 +111,46 @@ Your own computer is also logged out. The owner and admins can retire another me
     const lines = wasPreviewed ? [sentence] : [sentence, ...named];
     if (!result.logged_out) lines.push(otherGroupsSentence(user_id, result.still_in));
     lines.push(...revokedAppPasswordLines(result.ended_app_passwords), ...retiredLinkLines(result.suspended_links));
-    if (theft) {
-      lines.push(
-        ...countLines([
-          ['Browsers that are logged out', theft.ended_browsers],
-          ['Invitations that have ended', theft.ended_invitations],
-        ]),
-      );
-      lines.push('Now change your password, because a login with it undoes the retirement: mt change_password');
-    }
+    if (theft) lines.push(...theftLines(theft));
     this.done({ computer_id, user_id, name, still_in: [], ...result }, lines.join('\n'));
   }
+
+  /**
+   * Reports the theft of a computer that is no longer listed. It takes no name, because a mistyped one would look like
+   * a retired computer's, and leave the thief logged in.
+   */
+  async #reportLateTheft(argument: string | undefined, { yes }: { yes?: boolean }): Promise<void> {
+    const retireCommand = 'mt computers --forget NAME --stolen';
+    if (argument !== undefined)
+      throw new MtError('USAGE', 'Without --forget, --stolen takes no name', withCommand('Run: ', retireCommand));
+    if (this.isAtTerminal && !yes) await this.confirm([THEFT_TEXT], 'Report the theft?', { mayAsk: true });
+
+    const result = await this.rpc('report_theft', {});
+    const { computers } = await this.rpc('list_computers', { group_id: null });
+    const still_logged_in = computers.filter((row) => row.logged_in && !row.this_computer && !row.app_password);
+
+    const lines = [
+      'Reported the theft. No computer was retired.',
+      ...revokedAppPasswordLines(result.ended_app_passwords),
+      ...retiredLinkLines(result.suspended_links),
+      ...theftLines(result),
+    ];
+    if (still_logged_in.length > 0) {
+      lines.push(`These are still logged in. If the stolen one is among them, run: ${retireCommand}`);
+      lines.push(computersTable(still_logged_in, { withUser: false, withFolder: false }));
+    }
+    this.done({ ...result, still_logged_in }, lines.join('\n'));
+  }
+}
+
+function theftLines(theft: { ended_browsers: number; ended_invitations: number }): string[] {
+  return [
+    ...countLines([
+      ['Browsers that are logged out', theft.ended_browsers],
+      ['Invitations that have ended', theft.ended_invitations],
+    ]),
+    'Now change your password, because a login with it undoes the retirement: mt change_password',
+  ];
 }
 
 function notOwnComputerError({ user_id, computer_id }: ComputerRow): MtError {

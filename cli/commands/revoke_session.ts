@@ -6,13 +6,13 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
-import { LATE_THEFT_STEPS, revokedAppPasswordLines } from '../render/computers.ts';
+import { revokedAppPasswordLines } from '../render/computers.ts';
 
 export default class RevokeSession extends BaseCommand<'revoke_session'> {
   static override description =
     `Logs you out of another computer. Its transfers end at once, and it is retired as with mt computers --forget.
 
-For a lost or stolen computer, run mt computers --forget NAME --stolen instead. That also ends the invitations that a finder could use, and cannot be added afterwards.`;
+For a lost or stolen computer, run mt computers --forget NAME --stolen instead. That also ends the invitations that a finder could use.`;
   static override examples = ['mt revoke_session 0f1e2d3c4b5a69788796a5b4c3d2e1f0'];
   static override args = {
     session: Args.string({
@@ -45,8 +45,7 @@ For a lost or stolen computer, run mt computers --forget NAME --stolen instead. 
         ...lines,
         ...revokedAppPasswordLines(result.ended_app_passwords),
         ...retiredLinkLines(result.suspended_links),
-        'If it is lost or stolen, the invitations on it still work. Then take these steps:',
-        ...LATE_THEFT_STEPS,
+        'If it is lost or stolen, the invitations on it still work. End them with: mt computers --stolen',
       ].join('\n'),
     );
   }

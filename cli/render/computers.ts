@@ -69,11 +69,3 @@ export function lastCopiesSentence(count: number, isMember: boolean): string {
 /** What reporting one's own computer as stolen does, besides retiring it. */
 export const THEFT_TEXT =
   'Your other browser sessions will end, and so will the invitations that you have made or used. Your links and app passwords will stop if they were made on it, in a browser or on a logged-out computer.';
-
-/** What replaces `--stolen` for one's own computer that is already retired. */
-export const LATE_THEFT_STEPS: readonly string[] = [
-  '  mt change_password',
-  '  mt invitations      # then mt revoke_invitation for each',
-  '  mt link <group_id>  # then --revoke for each of yours',
-  'Ask whoever invited you to revoke that invitation too.',
-];

@@ -74,6 +74,8 @@ export const computerApi = {
     { computer_id: computerFields.computer_id },
     v.strictObject({ ...retiredEntries, ...theftEntries }),
   ),
+  /** Ends what a thief could use on a computer that is already retired. */
+  report_theft: change({}, v.strictObject({ ...stopped, ...theftEntries })),
   /**
    * Revokes a session and retires its computer. `only_copies` is absent if the trackers or this daemon are too old to
    * retire it.

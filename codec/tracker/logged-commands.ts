@@ -89,6 +89,7 @@ const retiredSchema = v.strictObject({
 
 /** What the report of a theft has ended, besides what every retirement ends. */
 export const theftEntries = { ended_browsers: countSchema, ended_invitations: countSchema };
+const theftSchema = v.strictObject({ ...retiredSchema.entries, ...theftEntries });
 
 interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends Schema = Schema> {
   readonly payload: v.StrictObjectSchema<E, undefined>;
@@ -226,8 +227,10 @@ const daemonCommands = {
    */
   retire_stolen_computer: command(
     { fingerprint: fingerprintSchema },
-    { since: RULES_SINCE.ownTheft, result: v.strictObject({ ...retiredSchema.entries, ...theftEntries }) },
+    { since: RULES_SINCE.ownTheft, result: theftSchema },
   ),
+  /** Ends what a thief could use on a computer that is already logged out, and whose record may be gone. */
+  report_theft: command({}, { since: RULES_SINCE.lateTheft, result: theftSchema }),
   name_computer: command(
     { name: v.pipe(v.string(), v.maxLength(64)), version: since(RULES_SINCE.operators, v.optional(releaseSchema)) },
     { since: RULES_SINCE.admins },

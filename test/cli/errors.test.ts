@@ -296,7 +296,7 @@ testOrSkip(test, 'after su, no daemon is looked for in the runtime directory of 
 test('the steps for a stolen computer that is already retired are printed on separate lines', async () => {
   await withServer({ list_computers: () => ({ computers: [] }) }, async ({ socketPath }) => {
     const { stderr } = await errorOf(['computers', '--forget', 'laptop', '--stolen'], socketPath);
-    assert.match(stderr, /instead:\n {2}mt change_password\n/);
+    assert.match(stderr, /mt computers\nIf it is already retired.*mt computers --stolen\n/);
   });
 });
 

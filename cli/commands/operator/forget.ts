@@ -71,7 +71,7 @@ The app passwords that it made end, and its links are suspended, except plain on
 
 function stepsAfterRetirement(userId: string): string[] {
   return [
-    "A computer that is already retired cannot be reported as stolen. To stop its user's logins, invitations and links:",
+    'If it is already retired, its user can run mt computers --stolen. Or stop their logins, invitations and links:',
     ...['reset_password', 'suspend', 'resume'].map((action) => `  mt operator ${action} ${userId}`),
   ];
 }

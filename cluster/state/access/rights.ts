@@ -104,6 +104,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   name_computer:                [yes,         yes,         yes,         yes,         yes],
   retire_computer:              [no,          yes,         no,          yes,         yes],
   retire_stolen_computer:       [yes,         yes,         no,          yes,         yes],
+  report_theft:                 [yes,         yes,         no,          yes,         yes],
   revoke_session:               [yes,         yes,         no,          yes,         yes],
   change_password:              [yes,         yes,         no,          yes,         yes],
   login_failed:                 [yes,         yes,         no,          yes,         yes],

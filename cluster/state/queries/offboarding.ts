@@ -68,7 +68,11 @@ function linksMadeOn(state: State, { user, fingerprint }: Daemon): Link[] {
  * Returns the links and app passwords that a thief of this computer may have created, even in a browser that has since
  * logged out. Only those from the user's other logged-in computers are excluded.
  */
-export function grantsAfterTheft(state: State, user: User, stolen: string): { links: Link[]; apps: AppPassword[] } {
+export function grantsAfterTheft(
+  state: State,
+  user: User,
+  stolen: string | null,
+): { links: Link[]; apps: AppPassword[] } {
   const isSuspect = (computer: string): boolean => {
     const session = user.daemons.get(computer)?.session;
     return computer === stolen || !session || Boolean(session.gateway);

@@ -68,6 +68,12 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
       return { logged_out: true, ...copies, ...retired, ...(await withLinkPaths(client, retired, wait)) };
     },
 
+    report_theft: async (params) => {
+      const wait = callOptions(params);
+      const ended = await client.command('report_theft', {}, wait);
+      return { ...ended, ...(await withLinkPaths(client, ended, wait)) };
+    },
+
     revoke_session: async ({ session: target, ...rest }) => {
       const wait = callOptions(rest);
       const { fingerprint } =

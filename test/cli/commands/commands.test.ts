@@ -218,7 +218,7 @@ const CASES: Case[] = [
     words: ['revoke_session', SESSION],
     params: { session: SESSION },
     json: { session: SESSION },
-    shows: /Logged out of that.*stolen.*\n {2}mt invitations/s,
+    shows: /Logged out of that.*mt computers --stolen/s,
   },
   { words: ['create_group', 'lab'], params: lab, json: lab, shows: /Created group lab/ },
   { words: ['join_group', 'lab'], params: lab, json: lab, shows: /Asked to join lab/ },

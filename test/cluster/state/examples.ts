@@ -232,6 +232,7 @@ const PAYLOADS: Payloads = {
   archive_group: { ...G, on: true, force: true },
   operator_archive_group: { ...G, on: false },
   retire_stolen_computer: { fingerprint: FINGERPRINT },
+  report_theft: {},
 };
 
 const CLUSTER: readonly CommandType[] = [

@@ -87,7 +87,11 @@ runSideBySide('the account at the gateway', [
       safety.is(await errorOf(thiefsBrowser, 'list_groups', {}), 'NOT_LOGGED_IN');
       safety.is(await gateway.visitor().status(new URL(url).pathname), 404);
       const late = await desk.mt('computers', '--forget', computer_id, '--stolen');
-      assert.match(late.stderr, /already retired.*\n {2}mt change_password\n {2}mt invitations.*mt link/s, late.stderr);
+      assert.match(late.stderr, /already retired.*mt computers --stolen/, late.stderr);
+      await desk.fails('USAGE', 'computers', 'laptop', '--stolen');
+      await gateway.browserOf(laptop);
+      const { ended_browsers, still_logged_in } = await desk.ok('computers', '--stolen');
+      assert.equal({ ended_browsers, still_logged_in }, { ended_browsers: 1, still_logged_in: [] });
 
       // The browser that reports a theft stays logged in.
       const { computers } = await desk.ok<Result<ControlApi, 'list_computers'>>('computers');

@@ -227,7 +227,9 @@ function isByClusterKey({ type, actor }: Command): boolean {
 function circumstancesOf(state: State, command: Command, event: StateEvent, retiredName: string): Detail {
   const isMembership = event.type === 'member_joined' || event.type === 'member_left';
   const isTheft =
-    command.type === 'retire_stolen_computer' || (command.type === 'operator_forget' && command.payload.stolen);
+    command.type === 'retire_stolen_computer' ||
+    command.type === 'report_theft' ||
+    (command.type === 'operator_forget' && command.payload.stolen);
 
   const detail: Detail = {};
   if (command.type.startsWith('operator_')) detail.operator = true;
