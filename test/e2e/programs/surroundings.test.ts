@@ -1,7 +1,7 @@
 // What the computer around the programs may be like: signals, a home on the network, a far tracker with a name, an
 // address that changes.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -40,24 +40,23 @@ testOrSkip(
   refusal,
   atHomes(['carol'], async ({ carol }, homes, world) => {
     await carol.program.stop();
-    // `ip netns exec` shows these files in /etc.
-    const etc = join('/etc/netns', homes.netns('carol'));
-    mkdirSync(etc, { recursive: true });
-    try {
-      writeFileSync(join(etc, 'hosts'), '198.51.100.10 tracker.test\nfd00:51::10 tracker.test\n');
-      // An IPv6 address that leads nowhere makes the resolver return both records.
-      homes.ip('carol', 'address', 'add', 'fd00:99::1/64', 'dev', 'pub', 'nodad');
-      const firstSynIsLost = `table ip slow {
+    const hosts = join(world.dir, 'hosts');
+    writeFileSync(hosts, '198.51.100.10 tracker.test\nfd00:51::10 tracker.test\n');
+    // An IPv6 address that leads nowhere makes the resolver return both records.
+    homes.ip('carol', 'address', 'add', 'fd00:99::1/64', 'dev', 'pub', 'nodad');
+    const firstSynIsLost = `table ip slow {
         set seen { type inet_service; flags dynamic; }
         chain in { type filter hook input priority 0; tcp flags syn tcp sport != @seen add @seen { tcp sport } drop; }
       }`;
-      execFileSync('ip', ['netns', 'exec', homes.netns('tracker'), 'nft', '-f', '-'], { input: firstSynIsLost });
-      writeFileSync(world.trackerInfo, 'tracker.test:5353\n');
-      const dave = await world.daemon('dave', homes.netns('carol')).start('--trust-first-use');
-      await dave.ok('create_user', 'dave', 'pw');
-    } finally {
-      rmSync(etc, { recursive: true });
-    }
+    execFileSync('ip', ['netns', 'exec', homes.netns('tracker'), 'nft', '-f', '-'], { input: firstSynIsLost });
+    writeFileSync(world.trackerInfo, 'tracker.test:5353\n');
+    const dave = await world.daemon('dave', homes.netns('carol')).start('--trust-first-use');
+
+    // `ip netns exec` gives the daemon a mount namespace of its own, so the host's file is untouched.
+    const namespace = `/proc/${dave.program.pid}/ns/mnt`;
+    safety.ok(readlinkSync(namespace) !== readlinkSync('/proc/self/ns/mnt'));
+    execFileSync('nsenter', [`--mount=${namespace}`, 'mount', '--bind', hosts, '/etc/hosts']);
+    await dave.ok('create_user', 'dave', 'pw');
   }),
 );
 
