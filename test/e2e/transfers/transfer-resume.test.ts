@@ -49,7 +49,7 @@ test(
 );
 
 test(
-  'a paused download still serves its pieces; cancel deletes a partial file, and keeps a finished one',
+  'a paused download serves again once resumed; cancel deletes a partial file, and keeps a finished one',
   inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }) => {
     const { path, sha1 } = alice.file('f', 12 * MiB);
     await alice.ok('upload_file', path, 'lab');
@@ -66,10 +66,12 @@ test(
     await alice.ok('limits', '--up', '1');
     await carol.ok('download_file', 'lab', 'f', '.', '--detach');
     const other = await Meter.of(carol);
-    await other.when('a paused one serves', 'f', ({ bytes_done }) => bytes_done >= 2 * MiB);
+    await until('the paused one is no source', async () => (await seeders()).join() === 'alice,carol');
     const still = await meter.moved();
-    assert.is(still.down, paused.down, 'and nothing came to it');
-    assert.ok(still.up >= 2 * MiB);
+    assert.equal({ down: still.down, up: still.up }, { down: paused.down, up: paused.up });
+
+    await bob.ok('resume_download', 'lab', 'f');
+    await other.when('the resumed one serves', 'f', ({ bytes_done }) => bytes_done >= 2 * MiB);
 
     await until('all three are named', async () => (await seeders()).join() === 'alice,bob,carol');
     await carol.ok('cancel_download', 'lab', 'f');
@@ -86,7 +88,6 @@ test(
     assert.equal(await carol.ok('show_downloads'), { downloads: [] }, 'not after a restart either');
 
     await alice.ok('limits', '--up', '0');
-    await bob.ok('resume_download', 'lab', 'f');
     await meter.when('it ends', 'f', ({ state }) => state === 'complete');
     await bob.ok('pause_download', 'lab', 'f');
     assert.is((await meter.row('f'))!.state, 'complete', 'there is nothing to pause');
