@@ -28,7 +28,7 @@ import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { newerVersion, switchToNewerVersion } from './newer-version.ts';
 import { Waiters } from './outcome.ts';
 import { chooseBasis } from './placement.ts';
-import { locateWithdrawn, storedStallReasonOf, swarmRequestOf } from './record.ts';
+import { locateSuccessor, locateWithdrawn, mayBeForeignPart, storedStallReasonOf, swarmRequestOf } from './record.ts';
 import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
 import { Admission, type Scheduler } from './scheduling.ts';
@@ -266,7 +266,10 @@ export class Download {
     if (this.#open && (this.#mustReopen || !(await this.#open.isInPlace()))) await this.#closeIfLost(this.#open);
     this.#open ??= await this.#openFile(takesAnything);
     await this.#open.requireNames();
-    if (this.#open.isWhole) return await this.#finish();
+    if (this.#open.isWhole) {
+      const newer = !this.#located && (await locateSuccessor(this.#context.ports.trackers, this.record));
+      return await (newer ? this.#follow(newer) : this.#finish());
+    }
     const toCome = (await this.#open.unallocatedBytes()) + spaceToUnpack(this.record, this.#open.references);
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
@@ -467,8 +470,7 @@ export class Download {
     await this.#close();
     const wasOpened = this.record.inode !== null || isDirectory(this.record);
     if (wasOpened) ports.shares.reportCancelled(this.record, this.record.manifestHash);
-    // After PATH_NOT_FOUND, a different file may be at the part's path.
-    if (this.record.reasonCode !== 'PATH_NOT_FOUND') await removePart(this.record);
+    if (!(await mayBeForeignPart(this.record))) await removePart(this.record);
     await discardStaging(this.record);
     await rm(mapPath(this.record), { force: true });
     this.#bytesKnown = 0;

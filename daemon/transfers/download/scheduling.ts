@@ -33,6 +33,8 @@ export class Scheduler {
   readonly finishing = new Set<Admission>();
   /** When each is due, by performance.now(); null while it is being tried. The longest parked comes first. */
   readonly parked = new Map<Admission, number | null>();
+  /** The lanes that have had a poll in this round. */
+  readonly #polledLanes = new Set<string>();
 
   constructor(ports: DataPlanePorts, transfers: Transfers) {
     this.ports = ports;
@@ -43,7 +45,17 @@ export class Scheduler {
   /** Lets one parked download query the trackers, so that their load does not grow with the number of downloads. */
   poll(): void {
     const nowMs = performance.now();
-    for (const [admission, dueMs] of this.parked) if (dueMs !== null && dueMs <= nowMs) return admission.unpark();
+    const due = [...this.parked]
+      .filter(([, dueMs]) => dueMs !== null && dueMs <= nowMs)
+      .map(([admission]) => admission);
+
+    // Lanes take turns, or a thousand files of an absent publisher would delay another's file by minutes.
+    const unpolled = due.find(({ lane }) => !this.#polledLanes.has(lane));
+    if (!unpolled) this.#polledLanes.clear();
+    const next = unpolled ?? due[0];
+    if (!next) return;
+    this.#polledLanes.add(next.lane);
+    next.unpark();
   }
 }
 
@@ -84,7 +96,7 @@ export class Admission {
     return this.stall ?? (this.isWaiting ? AWAITING_TURN : null);
   }
 
-  get #lane(): string {
+  get lane(): string {
     const { groupId, publisher, peer } = this.#applicant.record();
     return `${groupId} ${publisher} downloads ${peer ?? ''}`;
   }
@@ -125,9 +137,9 @@ export class Admission {
     const { idle, parked } = this.#scheduler;
     if (!idle.delete(this) && this.#parkCount === 0) return;
     this.report('transferring');
-    const lane = this.#lane;
+    const lane = this.lane;
     for (const admission of [this, ...parked.keys()]) {
-      if (admission.#lane !== lane) continue;
+      if (admission.lane !== lane) continue;
       admission.stall = null;
       admission.#parkCount = 0;
       admission.unpark();
@@ -161,7 +173,7 @@ export class Admission {
   leave(): void {
     const { small, interactive, idle, finishing, parked } = this.#scheduler;
     for (const members of [interactive, idle, finishing, parked]) members.delete(this);
-    if (this.#batched) small.delete(this.#lane, this.#batched);
+    if (this.#batched) small.delete(this.lane, this.#batched);
     this.#locating?.abort();
     this.#turn?.end();
     this.#batched = null;
@@ -180,7 +192,7 @@ export class Admission {
       ports.trackers.connectionError()
         ? null
         : await ports.trackers.locateFile(versionRef, { signal, timeoutMs: LOCATE_MS_MAX });
-    const located = await locates.run(this.#lane, query, signal).catch(() => null);
+    const located = await locates.run(this.lane, query, signal).catch(() => null);
     if (signal.aborted) return;
 
     this.#locating = null;
@@ -216,7 +228,7 @@ export class Admission {
     };
     const batched = { record, deliver };
     this.#batched = batched;
-    this.#scheduler.small.add(this.#lane, batched);
+    this.#scheduler.small.add(this.lane, batched);
   }
 
   /** Requests a turn. Each kind has its own lane, so that quick work does not wait for a long transfer. */
@@ -224,7 +236,7 @@ export class Admission {
     const { transfers, interactive } = this.#scheduler;
     const turn = transfers.queue.request({
       priority: this.isBulk ? 'bulk' : 'interactive',
-      lane: `${this.#lane} ${kind}`,
+      lane: `${this.lane} ${kind}`,
       sizeBytes: this.#applicant.record().sizeBytes,
     });
     this.#turn = turn;

@@ -5,6 +5,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { PRIORITIES } from '../../../../daemon/queue/queue.ts';
+import type { DownloadRecord } from '../../../../daemon/storage/database/download-table.ts';
+import { Admission, Scheduler } from '../../../../daemon/transfers/download/scheduling.ts';
+import { manifestOf } from '../../../harness/files.ts';
 import { openFilesOf } from '../../../harness/open-files.ts';
 import { safety } from '../../../harness/safety.ts';
 import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
@@ -77,6 +80,51 @@ test("a batch does not overwrite a file that has taken a part file's place", asy
   free();
   await until('it has stopped', () => bob.row(inSet('f23'))!.state !== 'downloading');
   safety.is(bob.read('f23.part').toString(), 'my own notes');
+});
+
+test("cancelling a queued download keeps a file that has taken its part file's place", async ({ bob }) => {
+  occupy(bob);
+  await startAll(bob);
+  writeFileSync(bob.path('f23.part'), 'my own notes');
+  await bob.plane.cancel(SET);
+  safety.equal(readdirSync(bob.path('')), ['f23.part']);
+});
+
+test('a batch does not replace a newer version that was published from its destination', async ({ world, bob }) => {
+  const newer = Buffer.from('the only copy');
+  const fetchBatch = bob.plane.fetchBatch.bind(bob.plane);
+  bob.plane.fetchBatch = (request) =>
+    fetchBatch({
+      ...request,
+      onContent: (index, bytes, content) => {
+        if (Buffer.from('f23').equals(bytes)) {
+          writeFileSync(bob.path('f23'), newer);
+          world.files.delete(inSet('f23'));
+          world.publish(bob, inSet('f23'), manifestOf(newer, 65_536), bob.path('f23'));
+        }
+        request.onContent(index, bytes, content);
+      },
+    });
+  const free = occupy(bob);
+  for (const name of NAMES) await bob.download(inSet(name), { detach: true }).answer;
+  free();
+  await until('all are complete', () => countIn(bob, 'complete') === NAMES.length);
+  safety.is(bob.read('f23').toString(), 'the only copy');
+});
+
+test("one publisher's parked downloads do not delay the poll for another's", ({ world, bob }) => {
+  const scheduler = new Scheduler(world.portsOf(bob), bob.plane);
+  const woken: string[] = [];
+  for (const publisher of ['alice', 'alice', 'alice', 'carol']) {
+    const admission = new Admission(scheduler, {
+      record: () => ({ groupId: GROUP, publisher, peer: null }) as DownloadRecord,
+      wake: () => woken.push(publisher),
+      fill: async () => false,
+    });
+    scheduler.parked.set(admission, performance.now());
+  }
+  for (let poll = 0; poll < 4; poll++) scheduler.poll();
+  assert.equal(woken, ['alice', 'carol', 'alice', 'alice']);
 });
 
 testOrSkip(
