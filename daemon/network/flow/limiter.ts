@@ -9,7 +9,7 @@ const BURST_MS = 100;
 const RELEASE_MS = 50;
 const RELEASE_BYTES_MIN = 4 * 1024;
 /** Urgent requests get this many turns for each turn of the others, whose receivers would otherwise time out. */
-const URGENT_TURNS = 5;
+export const URGENT_TURNS = 5;
 
 interface Request {
   readonly bytes: number;

@@ -1,7 +1,9 @@
 // An authenticated connection to one peer for one file, over one socket or several parallel ones. It owns the write
 // order (control frames before content), keepalives and shutdown. The swarm interprets the messages.
 import type { TLSSocket } from 'node:tls';
+import { isLoopback } from '../../../../codec/auth/tracker-info.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
+import { plainHost } from '../../../../codec/ids.ts';
 import { RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
 import {
   BLOCK_HEADER_SIZE,
@@ -102,6 +104,7 @@ export class PeerConnection {
   readonly isRelayed: boolean;
   /** The connection is direct and stays on a local network, so it does not use the site's internet line. */
   readonly isNear: boolean;
+  readonly isLoopback: boolean;
   readonly takesRuns: boolean;
   /** A requested range may be sent in one frame if it begins its piece. Delta downloads expect blocks. */
   readonly takesWholeRanges: boolean;
@@ -142,6 +145,7 @@ export class PeerConnection {
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;
     this.isNear = !this.isRelayed && isOnLocalNetwork(options.socket);
+    this.isLoopback = !this.isRelayed && isLoopback(plainHost(options.socket.remoteAddress ?? ''));
     this.takesRuns = options.takesRuns ?? false;
     this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
     this.welcome = options.welcome ?? {};

@@ -131,6 +131,7 @@ export class BatchSender {
     await new Promise<void>((resolve) => {
       if (upLimiter.for(connection).take(block.size, connection.userId, resolve, { isUrgent: true })) resolve();
     });
+    upLimiter.noteUrgent(connection, block.size);
     writeBlockFrameHeader(buffer, block);
     upMeter.add(block.size);
     await new Promise<void>((resolve) => {

@@ -8,6 +8,7 @@ import { BufferPool, PIECE_BUFFERS } from '../../flow/buffer-pool.ts';
 import { IncomingContents } from '../../flow/incoming.ts';
 import { Limiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
+import { UploadLimiter } from '../../flow/upload-limiter.ts';
 
 /** The buffers, disk threads, rate limiters and meters that all of a daemon's transfers share. */
 export interface SwarmResources {
@@ -16,7 +17,7 @@ export interface SwarmResources {
   readonly buffers: BufferPool;
   /** For frames that hold a whole piece. */
   readonly pieceBuffers: BufferPool;
-  readonly upLimiter: Limiter;
+  readonly upLimiter: UploadLimiter;
   readonly downLimiter: Limiter;
   /** For background downloads. */
   readonly backgroundLimiter: BackgroundLimiter;
@@ -38,7 +39,7 @@ export function makeResources(onCrash: (error: Error) => void): SwarmResources {
     disk: new PieceDisk(pool, onCrash),
     buffers: new BufferPool(),
     pieceBuffers: new BufferPool(PIECE_BUFFERS),
-    upLimiter: new Limiter(),
+    upLimiter: new UploadLimiter(),
     downLimiter,
     backgroundLimiter: new BackgroundLimiter(downLimiter),
     upMeter: new RateMeter(),

@@ -8,6 +8,7 @@ import type { NeighbourId, TransferEvent, UploadJob } from '../../../pieces/type
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { BufferPool } from '../../flow/buffer-pool.ts';
 import type { Limiter } from '../../flow/limiter.ts';
+import type { UploadLimiter } from '../../flow/upload-limiter.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
 import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
 import type { PieceRanges } from '../connection/peer-messages.ts';
@@ -56,7 +57,7 @@ interface Frame extends BlockHeader {
 
 export interface UploadRunnerOptions {
   readonly file: PieceFile;
-  readonly limiter: Limiter;
+  readonly limiter: UploadLimiter;
   readonly buffers: BufferPool;
   readonly pieceBuffers: BufferPool;
   readonly report: (event: TransferEvent) => void;
@@ -171,12 +172,12 @@ export class UploadRunner {
 
   /** Takes the job's next bytes, with tokens and a buffer for them. @returns null if it has to wait, as `#sendNext`. */
   #cutFrame(lane: Lane, job: Job): Frame | null {
-    const { limiter, buffers, pieceBuffers } = this.#options;
+    const { buffers, pieceBuffers } = this.#options;
     const { userId } = lane.connection;
     const range = job.ranges[0]!;
     const { piece, offset } = range;
     // The limit may have changed since tokens were granted.
-    const sizeMax = limiter.for(lane.connection).releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
+    const sizeMax = this.#limiterOf(lane, job).releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
     const takesPiece = job.order ? job.order.count !== undefined : lane.connection.takesWholeRanges;
     const isPiece = takesPiece && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
     const blockSize = Math.min(sizeMax, endOfBlock(range) - offset);
@@ -199,12 +200,18 @@ export class UploadRunner {
     if (lane.granted > 0) return true;
     lane.granted = size;
     const { connection } = lane;
-    const isUrgent = this.#isSmallFile || (!job.order && lane.sentBytes < URGENT_BYTES_MAX);
-    return this.#options.limiter.for(connection).take(size, connection.userId, () => this.#resume(lane), { isUrgent });
+    const isUrgent = this.#isUrgent(lane, job);
+    return this.#limiterOf(lane, job).take(size, connection.userId, () => this.#resume(lane), { isUrgent });
   }
 
-  get #isSmallFile(): boolean {
-    return this.#options.file.content.manifest.size <= URGENT_BYTES_MAX;
+  #limiterOf(lane: Lane, job: Job): Limiter {
+    const { limiter } = this.#options;
+    return this.#isUrgent(lane, job) ? limiter.for(lane.connection) : limiter.forBulk(lane.connection);
+  }
+
+  #isUrgent(lane: Lane, job: Job): boolean {
+    const isSmallFile = this.#options.file.content.manifest.size <= URGENT_BYTES_MAX;
+    return isSmallFile || (!job.order && lane.sentBytes < URGENT_BYTES_MAX);
   }
 
   #refund(lane: Lane): void {
@@ -217,6 +224,7 @@ export class UploadRunner {
     const { buffer, pool, piece, offset, size } = frame;
     if (!connection.isOpen) return pool.release(buffer, connection.userId);
     writeBlockFrameHeader(buffer, frame);
+    if (this.#isUrgent(lane, job)) this.#options.limiter.noteUrgent(connection, size);
     lane.sentBytes += size;
     this.#options.onContent(size, connection);
     const onTaken = (): void => {

@@ -9,7 +9,7 @@ import { BLOCK_SIZE } from '../../../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE } from '../../../../../codec/peer/peer-messages.ts';
 import { identityOf } from '../../../../../daemon/base/system/file-identity.ts';
 import { BufferPool, PIECE_BUFFERS } from '../../../../../daemon/network/flow/buffer-pool.ts';
-import { Limiter } from '../../../../../daemon/network/flow/limiter.ts';
+import { UploadLimiter } from '../../../../../daemon/network/flow/upload-limiter.ts';
 import type { PeerConnection } from '../../../../../daemon/network/peer/connection/peer-connection.ts';
 import { UploadRunner } from '../../../../../daemon/network/peer/swarm/upload-runner.ts';
 import { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
@@ -35,6 +35,7 @@ async function open() {
     userId: 'bob',
     isOpen: true,
     isNear: false,
+    isLoopback: false,
     takesWholeRanges: false,
     get unsentBlocks() {
       return unsent.length;
@@ -48,7 +49,7 @@ async function open() {
       unsent.push(done);
     },
   };
-  const limiter = new Limiter();
+  const limiter = new UploadLimiter();
   const pieceBuffers = new BufferPool(PIECE_BUFFERS);
   const runner = new UploadRunner({
     file,
@@ -162,6 +163,13 @@ test('a small file passes the requests that already wait at the limiter', async 
   await until('a frame is sent', () => scene.frames.length > 0);
   scene.limiter.close();
   assert.ok(granted < 900, `${granted} went first`);
+});
+
+test('without a limit, a small file over the internet limits bulk, but not itself', async ({ scene }) => {
+  scene.runner.start({ ...ALL, piece: 0, count: 2 });
+  await until('bulk is limited', () => scene.limiter.forBulk(scene.link).rate > 0);
+  await scene.drainUntil('upload-sent 0');
+  assert.is(scene.frames.length, 2);
 });
 
 test.run();
