@@ -22,6 +22,13 @@ export type DownloadsOf = (session: string, group: string) => [fileName: string,
 type Verified = Map<string, number>;
 const SMALL_FILES = '';
 
+/** An online computer whose folder is behind. */
+interface Receiver {
+  readonly daemon: Daemon;
+  /** The users who published the files that it is fetching. */
+  readonly publishers: ReadonlySet<string>;
+}
+
 /** Returns the field `senders` of a response. */
 export function sendersOf(
   state: State,
@@ -41,7 +48,7 @@ export function sendersOf(
   const { sent, waiting } = readReceivers(state, group, downloadsOf);
   const senders = [...held].map(([daemon, tallies]): Sender => {
     const { files, size } = sumTallies(tallies);
-    const isWanted = sent.has(daemon) || waiting.some((receiver) => receiver !== daemon);
+    const isWanted = sent.has(daemon) || waiting.some((receiver) => wantsFrom(receiver, daemon));
     // A guest does not follow what members fetch from each other.
     const verified = caller.user.isGuest && daemon !== caller ? [] : [...(sent.get(daemon)?.values() ?? [])];
     return {
@@ -57,21 +64,23 @@ export function sendersOf(
   return { senders: senders.sort((a, b) => rankOf(b) - rankOf(a)).slice(0, HOLDERS_REPORTED_MAX) };
 }
 
-/** Returns what each sole holder has sent so far, and the online computers that may want anybody's files. */
+/** Returns what each sole holder has sent so far, and the receivers that are behind. */
 function readReceivers(state: State, group: Group, downloadsOf: DownloadsOf) {
   const sent = new Map<Daemon, Verified>();
-  const waiting: Daemon[] = [];
+  const waiting: Receiver[] = [];
   for (const { daemon } of state.keepers.of(group)) {
     if (!daemon.session?.online) continue;
-    const downloads = downloadsOf(daemon.session.id, group.id);
-    // The trackers know no folder's selection. Publishers take turns, so its downloads show whose files it wants.
-    if (isBehind(daemon, group) && (daemon.user.isStore || downloads.length === 0)) waiting.push(daemon);
+    const publishers = new Set<string>();
+    if (isBehind(daemon, group)) waiting.push({ daemon, publishers });
 
     const batched = new Map<Daemon, number>();
-    for (const [name, pieces] of downloads) {
+    for (const [name, pieces] of downloadsOf(daemon.session.id, group.id)) {
       const file = state.entries.file(group, name);
-      const holder = file && soleHolderOf(file.sharers);
-      if (!holder || holder === daemon) continue;
+      // The download may have ended since the heartbeat.
+      if (!file || file.sharers.values().some((share) => share.complete && share.daemon === daemon)) continue;
+      publishers.add(file.by);
+      const holder = soleHolderOf(file.sharers);
+      if (!holder) continue;
 
       const { size, pieceCount } = file.content;
       const verified = getOrInsert(sent, holder, (): Verified => new Map());
@@ -85,6 +94,14 @@ function readReceivers(state: State, group: Group, downloadsOf: DownloadsOf) {
     }
   }
   return { sent, waiting };
+}
+
+/**
+ * Reports whether a receiver may want a holder's files. The trackers know no folder's selection. But publishers take
+ * turns, so a folder that fetches only from others wants nothing of this one.
+ */
+function wantsFrom({ daemon, publishers }: Receiver, holder: Daemon): boolean {
+  return daemon !== holder && (daemon.user.isStore || publishers.size === 0 || publishers.has(holder.user.id));
 }
 
 /** Reports whether a computer's folder works and lacks changes. A paused or failing one has its own trouble. */

@@ -49,8 +49,9 @@ test('a byte that several receivers have counts once, and a file with a second c
   assert.is(senderFor('ann').files, 2);
 });
 
-test('nothing is being sent to a folder that has all it selects, fetches other files, or is paused', () => {
+test('nothing is being sent to a folder that has all it selects, fetches from others, or is paused', () => {
   const { world, bob, cat, senderFor } = team();
+  bob.commit([bob.put('other')]);
   bob.pull();
   bob.commit([]);
   assert.is(senderFor('ann').state, 'sending');
@@ -59,6 +60,16 @@ test('nothing is being sent to a folder that has all it selects, fetches other f
   ok(world.run('cat', 'commit', payloadOfCommit({ ...report, folder: { ...report.folder!, state: 'paused' } })));
   assert.is(senderFor('ann').state, 'idle');
   assert.is(senderFor('ann', { bob: { clip: 0 } }).state, 'sending');
+});
+
+test("sending goes on while a receiver fetches the sender's earlier files, or its heartbeat names a finished one", () => {
+  const { bob, cat, senderFor } = team(1);
+  bob.commit([bob.put('other')], { hold: ['small-0'] });
+  bob.pull();
+  bob.commit([]);
+  assert.is(senderFor('ann', { cat: { 'small-0': 1 } }).state, 'sending');
+  cat.commit([], { hold: ['other'] });
+  assert.is(senderFor('ann', { cat: { other: 1 } }).state, 'sending');
 });
 
 test("a guest does not learn the progress of members' fetches", () => {
