@@ -1,23 +1,19 @@
 // What a folder has yet to send and to receive, and when that will end. It only observes: no sync decision reads it.
 
+import { type Amount, BacklogMeter } from '../../../codec/control/backlog-meter.ts';
 import type { Backlog, FolderTransferFields } from '../../../codec/control/folder-api.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
-import { TimeLeft } from '../../../codec/time-left.ts';
 import type { Sender } from '../../../codec/tracker/senders.ts';
 import type { TransferMeters } from '../../network/flow/folder-ports.ts';
 import type { Row } from '../core/entries.ts';
 import { INCOMING } from '../core/states.ts';
 import type { Engine, FolderStatus } from '../engine/engine.ts';
 
-/** A transfer is stalled after this long without progress. That is twice the longest pause between heartbeats. */
-const STALLED_MS = 60_000;
 /** A stalled sender queries the trackers only this often, since that may last for days. */
 const STALLED_QUERY_MS = 30_000;
 
 /** Content counts as arriving for this long after the last sample with a source, which bridges two fetches. */
 const ARRIVING_MS = 10_000;
-
-type Amount = Pick<Backlog, 'files' | 'bytes'>;
 
 interface TransferStatusPorts {
   readonly meters: TransferMeters;
@@ -28,8 +24,8 @@ interface TransferStatusPorts {
 export class TransferStatus {
   readonly #engine: Pick<Engine, 'view' | 'record'>;
   readonly #ports: TransferStatusPorts;
-  readonly #sending = new Direction();
-  #receiving = new Direction();
+  readonly #sending = new BacklogMeter();
+  #receiving = new BacklogMeter();
   /** The trackers' last response, which stays while they cannot be reached. */
   #senders: readonly Sender[] = [];
   #queriedAtMs = 0;
@@ -84,7 +80,12 @@ export class TransferStatus {
 
   /** Takes a sample, so that the first status already has an estimate. An idle computer sends no query. */
   onTick(): void {
-    this.#sample();
+    try {
+      this.#sample();
+    } catch {
+      // The database has failed, which the engine's round reports. An exception in a timer would end the daemon.
+    }
+
     const { meters, monotonicMs } = this.#ports;
     const { backlog, isStalled } = this.#sending;
     const isDue = backlog
@@ -122,7 +123,7 @@ export class TransferStatus {
     const incoming = this.#incoming();
     if (incoming?.hasSource) {
       // The samples of failed retries say nothing about the rate.
-      if (!this.#isArriving) this.#receiving = new Direction();
+      if (!this.#isArriving) this.#receiving = new BacklogMeter();
       this.#arrivedAtMs = monotonicMs();
     }
     this.#receiving.sample(incoming, { nowMs: monotonicMs(), isLineBusy: meters.rates().download > 0 });
@@ -147,26 +148,6 @@ export class TransferStatus {
       .filter(({ file_name }) => view.rows.get(pathOfFileName(file_name)).state === 'fetching');
     const verified = fetches.reduce((sum, { bytes_done }) => sum + bytes_done, 0);
     return { files, bytes: Math.max(0, bytes - verified), hasSource: fetches.some(({ peers }) => peers > 0) };
-  }
-}
-
-/** The backlog of one direction over time. */
-class Direction {
-  backlog: Backlog | null = null;
-  isStalled = false;
-  #timeLeft = new TimeLeft();
-  #activeAtMs = 0;
-
-  /** A busy line is no stall: a large piece may be on its way, or another folder may have its turn. */
-  sample(amount: Amount | null, { nowMs, isLineBusy }: { nowMs: number; isLineBusy: boolean }): void {
-    if (!amount && this.backlog) this.#timeLeft = new TimeLeft();
-    if (!amount || isLineBusy || amount.bytes !== this.backlog?.bytes) this.#activeAtMs = nowMs;
-    this.isStalled = nowMs - this.#activeAtMs >= STALLED_MS;
-    this.backlog = amount && {
-      files: amount.files,
-      bytes: amount.bytes,
-      seconds_left: this.#timeLeft.update(amount.bytes, nowMs),
-    };
   }
 }
 

@@ -99,4 +99,16 @@ test(
   }),
 );
 
+test(
+  'a tick does not throw when the database fails',
+  scripted({ a: 'a' }, async (script) => {
+    const incoming = mock.method(script.bob.computer.engine!.view.rows, 'incoming', () => {
+      throw new Error('database or disk is full');
+    });
+    observe(script).status.onTick();
+    assert.is(incoming.mock.callCount(), 1);
+    incoming.mock.restore();
+  }),
+);
+
 test.run();
