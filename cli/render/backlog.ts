@@ -1,5 +1,5 @@
 // Describes what folders are sending and receiving, for the terminal, the icon and the page.
-import type { Backlog, FolderTransferFields } from '../../codec/control/folder-api.ts';
+import type { Backlog, FolderRow, FolderTransferFields } from '../../codec/control/folder-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 type NameOf = (userId: string) => string;
@@ -16,8 +16,9 @@ export function transferPhrases(folder: FolderTransferFields, nameOf: NameOf = S
   return phrases;
 }
 
-/** Reports whether files are being transferred, with progress. */
-export function isInTransit({ sending, receiving, stalled = [] }: FolderTransferFields): boolean {
+/** Reports whether files are being transferred, with progress. Incoming files do not make up for a stalled upload. */
+export function isInTransit({ status, sending, receiving, stalled = [] }: FolderRow): boolean {
+  if (status === 'paused' || status === 'offline' || stalled.includes('sending')) return false;
   return [sending, receiving].filter(Boolean).length > stalled.length;
 }
 

@@ -8,7 +8,7 @@ import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { inTransit } from '../state/in-transit.ts';
+import { hasUnsentFiles } from '../state/in-transit.ts';
 import { directoryQuery, type Query, useListing } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
@@ -401,7 +401,7 @@ function Cells({
 
 function shownStateOf({ state, file, totals }: EntryRow): keyof typeof STATES {
   const isOnlyHere = state === 'synced' && (file ?? totals)?.copies === 1;
-  return isOnlyHere && inTransit.value === 'sending' ? 'sending' : state;
+  return isOnlyHere && hasUnsentFiles.value ? 'sending' : state;
 }
 
 function Status({ groupId, entry, canEdit }: { groupId: Id; entry: EntryRow; canEdit: boolean }) {

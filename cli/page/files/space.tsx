@@ -106,7 +106,7 @@ export function CopiesBadge({ entry: { file, totals } }: { entry: EntryRow }) {
  */
 export function CopyWarning({ groupId, progress }: { groupId: Id; progress: string }) {
   const { data, problem, refresh } = useQuery('count_copies', { group_id: groupId }, COPIES_MS);
-  const warnings = problem ? [] : copyWarnings(data, inTransit.value !== null);
+  const warnings = problem ? [] : copyWarnings(data, inTransit.value);
   useEffect(() => {
     if (warnings.length > 0) void refresh();
   }, [progress, inTransit.value]);

@@ -63,7 +63,7 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
   const phrases = isStale || isStopped || isPaused || status === 'offline' ? [] : transferPhrases(folder, personName);
   const isTransferring = phrases.length > 0;
   const isStalled = isTransferring && !isInTransit(folder);
-  useInTransit(folder.sending ? 'sending' : isTransferring && !isStalled ? 'receiving' : null);
+  useInTransit(isTransferring && !isStalled, { isSending: Boolean(folder.sending) });
 
   const summary = isTransferring ? (
     <a class="name transfer-line" href={hrefTo('transfers')} title="Show the transfers">

@@ -3,16 +3,18 @@
 import { signal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
 
-type Direction = 'sending' | 'receiving';
+export const inTransit = signal(false);
+/** Others wait for this computer, with or without progress. */
+export const hasUnsentFiles = signal(false);
 
-export const inTransit = signal<Direction | null>(null);
-
-/** Sets `inTransit` while the component that shows the line is mounted. */
-export function useInTransit(direction: Direction | null): void {
+/** Sets both signals while the component that shows the line is mounted. */
+export function useInTransit(isInTransit: boolean, { isSending = false } = {}): void {
   useLayoutEffect(() => {
-    inTransit.value = direction;
+    inTransit.value = isInTransit;
+    hasUnsentFiles.value = isSending;
     return () => {
-      inTransit.value = null;
+      inTransit.value = false;
+      hasUnsentFiles.value = false;
     };
-  }, [direction]);
+  }, [isInTransit, isSending]);
 }

@@ -7,6 +7,7 @@ import { iconViewOf } from '../../../cli/desktop/menu.ts';
 import { RestartBackoff } from '../../../cli/desktop/restarts.ts';
 import { Stalls } from '../../../cli/desktop/stalls.ts';
 import { type Observation, quitQuestionOf, summarize } from '../../../cli/desktop/status.ts';
+import { isInTransit } from '../../../cli/render/backlog.ts';
 import { statusSummary } from '../../../cli/render/folder-status.ts';
 import { isCatchingUp } from '../../../cli/server/keeper-warnings.ts';
 import { because, problemFromError, withCause } from '../../../codec/causes/causes.ts';
@@ -172,6 +173,14 @@ test('a folder that is sending is never called up to date, and Quit asks first, 
   assert.is(summarize([{ ...sender, stalled: ['sending'] }]).text, 'Sending 8 files, without progress');
   assert.match(quitQuestionOf([{ ...sender, status: 'offline' }])!, 'Still sending 8 files');
   assert.is(quitQuestionOf(good), null);
+});
+
+test('single copies count as in transit only while their upload can progress', () => {
+  const both = folder('syncing', { sending: clips, receiving: clips });
+  assert.ok(isInTransit({ ...both, stalled: ['receiving'] }));
+  assert.not(isInTransit({ ...both, stalled: ['sending'] }));
+  assert.not(isInTransit({ ...both, status: 'paused' }));
+  assert.not(isInTransit({ ...both, status: 'offline' }));
 });
 
 test('a receiver has one estimate for all folders, and names the computer that it waits for', () => {

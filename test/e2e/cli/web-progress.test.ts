@@ -38,6 +38,9 @@ testOrSkip(
     await visit(world, ann.member, async ({ page }) => {
       await page.locator('.row').getByText('Sending').waitFor();
       assert.not.match(await page.locator('main').innerText(), /up to date|Synced|only (1|one) copy|current/i);
+      await ann.member.ok('sync', 'lab', '--pause');
+      await page.getByText('only one copy').waitFor();
+      await ann.member.ok('sync', 'lab', '--resume');
       await page.getByRole('link', { name: /^Sending/ }).click();
       await page.getByText('Keep this computer on').waitFor();
       await ann.member.ok('limits', '--up', '0');
