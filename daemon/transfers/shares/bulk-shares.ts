@@ -24,9 +24,13 @@ export async function shareDownloaded(
   const { shares } = deps;
   // A pending `stop_share` or `drop_copy` would end a share that overtakes it.
   const pending = shares.pendingNames(groupId);
-  // A share at another path moves, or becomes an earlier copy.
+  // A share at another path moves, or becomes an earlier copy. So does a spare copy of an overwritten one.
+  const hasOtherPath = (share: ServableShare): boolean => {
+    const known = shares.record(share);
+    return known !== null && (known.path !== share.path || shares.spares.of(known).length > 0);
+  };
   const { plain = [], singles = [] } = Object.groupBy(downloaded, (share) =>
-    (shares.record(share)?.path ?? share.path) === share.path && !pending.has(share.fileName) ? 'plain' : 'singles',
+    hasOtherPath(share) || pending.has(share.fileName) ? 'singles' : 'plain',
   );
   while (plain.length > 0) singles.push(...(await recordTogether(deps, groupId, plain.splice(0, RECORDED_SHARES_MAX))));
   let warning: string | null = null;
