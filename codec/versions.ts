@@ -12,6 +12,7 @@
 //   0.8.0     1 to 9     8           15
 //   0.9.0     1 to 10    9           16
 //
+// peerd.sqlite has had version 17 since.
 // Each folder's database has a version of its own: 5 in release 0.7.0, 6 in 0.8.0, 7 in 0.9.0, and 8 since.
 
 /**

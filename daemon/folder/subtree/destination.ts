@@ -63,6 +63,8 @@ export class Destination {
   readonly recorded = new Map<string, Signature[]>();
   /** The recorded paths that were found as wanted, and not written. */
   readonly adopted = new Set<string>();
+  /** As in `Written`. They are named like leftovers, but protected like the user's files. */
+  unverified: readonly string[] = [];
   readonly #key: DestinationKey;
   readonly #ports: DownloadPorts;
   #features: DiskFeatures | null = null;
@@ -169,6 +171,7 @@ export class Destination {
       writtenAtMs: Date.now(),
       features: this.#features ?? this.written?.features,
       adopted: [...this.adopted],
+      unverified: this.unverified,
       aliases: [...this.scanner.aliases],
     };
     this.#ports.trees.records.put(this.#key, written, { isDurable });
@@ -183,6 +186,7 @@ export class Destination {
     if (!(await this.#isSameDirectory(written))) return;
     this.written = written;
     this.unfinished = written.unfinished ?? null;
+    this.unverified = written.unverified ?? [];
     this.allow(written.entries);
     for (const path of written.adopted ?? []) this.adopted.add(path);
   }

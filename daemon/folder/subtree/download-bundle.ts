@@ -14,7 +14,7 @@ import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../..
 import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
 import { encodeTreeIndex, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { upToDateResult } from '../../transfers/download/up-to-date.ts';
-import type { Plan } from '../core/download-plan.ts';
+import type { Plan, Signature } from '../core/download-plan.ts';
 import { readMembers } from './bundle-members.ts';
 import { stagingName } from './choose-root.ts';
 import { Destination } from './destination.ts';
@@ -23,7 +23,7 @@ import { flush, type Job, runJobs } from './fetch-contents.ts';
 import { type HashedCopy, hashCopy, ignoredAs, signatureOf, signaturesOf, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
 import { findKnownVersions } from './known-versions.ts';
-import { settleLeftovers } from './leftovers.ts';
+import { readHistory, settleLeftovers } from './leftovers.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import { type Found, TreeScanner } from './scan-tree.ts';
@@ -33,7 +33,6 @@ import {
   applyNewModes,
   joinWarnings,
   leftOutWarning,
-  listed,
   makeDirectory,
   resetModes,
   type SubtreeEntry,
@@ -124,6 +123,7 @@ async function synchronize(run: Run): Promise<DownloadResult> {
   // Nothing is staged to replace a file that has changed since it was read, or a database with a log.
   if (isLocal && plan.missing.length > 0) await stage(local, run);
   const bundlePaths = [...wanted.keys()];
+  if (!isExplained && !isLocal) destination.unverified = await findUnverified(wanted, run);
   destination.allow(wanted);
   destination.save({ bundlePaths }, { isDurable: true });
   using installer = new Installer({ ...run, wanted, removals: plan.removals });
@@ -140,19 +140,16 @@ async function synchronize(run: Run): Promise<DownloadResult> {
   }
   if (refused.length > 0) throw changes.refusal(refused);
 
-  // The group's history has no paths inside a bundle, so without a record any other file may be stale.
-  const others = isExplained || !local ? [] : pathsOf(local).filter((path) => !wanted.has(path));
   const warning = joinWarnings(
     leftOutWarning(run.source, refusals) ?? (await share(bundle, installed, run)),
     leftovers.warning,
-    others.length === 0 ? null : `${directory.path} also has files that ${run.source}/ lacks: ${listed(others)}.`,
   );
   const copy = { ...bundle, groupId: run.groupId, fileName: request.file_name, path: directory.path };
   return {
     ...upToDateResult(copy, request.version ?? file.version ?? 1),
     ...changes.report(),
     ...leftovers.fields,
-    up_to_date: plan.missing.length === 0 && leftovers.isClean && others.length === 0,
+    up_to_date: plan.missing.length === 0 && leftovers.isClean,
     bytes_fetched: progress.bytesFetched,
     warning,
   };
@@ -181,6 +178,19 @@ async function adoptVersion(local: HashedCopy | null, run: Run): Promise<boolean
   const known = await findKnownVersions([candidate], { source: '', update: run.request.update ?? false }, run);
   if (known.size > 0) run.destination.allow(signaturesOf(await readMembers(local.tree!, run.destination.scanner)));
   return known.size > 0;
+}
+
+/** Lists the files that another version of the bundle may have left. The trackers know no paths inside a bundle. */
+async function findUnverified(wanted: ReadonlyMap<string, Signature>, run: Run): Promise<string[]> {
+  const found = await run.destination.scanner.scan({ wanted: new Map() });
+  const others = found.filter(
+    ({ path, ignored, signature }) => !ignored && signature !== 'directory' && !wanted.has(path),
+  );
+  if (others.length === 0) return [];
+
+  const history = run.file.version === 1 ? await readHistory(run) : null;
+  const isOnlyVersion = history?.hashPrefixesAt(run.source).length === 0;
+  return isOnlyVersion ? [] : others.map(({ diskPath }) => diskPath);
 }
 
 /** Fetches the bundle into the staging directory, reusing what the destination has. */

@@ -19,7 +19,7 @@ import { wasVersion } from './known-versions.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
-import { LISTED_MAX, listed, makeDirectory } from './write-subtree.ts';
+import { joinWarnings, LISTED_MAX, listed, makeDirectory } from './write-subtree.ts';
 
 interface Run extends DownloadPorts {
   readonly directory: DirectoryHandle;
@@ -60,18 +60,40 @@ export async function settleLeftovers(run: Run): Promise<LeftoverReport> {
     destination.adopted.delete(path);
   }
 
-  const paths = filesAmong(staying);
-  const deleted = filesAmong(found).length - paths.length;
+  destination.unverified = destination.unverified.filter((diskPath) => {
+    const path = diskPath.normalize();
+    return !wanted.has(path) && !occupied.has(path) && orNull(() => statOrNull(join(destination.root, diskPath)));
+  });
+
+  const stale = filesAmong(staying);
+  const paths = [...stale, ...destination.unverified];
+  const deleted = filesAmong(found).length - stale.length;
   const fields = deletes ? { deleted } : {};
   if (paths.length === 0) return { isClean: deleted === 0, warning: null, fields };
+  return {
+    isClean: false,
+    warning: joinWarnings(staleWarning(stale, run), unverifiedWarning(run)),
+    fields: { ...fields, leftovers: paths.slice(0, LISTED_MAX), leftovers_count: paths.length },
+  };
+}
+
+/** Reads the group's history. @returns null if the trackers do not list it to this daemon. */
+export function readHistory(ports: DownloadPorts): Promise<GroupHistory | null> {
+  return readPast(ports).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'FORBIDDEN'));
+}
+
+function staleWarning(paths: readonly string[], { destination, source, deletes }: Run): string | null {
+  if (paths.length === 0) return null;
   const advice = deletes
     ? 'They stay because they were changed, were not written by this daemon, or a running download needs them.'
     : 'To remove the unchanged ones, add --delete.';
-  return {
-    isClean: false,
-    warning: `${destination.root} has files that ${run.source}/ no longer has: ${listed(paths)}. ${advice}`,
-    fields: { ...fields, leftovers: paths.slice(0, LISTED_MAX), leftovers_count: paths.length },
-  };
+  return `${destination.root} has files that ${source}/ no longer has: ${listed(paths)}. ${advice}`;
+}
+
+function unverifiedWarning({ destination: { root, unverified }, source }: Run): string | null {
+  if (unverified.length === 0) return null;
+  const advice = 'Remove them. If they are yours, move them away for one run.';
+  return `${root} has files that may be left from another version of ${source}/: ${listed(unverified)}. ${advice}`;
 }
 
 function filesAmong(leftovers: readonly Leftover[]): string[] {
@@ -169,7 +191,7 @@ class LeftoverSearch {
   /** Recognises by the group's history what another daemon has left, as in a volume or a restored cache. */
   async #visitUnrecorded(entry: Leftover): Promise<void> {
     const run = this.#run;
-    this.#history ??= readPast(run).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'FORBIDDEN'));
+    this.#history ??= readHistory(run);
     const history = await this.#history;
     if (!history) return;
 

@@ -38,6 +38,8 @@ export interface Written {
   readonly entries: readonly (readonly [string, string])[];
   /** The paths that were as wanted before a run wrote them. `--delete` leaves those. */
   readonly adopted?: readonly string[];
+  /** The other files that a bundle's first run found here, as the disk spells them. They may be another version's. */
+  readonly unverified?: readonly string[];
   /** The paths of the bundle that was last installed here file by file. */
   readonly bundlePaths?: readonly string[] | undefined;
   /** The snapshot whose installation has begun and not ended. */

@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
+import { stagingName } from '../../../daemon/folder/subtree/choose-root.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { Leecher } from '../../harness/hostile-leecher.ts';
 import { safety } from '../../harness/safety.ts';
@@ -386,6 +387,58 @@ downloading("a subdirectory's update keeps an edited file, also with force", asy
   const { fetched } = await download(true);
   safety.equal([bob.read('site/page'), fs.readFileSync(join(fetched!.kept_in!, 'page'), 'utf8')], ['second', 'edited']);
 });
+
+downloading("an earlier version stays online from a spare copy after a subdirectory's update", async () => {
+  const request = { ...group(), path: 'site', detach: false, peer: null, update: true, force: false };
+  const download = (to: string) => bob.call('download_subdirectory', { ...request, destination: bob.path(to) });
+  const name = fileNameOfPath('site/page');
+  await ann.publish(name, 'the spare version');
+  await download('archive');
+  await download('nightly');
+  await ann.publish(name, 'second');
+  await download('nightly');
+
+  const copies = bob.daemon.context.shares.copiesAt(
+    { groupId: team.groupId, fileName: name },
+    bob.path('archive/page'),
+  );
+  safety.is(copies.length, 1);
+});
+
+const fillWithBundle = (force = false) =>
+  bob.download('set', { destination: bob.path('out'), no_target_directory: true, update: true, delete: true, force });
+
+downloading("what a bundle's earlier version may have left is named by every run, and is not deleted", async () => {
+  ann.write('set/cats/1', 'cat');
+  ann.write('set/labels', 'one');
+  await ann.upload('set');
+  fs.cpSync(ann.path('set'), bob.path('out'), { recursive: true });
+  bob.write('out/labels', 'edited');
+  fs.renameSync(ann.path('set/cats'), ann.path('set/dogs'));
+  await ann.upload('set', { replace: true });
+
+  await failsWith('DESTINATION_EXISTS', fillWithBundle());
+  for (const force of [true, false]) {
+    const { up_to_date, leftovers } = await fillWithBundle(force);
+    safety.equal({ up_to_date, leftovers }, { up_to_date: false, leftovers: ['cats/1'] });
+  }
+  fs.rmSync(bob.path('out/cats/1'));
+  assert.is((await fillWithBundle()).up_to_date, true);
+});
+
+downloading(
+  "a bundle's only version finishes an interrupted installation, and names no file of the user's",
+  async () => {
+    for (const name of ['a', 'b']) ann.write(`set/${name}`, name);
+    await ann.upload('set');
+    bob.write('out/notes', 'mine');
+    bob.write('out/a', 'a');
+    bob.write(`out/${stagingName({ ...group(), path: 'set' })}/bundle/b`, 'b');
+
+    assert.is((await fillWithBundle()).warning, null);
+    safety.equal(fs.readdirSync(bob.path('out')).sort(), ['a', 'b', 'notes']);
+  },
+);
 
 uploading.run();
 serving.run();
