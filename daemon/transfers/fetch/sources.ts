@@ -1,20 +1,20 @@
 // The peer connections of one download. It dials those that daemon/sources/ chooses among the peers that the trackers
-// list or prefer, and retries failures. It also renews the ticket and records why connections failed.
+// list or prefer, and retries failures. It also records why connections failed.
 
 import { isDeepStrictEqual } from 'node:util';
-import { ticketTtlMs } from '../../../codec/auth/ticket.ts';
 import { backoffMs } from '../../../codec/backoff.ts';
-import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { isMtError, type MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { NEIGHBOURS_MAX } from '../../../codec/limits.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
-import type { LocatedFile, VersionRef } from '../../network/flow/ports.ts';
+import type { LocatedFile } from '../../network/flow/ports.ts';
 import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import { dial } from '../../network/peer/dial.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
 import { chooseDials, type DialCandidate } from '../../sources/neighbours.ts';
 import type { FetchContext } from './context.ts';
 import { type Demand, DownloadPreference } from './download-preference.ts';
+import { type RenewedFile, TicketRenewal } from './ticket-renewal.ts';
 
 /** After this long without content, a download dials more peers than usual. */
 const STARVED_MS = 2_000;
@@ -31,20 +31,6 @@ const SOON_ATTEMPTS = 40;
 const RETRY_MS_MAX = 15_000;
 /** How often a direct connection is retried for a source that is reached through a relay. */
 const BETTER_MS = 20_000;
-/** How long before its expiry a ticket is renewed, and the minimum interval. */
-const RENEW_AHEAD_MS = 60_000;
-const RENEW_PAUSE_MS = 1_000;
-/** With no peer to dial, the trackers are polled: an event may have been lost, and an outage should be reported. */
-const POLL_MS = 3_000;
-/** The polling backs off, since many downloads may wait for days. */
-const POLL_MS_MAX = 30_000;
-/**
- * The timeout of a ticket request. A tracker with a quorum responds in milliseconds; without a quorum, it would wait
- * for its own timeout.
- */
-const LOCATE_MS_MAX = 3_000;
-/** After a new epoch, ticket renewals are spread over this time. Seeders allow 10 s. */
-const RENEW_SPREAD_MS = 2_000;
 
 interface Source {
   info: PeerInfo;
@@ -95,17 +81,11 @@ export function swarmSinkOf(swarm: Swarm): ConnectionSink {
   };
 }
 
-export interface SourcesOptions extends ConnectionSink {
-  readonly file: VersionRef;
-  readonly manifestHash: Uint8Array;
+export interface SourcesOptions extends ConnectionSink, RenewedFile {
   /** If set, only this user's daemons are sources. */
   readonly onlyUser: string | null;
   /** Set for a download that takes hints. A read or a repair waits for no other fetcher. */
   readonly demand?: Demand | undefined;
-  /** Called if the file has a newer version. Without it, that is an error. */
-  readonly onReplaced?: (located: LocatedFile) => void;
-  /** Called when the trackers refuse permanently: the file or the membership is gone. */
-  readonly onRefused: (error: MtError) => void;
 }
 
 export class Sources {
@@ -115,14 +95,9 @@ export class Sources {
   readonly #options: SourcesOptions;
   readonly #sources = new Map<string, Source>();
   readonly #stop = new AbortController();
+  readonly #renewal: TicketRenewal;
   #ticket: Uint8Array | null = null;
   #pieceSize = 0;
-  #renewing = false;
-  /** When to renew the ticket, by performance.now(), since this computer's wall clock may be wrong. */
-  #renewAtMs = 0;
-  #renewedAtMs = -Infinity;
-  #locateError: MtError | null = null;
-  #pollCount = 0;
   /** null until a holder is listed, and for a download without hints. */
   #preference: DownloadPreference | null = null;
   #firstDialAtMs: number | null = null;
@@ -137,7 +112,13 @@ export class Sources {
     this.#options = options;
     this.#timer = setInterval(() => this.#work(), RETRY_MS_MIN);
     this.#timer.unref();
-    if (located) this.#take(located);
+    this.#renewal = new TicketRenewal(options, {
+      trackers: context.ports.trackers,
+      signal: this.#stop.signal,
+      onLocated: (renewed) => this.#onLocated(renewed),
+      onSettled: () => this.#work(),
+    });
+    if (located) this.#renewal.take(located);
     context.ports.trackers.watchFile(options.file, (event) => this.#onEvent(event), this.#stop.signal);
     this.#work();
   }
@@ -183,7 +164,7 @@ export class Sources {
 
   /** The error of the last failed ticket request. */
   get locateError(): MtError | null {
-    return this.#locateError;
+    return this.#renewal.error;
   }
 
   /** Returns the sources that are not connected, with the reason. */
@@ -214,7 +195,7 @@ export class Sources {
 
   /** Schedules an early renewal, since tickets of an older epoch expire within seconds. */
   renewSoon(): void {
-    this.#renewAtMs = Math.min(this.#renewAtMs, performance.now() + Math.random() * RENEW_SPREAD_MS);
+    this.#renewal.scheduleSoon();
   }
 
   close(): void {
@@ -228,7 +209,7 @@ export class Sources {
   #onEvent(event: { reset: boolean; up: PeerInfo[]; down: string[]; removed: boolean }): void {
     if (this.#stop.signal.aborted) return;
     if (event.removed) {
-      this.#renew();
+      this.#renewal.renew();
       return;
     }
     if (event.reset) {
@@ -301,7 +282,7 @@ export class Sources {
   #work(): void {
     if (this.#stop.signal.aborted) return;
     const nowMs = performance.now();
-    if (!this.#ticket || this.#isPollDue() || nowMs >= this.#renewAtMs) this.#renew();
+    this.#renewal.check({ hasPeers: this.#sources.size > 0 });
     if (!this.#ticket) return;
     this.#preference ??= this.#beginPreference();
     if (this.#preference?.sources.isPending) return;
@@ -378,17 +359,6 @@ export class Sources {
     this.#work();
   }
 
-  #isPollDue(): boolean {
-    if (this.#sources.size > 0) {
-      this.#pollCount = 0;
-      return false;
-    }
-    const pauseMs = backoffMs({ minMs: POLL_MS, maxMs: POLL_MS_MAX }, this.#pollCount);
-    if (performance.now() - this.#renewedAtMs < pauseMs) return false;
-    this.#pollCount++;
-    return true;
-  }
-
   #dial(source: Source, ticket: Uint8Array): void {
     const {
       file,
@@ -462,48 +432,16 @@ export class Sources {
     source.retryAtMs = performance.now() + pauseMs * (0.5 + Math.random() / 2);
     // We may have missed a new epoch, or a newer version that this source has instead. Query the trackers once.
     const mayBeStale = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;
-    if (mayBeStale || isMtError(error, 'FORBIDDEN')) this.#renewAtMs = 0;
+    if (mayBeStale || isMtError(error, 'FORBIDDEN')) this.#renewal.scheduleNow();
     const { fileName } = this.#options.file;
     this.#context.log.debug({ file: fileName, user: source.info.user_id, code: error.code }, error.message);
   }
 
-  #renew(): void {
-    if (this.#renewing || performance.now() - this.#renewedAtMs < RENEW_PAUSE_MS) return;
-    this.#renewing = true;
-    this.#renewedAtMs = performance.now();
-    const { file } = this.#options;
-    const { trackers } = this.#context.ports;
-    trackers
-      .locateFile(file, { signal: this.#stop.signal, timeoutMs: LOCATE_MS_MAX })
-      .then((located) => {
-        this.#locateError = null;
-        this.#take(located);
-      })
-      .catch((error: unknown) => {
-        if (this.#stop.signal.aborted) return;
-        this.#locateError = toMtError(error);
-        const isFinal = isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER');
-        if (isFinal) this.#options.onRefused(error);
-      })
-      .finally(() => {
-        this.#renewing = false;
-        this.#work();
-      });
-  }
-
-  #take(located: LocatedFile): void {
-    const { manifestHash, onRefused, onReplaced, onTicket, file } = this.#options;
-    if (Buffer.compare(located.file.manifest_hash, manifestHash) !== 0) {
-      if (onReplaced && (located.file.version ?? 1) > 1) return onReplaced(located);
-      onRefused(new MtError('NO_SUCH_FILE', `"${file.fileName}" was removed, and another file has its name now`));
-      return;
-    }
-    this.#ticket = located.ticket;
-    this.#pieceSize = located.file.piece_size;
-    this.changedHolder = located.changed_holder;
-    this.#renewAtMs = performance.now() + ticketTtlMs(located.ticket) - RENEW_AHEAD_MS;
-    for (const peer of located.peers) this.#add(peer, false);
-    onTicket(located.ticket);
+  #onLocated({ ticket, file, peers }: LocatedFile): void {
+    this.#ticket = ticket;
+    this.#pieceSize = file.piece_size;
+    for (const peer of peers) this.#add(peer, false);
+    this.#options.onTicket(ticket);
   }
 }
 
