@@ -280,4 +280,18 @@ test('the record parser gives the same files wherever the blocks end, and otherw
   );
 });
 
+test("the record parser takes a follower's records in any order, but no position twice or out of range", () => {
+  const parse = (positions: number[]): number[] => {
+    const got: number[] = [];
+    const parser = new RecordParser([1, 1], (_, position) => got.push(position), { follows: true });
+    for (const position of positions) parser.push(Buffer.concat([Buffer.of(0, position), header(0)]));
+    return got;
+  };
+  const isProtocolError = (error: MtError) => error.code === 'PROTOCOL';
+
+  assert.equal(parse([1, 0]), [1, 0]);
+  assert.throws(() => parse([1, 1]), isProtocolError);
+  assert.throws(() => parse([2]), isProtocolError);
+});
+
 test.run();
