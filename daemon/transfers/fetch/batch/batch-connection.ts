@@ -91,6 +91,11 @@ export class BatchConnection implements ConnectionOwner {
     return [...this.#sent.values(), ...this.#queue].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
+  /** Reports whether a request waits for earlier ones to end. Its source does not know of it yet. */
+  isQueued(request: SourceRequest): boolean {
+    return this.isConnected && this.#queue.includes(request);
+  }
+
   request(request: SourceRequest): void {
     this.#queue.push(request);
     this.#sendQueued();

@@ -161,7 +161,7 @@ export class BatchFetcher {
       neighbours: 1,
       undeliveredBytesMax: 2 * (BLOCK_SIZE + Math.max(...items.map(({ sizeBytes }) => sizeBytes))),
       totals: () => round()?.totals ?? NO_TOTALS,
-      isWaiting: () => !round()?.isLimited,
+      isWaiting: () => !round()?.isHeldUp,
       parents: () => round()?.parents ?? [],
       otherHolder: () => round()?.otherHolder() ?? null,
       onChange: () => round()?.onPreferenceChanged(),

@@ -11,7 +11,7 @@ import type { FetchedContent, WantedContent } from '../../../network/flow/folder
 import type { LocatedBatch } from '../../../network/flow/ports.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { FetchTotals } from '../../../sources/preference-check.ts';
-import { bestSource } from '../../../sources/ranking.ts';
+import { bestSource, isFarBehind } from '../../../sources/ranking.ts';
 import type { PreferredSources } from '../preferred-sources.ts';
 import { NoSeeders } from '../reasons.ts';
 import type { BatchConnection, ConnectionFailure, SourceRequest } from './batch-connection.ts';
@@ -75,6 +75,9 @@ interface Running {
   readonly awaited: Set<Wanted>;
   /** Bytes received since the last check for slow sources. */
   recentBytes: number;
+  receivedBytes: number;
+  /** By performance.now(). */
+  readonly beganMs: number;
 }
 
 /** What one call of `#assign` gives to a peer. */
@@ -93,6 +96,8 @@ export class BatchRound {
   readonly #running = new Set<Running>();
   readonly #ended = Promise.withResolvers<MissedItem[]>();
   readonly #totals = { receivedBytes: 0, reportedBytes: 0, probedBytes: 0 };
+  /** The holder of the fastest finished request. */
+  #fastest: { readonly fingerprint: string; readonly bytesPerS: number } | null = null;
   #isOver = false;
 
   /** @throws MtError PROTOCOL if the tracker's response does not fit the items. */
@@ -153,9 +158,11 @@ export class BatchRound {
     return { ...this.#totals, missingBytes };
   }
 
-  /** Whether this daemon's own download limit holds the round up. */
-  get isLimited(): boolean {
-    return [...this.#running].some(({ connection }) => connection.isLimited);
+  /** Whether this daemon holds the round up itself: by its download limit, or by other batches on a connection. */
+  get isHeldUp(): boolean {
+    return [...this.#running].some(
+      ({ connection, request, role }) => connection.isLimited || (role === 'parent' && connection.isQueued(request)),
+    );
   }
 
   /** The fingerprints of the preferred sources that have a request. */
@@ -209,12 +216,30 @@ export class BatchRound {
       this.#wanted.filter(({ isDone, requestCount }) => !isDone && requestCount === 0),
       () => true,
     );
-    if (this.#running.size > 0) return;
+    if (this.#running.size > 0) return this.#takeOver();
     this.#isOver = true;
     const missed = this.#wanted
       .filter(({ isDone }) => !isDone)
       .map(({ item, reason, next }) => ({ item, next, error: new NoSeeders(item.fileName, reason) }));
     this.#ended.resolve([...this.#unknown, ...missed]);
+  }
+
+  /** Once the fastest holder is idle, requests from it all that a much slower holder has pending. */
+  #takeOver(): void {
+    if (!this.#fastest) return;
+    const { fingerprint, bytesPerS } = this.#fastest;
+    const isFastest = (peer: PeerInfo): boolean => peer.fingerprint === fingerprint;
+    const all = [...this.#running];
+    if (all.some(({ peer }) => isFastest(peer))) return;
+
+    const behind = all.filter((running) => {
+      const { peer, role, connection, receivedBytes, beganMs } = running;
+      const elapsedMs = performance.now() - beganMs;
+      if (role === 'probe' || !peer.complete || connection.isLimited || elapsedMs < HEDGE_MS) return false;
+      const progress = { sizeBytes: running.request.sizeBytes, receivedBytes, elapsedMs };
+      return isFarBehind(progress, { isNear: false, bytesPerS, pendingBytes: 0 });
+    });
+    this.#assign([...new Set(behind.flatMap(openItems))], isFastest);
   }
 
   /**
@@ -304,21 +329,39 @@ export class BatchRound {
         follows: !peer.complete,
       }),
       onReceived: (bytes) => {
+        running.receivedBytes += bytes;
         this.#totals[role === 'probe' ? 'probedBytes' : 'receivedBytes'] += bytes;
       },
       onComing: (bytes) => {
         this.#totals.reportedBytes = Math.max(this.#totals.reportedBytes, bytes);
       },
       onEnd: (failure) => {
-        if (!failure && peer.complete)
-          connections.noteSpeed(peer, { bytes: request.sizeBytes, ms: performance.now() - beganMs });
+        if (!failure && peer.complete && wanted.every(({ isDone }) => isDone)) this.#measure(running);
         this.#onEnd(running, failure);
       },
     };
 
-    const running: Running = { peer, connection, request, role, awaited: new Set(wanted), recentBytes: 0 };
+    const running: Running = {
+      peer,
+      connection,
+      request,
+      role,
+      awaited: new Set(wanted),
+      recentBytes: 0,
+      receivedBytes: 0,
+      beganMs,
+    };
     this.#running.add(running);
     connection.request(request);
+  }
+
+  /** Records the speed of a holder whose items have all arrived. */
+  #measure({ peer, role, request, beganMs }: Running): void {
+    const sample = { bytes: request.sizeBytes, ms: performance.now() - beganMs };
+    this.#options.connections.noteSpeed(peer, sample);
+    const bytesPerS = (1_000 * sample.bytes) / sample.ms;
+    if (role === 'probe' || bytesPerS <= (this.#fastest?.bytesPerS ?? 0)) return;
+    this.#fastest = { fingerprint: peer.fingerprint, bytesPerS };
   }
 
   #onEnd(running: Running, failure: ConnectionFailure | null): void {

@@ -3,9 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WantedContent } from '../../../../daemon/network/flow/folder-ports.ts';
+import { BatchConnection } from '../../../../daemon/transfers/fetch/batch/batch-connection.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
 import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
 import { manifestOf } from '../../../harness/files.ts';
@@ -54,6 +56,7 @@ async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
   Object.assign(receiver.fetching.dialler, { reversalRequester: null });
   const faultyWire = await behindWire(faulty);
   const goodWire = await behindWire(good);
+  const requests = mock.method(BatchConnection.prototype, 'request');
   try {
     const { contents, basis } = prepare(way, receiver);
     const items = contents.map((content, index) => {
@@ -79,9 +82,13 @@ async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
     assert.ok(bytesUploaded > 0.7 * NEW_BYTES, `the fetch waited: the good holder sent only ${bytesUploaded} bytes`);
     assert.ok(bytesUploaded < 2 * NEW_BYTES, `the good holder sent ${bytesUploaded} bytes`);
     if (fault === 'trickling') assert.ok(faulty.plane.rates().bytesUploaded < PIECE_BYTES, 'a piece was awaited');
+    // Halving the rest once a second would take five requests.
+    if (role === 'holder' && fault === 'slow')
+      assert.ok(requests.mock.callCount() <= 4, `${requests.mock.callCount()} batch requests`);
     if (fault !== 'lying') assert.equal(world.reported, []);
     else if (way !== 'batch') assert.equal(world.reported, ['faulty: corrupt']);
   } finally {
+    requests.mock.restore();
     faultyWire.close();
     goodWire.close();
     await world.close();
@@ -95,7 +102,7 @@ async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
 function prefer({ fetching }: TestDaemon, { user, address, identity: { fingerprint } }: TestDaemon): void {
   const peer = { user_id: user, fingerprint, address, complete: true, reach: { addresses: [] } };
   const items = new Uint8Array(BATCH_FILES).fill(0xff);
-  const hint = { items, any_holder: false, indirect: false, peers: [{ peer, near: false }] };
+  const hint = { items, any_holder: false, depth: 0, peers: [{ peer, near: false }] };
   fetching.ports.trackers.noteFetch = async ({ avoid }) => ({
     wait: false,
     hints: avoid.includes(fingerprint) ? [] : [hint],

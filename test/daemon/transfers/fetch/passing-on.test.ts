@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
 import { manifestOf } from '../../../harness/files.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
@@ -55,6 +56,21 @@ test('a follower of a large file waits while its parent installs it, and leaves 
 
   safety.ok((await following).equals(content));
   assert.equal({ ann: sent(ann), first: sent(first) }, { ann: content.length, first: content.length });
+});
+
+test('a batch that is queued behind other batches does not blame its parent', async ({ ann, first, second }) => {
+  const { items } = publish(ann, BATCHES_PER_CONNECTION_MAX + 1);
+  await first.batch(items);
+  const { preferences } = second.fetching.dialler.peers;
+  const bytesPerS = FILE_BYTES;
+  // A probe has confirmed this speed, so only a batch without progress would probe again.
+  preferences.noteConfirmed(first.identity.fingerprint, bytesPerS / 100, performance.now());
+  first.plane.limits({ up: bytesPerS, down: null });
+  const sentBefore = sent(ann);
+
+  await Promise.all(items.map((item) => second.batch([item])));
+
+  assert.is(sent(ann), sentBefore);
 });
 
 test('a file that is only passed on is no copy, and gives no proof', async ({ ann, first, second }) => {
