@@ -2,6 +2,7 @@
 // Guests get no hints, and are named in none.
 import { LRUCache } from 'lru-cache';
 import { getOrInsert, lruLimit } from '../../../codec/maps.ts';
+import { addressGroup } from '../../../codec/service/admission.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
 import {
   type FetchHint,
@@ -22,6 +23,7 @@ import { type FetchNote, FetchNotes } from './fetch-notes.ts';
 import { isNear, type Participant, planSources, type SourcePlan } from './fetch-plan.ts';
 import type { Leases } from './leases.ts';
 import type { ReachabilityCache } from './reaches.ts';
+import { siteOf } from './sites.ts';
 
 /** A follower responds without hints if the leader takes longer. */
 const FORWARD_MS_MAX = 300;
@@ -198,7 +200,8 @@ export class FetchHints {
     return {
       fingerprint,
       peer,
-      site: reaches.siteOf(session.id) ?? fingerprint,
+      // Before a daemon's first heartbeat, and through an older tracker, only its logged address is known.
+      site: reaches.siteOf(session.id) ?? siteOf(addressGroup(peer.address.host), [peer.address]),
       isStore: user.isStore,
       isIsolated: false,
     };

@@ -5,6 +5,7 @@ import { FetchHints } from '../../../../cluster/node/presence/fetch-hints.ts';
 import { Leases } from '../../../../cluster/node/presence/leases.ts';
 import { ReachabilityCache } from '../../../../cluster/node/presence/reaches.ts';
 import { siteOf } from '../../../../cluster/node/presence/sites.ts';
+import { addressOf } from '../../../../cluster/state/model/records.ts';
 import type { MtError } from '../../../../codec/errors.ts';
 import { safety } from '../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../state/folder.ts';
@@ -25,11 +26,11 @@ function team() {
     reaches: new ReachabilityCache(),
   });
 
-  const namedTo = async (user: string, change = {}): Promise<string[]> => {
+  const namedTo = async (user: string, change = {}, site = user): Promise<string[]> => {
     const items = [{ file_name: 'plan', manifest_hash: hashOf('plan') }];
     const fetch = { group_id: 'g', items, fetch: 1, neighbours: 1, avoid: [], isolated: false, ...change };
     const params = { session: world.session(user), ...fetch };
-    const result = await hints.note({ fingerprint: fingerprintOf(user), site: user, params });
+    const result = await hints.note({ fingerprint: fingerprintOf(user), site, params });
     return result.hints.flatMap(({ peers }) => peers.map(({ peer }) => peer.user_id));
   };
   const makeGuest = (user_id: string) => ok(world.runCluster('set_guest', { user_id, on: true }));
@@ -82,6 +83,14 @@ test('a fetcher that the caller avoids is not named', async () => {
   await namedTo('bob');
 
   assert.equal(await namedTo('cy', { avoid: [fingerprintOf('bob')] }), ['ann']);
+});
+
+test('a holder without a heartbeat is at the site of its logged address', async () => {
+  const { world, namedTo } = team();
+  const address = addressOf(world.state.users.get('ann')!.daemons.get(fingerprintOf('ann'))!.session!);
+  await namedTo('bob');
+
+  assert.equal(await namedTo('cy', {}, siteOf(address.host, [address])), ['ann']);
 });
 
 test('a site is a public address, or the private subnet of a daemon beside the tracker or behind a proxy', () => {
