@@ -437,7 +437,8 @@ export class Sources {
     this.#context.log.debug({ file: fileName, user: source.info.user_id, code: error.code }, error.message);
   }
 
-  #onLocated({ ticket, file, peers }: LocatedFile): void {
+  #onLocated({ ticket, file, peers, changed_holder }: LocatedFile): void {
+    this.changedHolder = changed_holder;
     this.#ticket = ticket;
     this.#pieceSize = file.piece_size;
     for (const peer of peers) this.#add(peer, false);
