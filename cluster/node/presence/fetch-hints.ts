@@ -1,6 +1,8 @@
 // Serves `note_fetch`. The leader keeps the notes, because fetchers need one order, so a follower forwards the call.
 // Guests get no hints, and are named in none.
+
 import { LRUCache } from 'lru-cache';
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { getOrInsert, lruLimit } from '../../../codec/maps.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
@@ -105,7 +107,7 @@ export class FetchHints {
       const peers = locateOrNull(locate, item)?.peers;
       if (!peers?.some(({ complete }) => complete)) return [];
       const sharers = getOrInsert(sharersByPeers, peers, () =>
-        peers.flatMap((peer) => this.#candidate(peer, params) ?? []),
+        peers.flatMap((peer) => this.#candidate(peer, params, site) ?? []),
       );
       return [{ index, content: toHex(item.manifest_hash), sharers }];
     });
@@ -172,7 +174,7 @@ export class FetchHints {
     params: FetchNoteParams,
   ): SourcePlan<Candidate> | null {
     const fetchers = notes.flatMap(({ userId, fingerprint, site, isIsolated }) => {
-      const candidate = this.#candidate({ user_id: userId, fingerprint, complete: false }, params);
+      const candidate = this.#candidate({ user_id: userId, fingerprint, complete: false }, params, own.site);
       return candidate ? { ...candidate, site, isIsolated } : [];
     });
     const caller = fetchers.find(({ fingerprint }) => fingerprint === own.fingerprint);
@@ -188,6 +190,7 @@ export class FetchHints {
   #candidate(
     { user_id, fingerprint, complete }: Pick<PeerInfo, 'user_id' | 'fingerprint' | 'complete'>,
     { group_id, avoid }: FetchNoteParams,
+    callerSite: string,
   ): Candidate | null {
     const { engine, reaches } = this.#deps;
     const user = engine.state.users.get(user_id);
@@ -200,10 +203,17 @@ export class FetchHints {
     return {
       fingerprint,
       peer,
-      // Before a daemon's first heartbeat, and through an older tracker, only its logged address is known.
-      site: reaches.siteOf(session.id) ?? siteOf(addressGroup(peer.address.host), [peer.address]),
+      site: reaches.siteOf(session.id) ?? siteOfLogged(peer.address, callerSite),
       isStore: user.isStore,
       isIsolated: false,
     };
   }
+}
+
+/**
+ * Guesses a site from a logged address, which is all that is known before a daemon's first heartbeat and through an
+ * older tracker. Whoever can dial a loopback address is on the same computer.
+ */
+function siteOfLogged(address: PeerInfo['address'], callerSite: string): string {
+  return isLoopback(address.host) ? callerSite : siteOf(addressGroup(address.host), [address]);
 }
