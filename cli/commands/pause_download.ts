@@ -7,7 +7,7 @@ import { groupArg, pathArg } from '../input/arguments.ts';
 export default class PauseDownload extends BaseCommand<'pause_download'> {
   static override description = `Pauses a download. Nothing is lost: mt resume_download continues where it stopped.
 
-A directory's name pauses all downloads in it. A paused download has no open file, so its disk can be ejected.`;
+A directory's name pauses the downloads in it; its small files only if they were started with --detach. A paused download has no open file, so its disk can be ejected.`;
   static override examples = ['mt pause_download lab node.tar', 'mt pause_download lab photos/'];
   static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...DAEMON_ERRORS, 'INVALID_NAME', 'NO_SUCH_DOWNLOAD'] as const;
