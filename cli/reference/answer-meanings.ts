@@ -83,6 +83,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'losses.snapshots.name': "The snapshot's name",
   'losses.snapshot_count': 'How many such snapshots there are',
   'losses.trash_files': 'How many files in the Trash no other computer has',
+  'limits.scope': '`all`: the limits apply to every peer. `internet`: peers on the local network are exempt',
   'losses.is_partial': 'There were too many versions to check, so the two counts are lower bounds',
   'losses.offsite_groups': 'Up to 100 groups that new off-site copies will lack',
   'losses.downloaded_files':

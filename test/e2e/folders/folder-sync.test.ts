@@ -25,7 +25,16 @@ test(
     safety.equal(b.content(), content);
     safety.is((await b.versionsOf('notes/plan.txt')).length, 2, 'a rename keeps the history');
     await expectEverywhere([a, b], content);
-    const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0, guard: true, held: null };
+    const counts = {
+      missing: 0,
+      pending: 0,
+      conflicts: 0,
+      ignored: 0,
+      guard: true,
+      held: null,
+      sending: null,
+      receiving: null,
+    };
     assert.equal(await b.member.ok('sync'), {
       synced: [{ group_id: 'lab', path: b.root, state: 'complete', status: 'up_to_date', troubles: [], ...counts }],
     });

@@ -81,6 +81,8 @@ test(
           troubles: [],
           guard: false,
           held: null,
+          sending: null,
+          receiving: null,
           ...counts,
         },
       ],

@@ -78,8 +78,9 @@ test('a listing costs a dormant folder no query and no round, unless its marker 
   writeFileSync(marker, '1');
   const workOfListing = async (isDormant: boolean): Promise<number[]> => {
     const client = { tracker: {}, read: mock.fn(async () => ({ revision: 1 })) };
-    const engine = { isDormant, wake: mock.fn(), status: () => ({}) };
-    await listedStatus(client as never, { engine, record, signal, view: {} } as never, signal);
+    const engine = { isDormant, wake: mock.fn(), status: () => ({ problems: [], troubles: [] }) };
+    const transferStatus = { fields: () => ({}), onSenders: () => {} };
+    await listedStatus(client as never, { engine, record, signal, transferStatus, view: {} } as never, signal);
     return [client.read.mock.callCount(), engine.wake.mock.callCount()];
   };
   try {
