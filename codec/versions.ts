@@ -206,4 +206,6 @@ export const PROTOCOL_SINCE = {
   relocateAll: 11,
   /** `changed_holder` of `locate_file`. */
   changedHolder: 11,
+  /** `missing_contents` of `store_group`. */
+  missingContents: 11,
 } as const;

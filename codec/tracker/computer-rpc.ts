@@ -7,7 +7,7 @@ import { countSchema, fingerprintSchema, idSchema, tokenSchema } from '../ids.ts
 import type { Api } from '../wire/rpc.ts';
 import { appPasswordRowSchema } from './app-rpc.ts';
 import { listing } from './file-reads.ts';
-import { lossesField } from './losses.ts';
+import { lossesField, missingContentsField } from './losses.ts';
 import { isStoreSchema, storeCopiesSchema } from './store-api.ts';
 import { folderStateSchema } from './tree-rpc.ts';
 
@@ -63,5 +63,8 @@ export const computerReads = {
     { files: v.array(onlyCopySchema), ...lossesField },
   ),
   /** Since protocol 11: previews what a group loses without the store. */
-  plan_store_off: { params: v.strictObject({ session: tokenSchema, group_id: idSchema }), result: storeCopiesSchema },
+  plan_store_off: {
+    params: v.strictObject({ session: tokenSchema, group_id: idSchema, ...missingContentsField }),
+    result: storeCopiesSchema,
+  },
 } as const satisfies Api;

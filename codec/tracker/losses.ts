@@ -1,6 +1,6 @@
 // What groups lose when holders depart, besides the current files in `only_copies`.
 import * as v from 'valibot';
-import { countSchema, idSchema } from '../ids.ts';
+import { countSchema, idSchema, sha256Schema } from '../ids.ts';
 
 const lossesSchema = v.strictObject({
   /** The first snapshots that lose a file. An operator gets only those of their own groups. */
@@ -16,6 +16,13 @@ const lossesSchema = v.strictObject({
   downloaded_files: countSchema,
 });
 export type Losses = v.InferOutput<typeof lossesSchema>;
+
+/** A list of this length may be incomplete, so no copy on the requester counts then. */
+export const MISSING_CONTENTS_MAX = 1_000;
+/** Since protocol 11, and never logged: the requester's single shares that it has just found missing or changed. */
+export const missingContentsField = {
+  missing_contents: v.optional(v.pipe(v.array(sha256Schema), v.maxLength(MISSING_CONTENTS_MAX))),
+};
 
 /** Absent if there is nothing to report, and before protocol 11. */
 export const lossesField = { losses: v.optional(lossesSchema) };

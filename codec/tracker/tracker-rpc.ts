@@ -38,6 +38,7 @@ import { gatewayMethods } from './gateway-rpc.ts';
 import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries } from './group-rows.ts';
 import { lockRowSchema } from './lock-api.ts';
 import { emptySchema, fileFields, groupFields, loggedCommands, methodsOf } from './logged-commands.ts';
+import { missingContentsField } from './losses.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
 import { invitationGroupFields, invitationRowSchema, openedInvitationSchema } from './people-api.ts';
@@ -210,6 +211,7 @@ export const trackerApi = {
   ...operatorMethods(requestIdSchema),
   ...auditMethods(requestIdSchema),
   ...methodsOf(loggedCommands, ofSession),
+  ...methodsOf({ store_group: loggedCommands.store_group }, { ...ofSession, ...missingContentsField }),
 
   /** Makes this daemon a seeder. `new_file` is false when the group had this very content under this name already. */
   share_file: {

@@ -18,7 +18,7 @@ import { planRemoval, planSuspension, requireSuccessor } from '../../state/queri
 import { storeStatusOf } from '../../state/queries/store-queries.ts';
 import { requireUser } from '../../state/rules/cluster/admin.ts';
 import { requireRules, resultOf } from './commands.ts';
-import { isServerIn, offsiteViewer } from './console.ts';
+import { isServerIn, lossViewer } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
 import { requireStoreUnneeded } from './store.ts';
@@ -57,7 +57,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
   const change = <T extends CommandType>(type: T, payload: Payloads[T], { timeoutMs }: Call) =>
     proposeForCluster(context(), type, payload, timeoutMs);
   const storeCopies = (call: Call, groupsIn: (state: State) => Iterable<Group>) =>
-    read(call, ({ state }) => storeCopiesIn(state(), groupsIn(state()), offsiteViewer(context())));
+    read(call, ({ state }) => storeCopiesIn(state(), groupsIn(state()), lossViewer(context())));
   const withNewCode = async (
     type: 'issue_login_code' | 'reset_second_factor',
     user_id: string,
@@ -80,7 +80,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
 
   /** The cluster admin may see every path. */
   const viewer = () => ({
-    ...offsiteViewer(context()),
+    ...lossViewer(context()),
     seesPaths: () => true,
     isServer: isServerIn(context()),
     nowMs: context().medianClock.nowMs(),

@@ -36,9 +36,11 @@ export function isServerIn({ reaches }: ServerContext): IsServer {
   return (session) => reaches.of(session)?.is_server === true;
 }
 
-/** Returns what a preview of losses needs to know about the server's off-site copies. */
-export function offsiteViewer(context: ServerContext): LossViewer {
+/** Returns what a preview of losses needs to know about damaged shares and the server's off-site copies. */
+export function lossViewer(context: ServerContext): LossViewer {
   return {
+    servablePiecesOf: context.leases.servablePiecesOf,
+    damagedIn: context.leases.damagedIn,
     isCopiedOffsite: (daemon) =>
       isOnServer(context.state(), daemon, isServerIn(context)) && context.server?.hasOffsite?.() === true,
   };
@@ -62,7 +64,7 @@ function planning<P extends { readonly session: string }, R>(
       context.state(),
       params,
       {
-        ...offsiteViewer(context),
+        ...lossViewer(context),
         seesPaths: (group) => seesPaths(own, group),
         isServer: isServerIn(context),
         nowMs: context.medianClock.nowMs(),

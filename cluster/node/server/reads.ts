@@ -38,7 +38,7 @@ import { history, listVersions } from '../../state/queries/version-queries.ts';
 import { listLocks } from '../../state/rules/files/locks.ts';
 import { siteOf } from '../presence/sites.ts';
 import { browseHandlers } from './browse.ts';
-import { offsiteViewer } from './console.ts';
+import { lossViewer } from './console.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
@@ -93,14 +93,7 @@ function counting<P, R>(
     const { leases } = context;
     const servablePiecesOf = leases.areSharesWhole ? allPiecesServable : leases.servablePiecesOf;
     return timeSliced(() =>
-      query(
-        context.state(),
-        actorOf(caller, params),
-        params,
-        servablePiecesOf,
-        leases.damagedIn,
-        offsiteViewer(context),
-      ),
+      query(context.state(), actorOf(caller, params), params, servablePiecesOf, leases.damagedIn, lossViewer(context)),
     );
   };
 }

@@ -17,7 +17,7 @@ import { hasVersionBefore } from '../../state/queries/trash.ts';
 import { invalidStoreCode, storeLossError, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
 import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
-import { offsiteViewer } from './console.ts';
+import { lossViewer } from './console.ts';
 import type { Handler, ServerContext } from './context.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
@@ -34,14 +34,16 @@ const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, para
 
 /** Logs `store_group`. The names of the store's only copies are added here, to keep them out of the stored reply. */
 const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, params, { timeoutMs }) => {
-  const { request, session, ...payload } = params;
+  const { request, session, missing_contents = [], ...payload } = params;
   await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const requester = { request, session, fingerprint };
   const isEnding = !payload.on && mayUseGroup(state, payload.group_id, requester);
   const group = isEnding ? state.groups.get(payload.group_id)! : null;
-  const copies = group ? storeCopiesIn(state, [group], offsiteViewer(context), fingerprint) : {};
+  const copies = group
+    ? storeCopiesIn(state, [group], lossViewer(context), { fingerprint, missing: missing_contents.map(toHex) })
+    : {};
   const isOwner = group !== null && group.owner === findSession(state, requester)?.daemon.user;
   if (isOwner && !payload.force && !hasStoredReply(context, request)) requireStoreUnneeded(context, [group], copies);
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
@@ -50,12 +52,15 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
 const planStoreOff: Handler<'plan_store_off'> = async (
   context,
   { fingerprint },
-  { session, group_id },
+  { session, group_id, missing_contents = [] },
   { timeoutMs },
 ) => {
   await context.engine.readBarrier(timeoutMs);
   const group = requireGroupAsMember(context.state(), { fingerprint, session }, group_id);
-  return storeCopiesIn(context.state(), [group], offsiteViewer(context), fingerprint);
+  return storeCopiesIn(context.state(), [group], lossViewer(context), {
+    fingerprint,
+    missing: missing_contents.map(toHex),
+  });
 };
 
 /** The one guard of `mt store GROUP off`, `--store off` and `retire_store`. @throws MtError NEEDS_ATTENTION */

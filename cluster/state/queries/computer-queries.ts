@@ -163,7 +163,7 @@ export function listOnlyCopies(
     .map((left) => ({ group: left, own: [computer] }));
   for (const departure of departures) {
     if (departure.group.id < afterGroup || page.isFull) continue;
-    const alone = lostFiles(state, departure, servablePiecesOf, withReleased(state, damagedIn));
+    const alone = lostFiles(state, departure, { servablePiecesOf, damagedIn: withReleased(state, damagedIn) });
     for (const file of alone.files(alone.groupId === afterGroup ? nameAfter(afterName) : '')) {
       if (page.isFull) break;
       page.add(file, file.name);
@@ -198,7 +198,7 @@ export function listLastCopies(
   const group = requireGroupAsMember(state, actor, group_id);
   const user = user_id === caller.id ? caller : requireManagedMember(group, caller, user_id).user;
   const departure = departureOf(group, user, fingerprint);
-  const alone = lostFiles(state, departure, servablePiecesOf, withReleased(state, damagedIn));
+  const alone = lostFiles(state, departure, { servablePiecesOf, damagedIn: withReleased(state, damagedIn) });
   const page = new FilePage<File>(actor, limit);
   for (const file of alone.files(after ? nameAfter(after) : '')) {
     if (page.isFull) break;
@@ -224,12 +224,12 @@ export function departureOf(group: Group, user: User, fingerprint: string | null
   return { group, own, leaver: fingerprint === null ? user : undefined };
 }
 
-/** Previews what these groups lose without the store. @param requester see `Departure`. */
+/** Previews what these groups lose without the store. */
 export function storeCopiesIn(
   state: State,
   groups: Iterable<Group>,
   viewer: LossViewer = {},
-  requester?: string,
+  requester?: Departure['requester'],
 ): StoreCopies {
   const departures = [...groups]
     .sort((a, b) => compareText(a.id, b.id))
@@ -237,7 +237,7 @@ export function storeCopiesIn(
   const only_copies: OnlyCopy[] = [];
   let count = 0;
   for (const departure of departures) {
-    const alone = lostFiles(state, departure);
+    const alone = lostFiles(state, departure, viewer);
     count += alone.count;
     for (const file of alone.files('')) {
       if (only_copies.length === ROWS_WITH_PATHS_MAX) break;

@@ -1,10 +1,11 @@
 // The one preview of what a group loses when holders depart: current files, snapshots, the Trash and the off-site copy.
 // Nothing here checks the caller's rights.
 
-import type { Losses } from '../../../codec/tracker/losses.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
+import { type Losses, MISSING_CONTENTS_MAX } from '../../../codec/tracker/losses.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
-import { type State, samplesWith } from '../model/state.ts';
+import { filesWith, type State, samplesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { LIMIT } from '../storage/database.ts';
 import { isInSnapshot } from '../tree/confirmers.ts';
@@ -17,7 +18,7 @@ import {
   type SoleCopies,
   soleCopiesIn,
 } from './copy-queries.ts';
-import { allPiecesServable } from './queries.ts';
+import { allPiecesServable, remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 const LISTED_MAX = 100;
 /** The versions of a group that are read for its snapshots, and again for its Trash, so that no removal waits. */
@@ -31,11 +32,14 @@ const IN_SNAPSHOT = `${IN_SET} AND ((retired = 0 AND revision <= ?) OR EXISTS (S
 /** The daemons that stop holding a group's files. */
 export interface Departure extends Omit<Holders, 'absent'> {
   readonly group: Group;
-  /** The fingerprint of the computer that requests the store's departure. */
-  readonly requester?: string | undefined;
+  /** The computer that requests the store's departure, and the hashes of the shares that it has just found missing. */
+  readonly requester?: { readonly fingerprint: string; readonly missing: readonly string[] } | undefined;
 }
 
 export interface LossViewer {
+  /** What heartbeats report about missing and changed shares. Default: all are intact. */
+  readonly servablePiecesOf?: ServablePiecesOf;
+  readonly damagedIn?: DamagedIn;
   /** Whether the viewer may know a group's names. Default: yes. */
   readonly seesPaths?: (group: Group) => boolean;
   /** Whether the server's off-site copies include this daemon's folders. Default: no. */
@@ -46,10 +50,20 @@ export interface LossViewer {
 export function lostFiles(
   state: State,
   departure: Departure,
-  servablePiecesOf = allPiecesServable,
-  damagedIn: DamagedIn = () => [],
+  { servablePiecesOf = allPiecesServable, damagedIn = () => [] }: LossViewer = {},
 ): SoleCopies {
-  return soleCopiesIn(state, departure.group, holdersIn(state, departure), servablePiecesOf, damagedIn);
+  const { group, requester } = departure;
+  const versions = requester?.missing.flatMap((hash) => [...filesWith(state, group, hash)]) ?? [];
+  const missing = new Set(versions.filter(({ retired }) => retired === 0).map(({ name }) => name));
+  const ownSession = requester && state.sessionsByFingerprint.get(requester.fingerprint)?.id;
+  return soleCopiesIn(
+    state,
+    group,
+    holdersIn(state, departure),
+    (session, groupId, name) =>
+      session === ownSession && missing.has(name) ? 0 : servablePiecesOf(session, groupId, name),
+    (groupId) => [...damagedIn(groupId), ...missing],
+  );
 }
 
 /** Returns the field `losses`: what is lost besides current files. No rule depends on it, so rules get none. */
@@ -70,20 +84,28 @@ export function otherLosses(state: State, departures: readonly Departure[], view
     const tallies = state.tallies
       .of({ id: group.number })
       .filter(({ sharers }) => isOnlyCopyOn(state.sharerSets.get(sharers), holders));
-    const sets = [...new Set(tallies.map(({ sharers }) => sharers))];
+    const holdersOf = (file: File): Holders => ({
+      ...holders,
+      absent: [...holders.absent, ...damagedHolders(file, departure, viewer)],
+    });
+    const isLost = (file: File): boolean => isOnlyCopyOn(file.sharers, holdersOf(file));
+    const damaged = damagedVersions(state, departure, viewer).filter(isLost);
+    const sets = [...new Set([...tallies.map(({ sharers }) => sharers), ...damaged.map(({ sharers }) => sharers.id)])];
 
     const withDownloads = { ...holders, absent: missingKeepers(state, group) };
     for (const { kind, sharers, count } of tallies)
       if (kind === 'file' && hasOtherCopy(state.sharerSets.get(sharers), withDownloads))
         losses.downloaded_files += count;
 
-    const { snapshots, isPartial } = lostSnapshots(state, group, holders, sets);
+    const { snapshots, isPartial } = lostSnapshots(state, group, holdersOf, sets);
     const named = viewer.seesPaths?.(group) === false ? [] : snapshots.slice(0, LISTED_MAX - losses.snapshots.length);
     losses.snapshots.push(...named.map(({ name }) => ({ group_id: group.id, name })));
     losses.snapshot_count += snapshots.length;
 
     const removed = versionsIn(state, sets, REMOVED);
-    losses.trash_files += removed.filter(({ path }) => state.entries.at(group, path)?.kind !== 'file').length;
+    losses.trash_files += removed
+      .filter(isLost)
+      .filter(({ path }) => state.entries.at(group, path)?.kind !== 'file').length;
     losses.is_partial ||= isPartial || removed.length === EXAMINED_MAX;
 
     if (leavesOffsiteCopy(state, departure, viewer) && losses.offsite_groups.length < LISTED_MAX)
@@ -107,6 +129,30 @@ function holdersIn(state: State, departure: Departure): Holders {
   return { own, leaver, absent: absent.filter((daemon) => !own.includes(daemon)) };
 }
 
+/** Returns the versions of which some daemon may have a missing or changed share. */
+function damagedVersions(state: State, { group, requester }: Departure, { damagedIn }: LossViewer): File[] {
+  const reported = [...new Set(damagedIn?.(group.id))].flatMap((name) => [
+    state.entries.file(group, name),
+    ...state.entries.versions(state.entries.place(group, pathOfFileName(name))),
+  ]);
+  const missing = requester?.missing.flatMap((hash) => [...samplesWith(state, group, hash)]) ?? [];
+  return [...reported, ...missing].filter((entry): entry is File => entry?.kind === 'file');
+}
+
+/** Returns the daemons whose share of a version is missing or changed. A heartbeat's report applies to all versions. */
+function damagedHolders(
+  file: File,
+  { requester }: Departure,
+  { servablePiecesOf = allPiecesServable }: LossViewer,
+): Daemon[] {
+  const isMissingOn = ({ fingerprint }: Daemon): boolean =>
+    fingerprint === requester?.fingerprint && requester.missing.includes(file.content.manifestHash);
+  return file.sharers
+    .values()
+    .filter((share) => isMissingOn(share.daemon) || remainingPiecesOf(file, share, servablePiecesOf) !== null)
+    .map(({ daemon }) => daemon);
+}
+
 function missingKeepers(state: State, group: Group): Daemon[] {
   return state.keepers.of(group).flatMap(({ daemon }) => (isFolderMissing(daemon, group) ? daemon : []));
 }
@@ -117,22 +163,26 @@ function missingKeepers(state: State, group: Group): Daemon[] {
  */
 function unreliableDownloaders(state: State, { group, leaver, requester }: Departure): Daemon[] {
   const isPresent = ({ fingerprint, session }: Daemon): boolean =>
-    session?.online === true && (!leaver?.isStore || fingerprint === requester);
+    session?.online === true && (!leaver?.isStore || fingerprint === requester?.fingerprint);
   const isExpectedBack = (daemon: Daemon): boolean =>
     daemon.session?.gateway?.kind === 'spool' ||
     state.keepers.get(group, daemon) !== undefined ||
     daemon.folders.some((folder) => folder.group === group && folder.mode !== 'off');
+  const lacksTooMany = ({ fingerprint }: Daemon): boolean =>
+    fingerprint === requester?.fingerprint && requester.missing.length === MISSING_CONTENTS_MAX;
   return group
     .membersAndStore()
     .flatMap(({ user }) => user.daemons.items())
-    .filter((daemon) => daemon.shareCount > 0 && !isPresent(daemon) && !isExpectedBack(daemon));
+    .filter(
+      (daemon) => lacksTooMany(daemon) || (daemon.shareCount > 0 && !isPresent(daemon) && !isExpectedBack(daemon)),
+    );
 }
 
-/** Returns the snapshots that lose a content. @param sets the sets of sharers that lose their last copy. */
+/** Returns the snapshots that lose a content. @param sets the sets of sharers that may lose their last copy. */
 function lostSnapshots(
   state: State,
   group: Group,
-  holders: Holders,
+  holdersOf: (file: File) => Holders,
   sets: readonly number[],
 ): { snapshots: TreeSnapshot[]; isPartial: boolean } {
   const all = group.tree?.snapshots ?? [];
@@ -144,7 +194,7 @@ function lostSnapshots(
     if (intact.length === 0) break;
     // A snapshot reads a content under any of its names.
     const twins = [...samplesWith(state, group, hash)];
-    if (twins.some(({ sharers }) => hasOtherCopy(sharers, holders))) continue;
+    if (twins.some((twin) => hasOtherCopy(twin.sharers, holdersOf(twin)))) continue;
     const pins = state.spans.pinsOf(group, hash);
     intact = intact.filter((snapshot) => !isInSnapshot(snapshot, twins, pins));
   }

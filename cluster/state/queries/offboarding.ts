@@ -95,7 +95,9 @@ export function planSuspension(state: State, user: User, viewer: Viewer): Suspen
     computers: computers.filter(({ session }) => session !== null).length,
     suspended_links: linksOf(state, user).filter(({ doubt }) => doubt === null).length,
     only_copies: sum(
-      departures.map((departure) => withRecorded(state, departure.group, user, lostFiles(state, departure)).count),
+      departures.map(
+        (departure) => withRecorded(state, departure.group, user, lostFiles(state, departure, viewer)).count,
+      ),
     ),
     ...otherLosses(state, departures, viewer),
     owned_groups: user.ownedGroups,
@@ -134,7 +136,7 @@ export function planComputerRetirement(
 
   const name = makeNamer(viewer);
   const departures = daemon ? groupsOf(user).map((group) => ({ group, own: [daemon] })) : [];
-  const all = departures.map((departure) => name(departure.group, lostFiles(state, departure)));
+  const all = departures.map((departure) => name(departure.group, lostFiles(state, departure, viewer)));
   const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
   const { revoked_invitations = [] } = invitationEffects(state, user, [...state.invitations.values()], viewer);
   const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
@@ -161,7 +163,7 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
   }
   const departure = departureOf(group, user);
   return {
-    ...makeNamer(viewer)(group, withRecorded(state, group, user, lostFiles(state, departure))),
+    ...makeNamer(viewer)(group, withRecorded(state, group, user, lostFiles(state, departure, viewer))),
     ...otherLosses(state, [departure], viewer),
     ended_links: linksOf(state, user, [group]).length,
     ...invitationEffects(state, user, invitationsInto(state, group), viewer),
@@ -183,7 +185,7 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
       new_owner: nextOwner?.id ?? null,
       ends,
       ...(guests.length > 0 && { guests }),
-      ...name(group, withRecorded(state, group, user, lostFiles(state, departure))),
+      ...name(group, withRecorded(state, group, user, lostFiles(state, departure, viewer))),
       ...otherLosses(state, [departure], viewer),
       links: linksOf(state, user, [group]).length,
     };

@@ -6,6 +6,7 @@ import { EXIT_OF, isMtError, notLoggedIn } from '../../../codec/errors.ts';
 import { type LastCopies, lastCopiesCondition } from '../../../codec/tracker/last-copies.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
+import { findMissingContents } from '../../transfers/shares/missing-contents.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { collectOnlyCopies, type OnlyCopies } from '../base/only-copies.ts';
 
@@ -36,8 +37,10 @@ interface Deps {
 const UNKNOWN = { only_copies: null } as const;
 
 /** Returns the control handlers that end a membership or stop a folder, and report the last copies affected. */
-export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof leavingApi> {
-  const { client, modes } = context;
+export function leavingHandlers(
+  context: ControlContext,
+): Pick<Handlers<ControlApi>, keyof typeof leavingApi | 'store_group'> {
+  const { client, modes, shares } = context;
 
   /**
    * Lists this computer's last copies. They are unknown while offline, since a folder can stop without the trackers.
@@ -50,6 +53,14 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
 
   return {
     ...membership,
+    plan_store_off: async ({ group_id, ...rest }, { signal }) => {
+      const missing_contents = await findMissingContents(shares, group_id);
+      return await client.read('plan_store_off', { group_id, missing_contents }, callOptions(rest, signal));
+    },
+    store_group: async ({ timeout_ms, ...payload }) => {
+      const missing_contents = payload.on ? [] : await findMissingContents(shares, payload.group_id);
+      return await client.command('store_group', { ...payload, missing_contents }, callOptions({ timeout_ms }));
+    },
     list_last_copies: async (params, call) =>
       params.user_id === null
         ? ofThisComputer(params.group_id, callOptions(params, call.signal))

@@ -32,6 +32,10 @@ const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
 
 /** Removes the request parameter that a tracker of this protocol version does not support. */
 export function withoutNewerParams<P extends object>(method: keyof TrackerApi, params: P, version: number): P {
+  if ('missing_contents' in params && version < PROTOCOL_SINCE.missingContents) {
+    const { missing_contents: _missing, ...older } = params;
+    return older as P;
+  }
   if (version >= PROTOCOL_SINCE.pathDetails || !DETAILS[method]) return params;
   return Object.fromEntries(Object.entries(params).filter(([name]) => name !== DETAILS[method])) as P;
 }

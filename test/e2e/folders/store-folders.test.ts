@@ -190,4 +190,22 @@ testOrSkip(
   ),
 );
 
+test(
+  "the owner's download lets the store depart only while it is on the disk",
+  inWorld(async (world) => {
+    await world.startTrackers();
+    const [ann, store] = await Promise.all([world.person('ann'), startStore(world, 'store')]);
+    const folder = await storedTeam(world, ann, 'team', 'd/plan');
+    await store.ok('top_folder', store.path('top'));
+    await folder.ok('wait', '--everyone');
+    await ann.ok('free', 'lab', '/');
+    await ann.ok('download_file', 'lab', 'd/', ann.path('out'));
+    rmSync(ann.path('out'), { recursive: true });
+    safety.match((await ann.fails('NEEDS_ATTENTION', 'store', 'lab', 'off')).message, '"d/plan"');
+
+    await ann.ok('download_file', 'lab', 'd/', ann.path('out'));
+    await until('the download counts', () => ann.ok('store', 'lab', 'off').catch(() => null));
+  }, 1),
+);
+
 test.run();

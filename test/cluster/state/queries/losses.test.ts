@@ -9,6 +9,7 @@ import { listDeleted } from '../../../../cluster/state/queries/trash.ts';
 import { storeLossError } from '../../../../cluster/state/rules/groups/store.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { lossLines } from '../../../../codec/tracker/loss-text.ts';
+import { MISSING_CONTENTS_MAX } from '../../../../codec/tracker/losses.ts';
 import { safety } from '../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../folder.ts';
 import { ALL, fingerprintOf, ok, StateWorld, sha256 } from '../world.ts';
@@ -157,12 +158,36 @@ test('only the requester’s download lets the store depart, though the released
   store.commit([], { hold: ['a'] });
   ann.commit([], { release: ['a'] });
   ok(world.run('job', 'record_share', { ...G, file_name: 'a', manifest_hash: hashOf('a') }));
-  const refusalFor = (daemon) => storeLossError(storeCopiesIn(world.state, [group], {}, fingerprintOf(daemon)));
+  const refusalFor = (daemon) =>
+    storeLossError(storeCopiesIn(world.state, [group], {}, { fingerprint: fingerprintOf(daemon), missing: [] }));
   assert.is(refusalFor('job'), null);
   safety.ok(refusalFor('ann'), 'a destroyed computer is online until its lease expires');
   goOffline(world, 'job');
   safety.match(refusalFor('ann').message, '"a" in g');
   ok(world.run('ann', 'store_group', { ...G, on: false, force: false }));
+});
+
+test('a missing share is no copy of a current or removed file, even on a computer with a folder', () => {
+  const { world, group, ann, store } = firm();
+  ann.commit([ann.put('a')]);
+  store.commit([], { hold: ['a'] });
+  const hex = (text) => Buffer.from(hashOf(text)).toString('hex');
+  const refusal = (missing, viewer = {}) =>
+    storeLossError(storeCopiesIn(world.state, [group], viewer, { fingerprint: fingerprintOf('ann'), missing }))
+      ?.message;
+  const heartbeats = {
+    damagedIn: () => ['a'],
+    servablePiecesOf: (session) => (session === world.session('ann') ? 0 : null),
+  };
+  const expectLoss = (text) => {
+    assert.is(refusal([hex('other')]), undefined);
+    safety.match(refusal([hex('a')]), text);
+    safety.match(refusal(Array(MISSING_CONTENTS_MAX).fill(hex('other'))), text);
+    safety.match(refusal([], heartbeats), text);
+  };
+  expectLoss('"a" in g');
+  ann.commit([ann.remove('a')]);
+  expectLoss('Trash');
 });
 
 test('a snapshot and the Trash refuse the departure of the store, and only members learn the name', () => {
