@@ -66,6 +66,7 @@ export class DataPlaneWorld {
   onWhole = () => {};
   /** How often the trackers were asked who has a file. */
   locates = 0;
+  changedHolder: string | null = null;
   batchLocates = 0;
   /** Answers of the trackers fail with this while it is set. */
   trackerError: MtError | null = null;
@@ -275,6 +276,7 @@ export class DataPlaneWorld {
         published_at: nowMs,
       },
       peers: this.#peersOf(file),
+      ...(this.changedHolder && { changed_holder: this.changedHolder }),
       ticket: new Uint8Array(this.ticket(name, holder, { manifest_hash: new Uint8Array(hash) })),
       ticket_expires_at: nowMs + this.ticketLifeMs,
       index: 1,

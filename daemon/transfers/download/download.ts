@@ -297,8 +297,10 @@ export class Download {
   async #fill(bytes: Uint8Array): Promise<boolean> {
     let isFilled = false;
     this.#then(async () => {
-      isFilled = this.isDue && !this.#open && (await fillPart(this.record, bytes).catch(() => false));
-      if (!isFilled) return;
+      const inode = this.isDue && !this.#open ? await fillPart(this.record, bytes).catch(() => null) : null;
+      if (inode === null) return;
+      isFilled = true;
+      if (!isDirectory(this.record)) this.#state.change({ inode });
       await rm(this.#context.mapPath(this.record), { force: true });
       this.#state.noteFetched(bytes.length);
     });

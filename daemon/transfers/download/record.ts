@@ -1,15 +1,17 @@
 // What follows from a download's stored record: its request to the swarm, why it is stalled, and what has changed
 // while it was closed.
 import { lstat } from 'node:fs/promises';
-import { type ErrorCode, MtError } from '../../../codec/errors.ts';
+import { type ErrorCode, MtError, nullOn } from '../../../codec/errors.ts';
 import { exists } from '../../base/system/exists.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
 import type { StallReason } from '../fetch/reasons.ts';
+import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 
-const LOCATE_MS_MAX = 3_000;
+/** Long enough for the trackers to elect a leader. */
+const LOCATE_MS_MAX = 10_000;
 
 /** Converts a download's stored record to the request that fetches it from the swarm. */
 export function swarmRequestOf(record: DownloadRecord, mapPath: string): SwarmRequest {
@@ -52,16 +54,22 @@ export async function locateWithdrawn(trackers: TrackerPort, record: DownloadRec
 /**
  * Returns the version that has superseded a download which is about to replace a file, or null. That file may be the
  * newer version's only copy. A download that is whole without its swarm, as after a batch, gets no notification.
+ * @throws MtError if the trackers cannot tell; the download then pauses, and is retried.
  */
 export async function locateSuccessor(trackers: TrackerPort, record: DownloadRecord): Promise<LocatedFile | null> {
-  if (record.isEarlier || record.phase !== 'downloading' || !(await exists(record.destination))) return null;
-  const located = await trackers.locateFile(versionRef(record), { timeoutMs: LOCATE_MS_MAX }).catch(() => null);
+  if (record.isEarlier || record.phase === 'finishing' || !(await exists(record.destination))) return null;
+  const located = await trackers
+    .locateFile(versionRef(record), { timeoutMs: LOCATE_MS_MAX })
+    .catch(nullOn('NO_SUCH_FILE'));
   return located && !sameBytes(located.file.manifest_hash, record.manifestHash) ? located : null;
 }
 
 /** Reports whether another file may be at the part's path. A closed download does not watch that path. */
-export async function mayBeForeignPart({ partPath, sizeBytes, inode, reasonCode }: DownloadRecord): Promise<boolean> {
+export async function mayBeForeignPart(record: DownloadRecord): Promise<boolean> {
+  const { partPath, sizeBytes, inode, reasonCode } = record;
   if (reasonCode === 'PATH_NOT_FOUND') return true;
   const stat = await lstat(partPath, { bigint: true }).catch(() => null);
-  return stat !== null && stat.ino !== inode && stat.size > 0n && stat.size !== BigInt(sizeBytes);
+  if (stat === null || stat.size === 0n) return false;
+  // A directory's record has the inode of the unpacked directory, so only the size identifies its part file.
+  return isDirectory(record) ? stat.size !== BigInt(sizeBytes) : stat.ino !== inode;
 }

@@ -110,15 +110,15 @@ export function fitsBatch(record: DownloadRecord): boolean {
 
 /**
  * Writes a content into the part file. Opening the download then hashes it, like every part file without a map.
- * @returns false if that is not the download's own file.
+ * @returns its inode; null if it is not the download's own file.
  */
-export async function fillPart({ partPath, inode }: DownloadRecord, bytes: Uint8Array): Promise<boolean> {
+export async function fillPart({ partPath, inode }: DownloadRecord, bytes: Uint8Array): Promise<bigint | null> {
   await using part = await openWithoutSymlinks(partPath, constants.O_RDWR);
   const stat = await part.stat({ bigint: true });
   const isOwn = stat.size === 0n || (stat.ino === inode && stat.size === BigInt(bytes.length));
-  if (!stat.isFile() || !isOwn) return false;
+  if (!stat.isFile() || !isOwn) return null;
   // After a crash, a part file of any other size would count as somebody else's.
   await part.truncate(bytes.length);
   await part.writeFile(bytes);
-  return true;
+  return stat.ino;
 }

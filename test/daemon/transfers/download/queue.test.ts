@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { PRIORITIES } from '../../../../daemon/queue/queue.ts';
 import type { DownloadRecord } from '../../../../daemon/storage/database/download-table.ts';
@@ -86,11 +87,15 @@ test("cancelling a queued download keeps a file that has taken its part file's p
   occupy(bob);
   await startAll(bob);
   writeFileSync(bob.path('f23.part'), 'my own notes');
+  writeFileSync(bob.path('f22.part'), 'own'); // as large as the download
   await bob.plane.cancel(SET);
-  safety.equal(readdirSync(bob.path('')), ['f23.part']);
+  safety.equal(readdirSync(bob.path('')), ['f22.part', 'f23.part']);
 });
 
-test('a batch does not replace a newer version that was published from its destination', async ({ world, bob }) => {
+test('a batch does not replace a newer version that was published from its destination, even in a failover', async ({
+  world,
+  bob,
+}) => {
   const newer = Buffer.from('the only copy');
   const fetchBatch = bob.plane.fetchBatch.bind(bob.plane);
   bob.plane.fetchBatch = (request) =>
@@ -101,6 +106,7 @@ test('a batch does not replace a newer version that was published from its desti
           writeFileSync(bob.path('f23'), newer);
           world.files.delete(inSet('f23'));
           world.publish(bob, inSet('f23'), manifestOf(newer, 65_536), bob.path('f23'));
+          world.trackerError = new MtError('TIMEOUT', 'No leader');
         }
         request.onContent(index, bytes, content);
       },
@@ -108,8 +114,19 @@ test('a batch does not replace a newer version that was published from its desti
   const free = occupy(bob);
   for (const name of NAMES) await bob.download(inSet(name), { detach: true }).answer;
   free();
+  await until('it has stopped', () => bob.row(inSet('f23'))!.state !== 'downloading');
+  world.trackerError = null;
   await until('all are complete', () => countIn(bob, 'complete') === NAMES.length);
   safety.is(bob.read('f23').toString(), 'the only copy');
+});
+
+test('a running download says that the file has changed at its only seeder', async ({ world, bob }) => {
+  world.files.get(inSet('f0'))!.holders.clear();
+  world.changedHolder = 'alice';
+  await bob.download(inSet('f0'), { detach: true }).answer;
+  await until('it names the seeder', () =>
+    bob.row(inSet('f0'))!.reason?.includes('alice is online, but the file has changed'),
+  );
 });
 
 test("one publisher's parked downloads do not delay the poll for another's", ({ world, bob }) => {
