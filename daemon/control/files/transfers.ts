@@ -2,7 +2,7 @@
 // the next start, where flags and the configuration file take precedence.
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
-import { nullOn } from '../../../codec/errors.ts';
+import { isMtError, MtError, nullOn, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { downloadSingle } from '../../folder/subtree/download-single.ts';
@@ -59,7 +59,14 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
     show_downloads: () => ({ downloads: dataPlane.list() }),
     show_pieces: (params) => dataPlane.pieces(fileRefOf(params)),
     pause_download: async (params) => {
-      await dataPlane.pause(fileRefOf(params));
+      const file = fileRefOf(params);
+      try {
+        await dataPlane.pause(file);
+      } catch (error) {
+        throw isMtError(error, 'NO_SUCH_DOWNLOAD') && context.trees.commandsIn(file).length > 0
+          ? unpausableError()
+          : error;
+      }
       return {};
     },
     resume_download: async (params) => {
@@ -82,6 +89,14 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       return dataPlane.limits(change);
     },
   };
+}
+
+function unpausableError(): MtError {
+  return new MtError(
+    'NO_SUCH_DOWNLOAD',
+    'A running mt download_file is fetching that directory, and cannot be paused',
+    withCommand('Stop it with Ctrl-C or ', 'mt cancel_download', '. Run it again later to fetch the rest.'),
+  );
 }
 
 async function downloadFile(

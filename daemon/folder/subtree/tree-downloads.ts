@@ -113,12 +113,17 @@ export class TreeDownloads implements Holder {
   }
 
   /** Ends the commands for this subdirectory and those below it. @returns whether there was one. */
-  async cancel({ groupId, fileName }: FileRef): Promise<boolean> {
-    const meant = [...this.#commands].filter(
-      ([other]) => other.groupId === groupId && isNameWithin(other.fileName, fileName),
-    );
-    await Promise.all(meant.map(([, cancel]) => cancel()));
+  async cancel(directory: FileRef): Promise<boolean> {
+    const meant = this.commandsIn(directory);
+    await Promise.all(meant.map((command) => this.#commands.get(command)!()));
     return meant.length > 0;
+  }
+
+  /** Returns the running commands for this subdirectory and those below it. */
+  commandsIn({ groupId, fileName }: FileRef): FileRef[] {
+    return [...this.#commands.keys()].filter(
+      (other) => other.groupId === groupId && isNameWithin(other.fileName, fileName),
+    );
   }
 
   *find(content: ContentKey, purpose: CopyPurpose): Generator<LocalCopy> {

@@ -101,7 +101,10 @@ scenario("3,000 queued downloads survive a restart, and obey their directory's n
   await bob.ok('pause_download', 'lab', 'set/');
   await until('nothing is open', () => !openFilesOf(bob.program.pid).some((path) => path.startsWith(bob.path('got'))));
   assert.not((await downloadsOf(bob)).some(({ state }) => state === 'downloading'));
+  const whilePaused = await completeCount();
   await bob.ok('resume_download', 'lab', 'set');
+  assert.not((await downloadsOf(bob)).some(({ state }) => state === 'paused'));
+  await until('they continue again', async () => (await completeCount()) > whilePaused);
   await bob.ok('cancel_download', 'lab', 'set/');
   assert.equal(await downloadsOf(bob), []);
   assert.not(readdirSync(bob.path('got/set')).some((name) => name.endsWith('.part')));
@@ -112,6 +115,7 @@ scenario('cancel_download ends a command that waits for that directory', async (
   await alice.ok('limits', '--up', '16K');
   const command = bob.mt('download_file', 'lab', 'set/', bob.path('got'), '--json');
   await until('it has begun', () => readdirSync(bob.path('got')).length > 0);
+  assert.match((await bob.fails('NO_SUCH_DOWNLOAD', 'pause_download', 'lab', 'set/')).message, 'cannot be paused');
   await bob.ok('cancel_download', 'lab', 'set/');
   const { stdout, stderr } = await command;
   assert.match(stdout + stderr, 'CANCELLED');
