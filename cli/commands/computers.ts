@@ -4,6 +4,7 @@ import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { countLines } from '../../codec/tracker/departure-text.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { chooseComputer, computersTable } from '../common/computers.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -126,8 +127,9 @@ Your own computer is also logged out. The owner and admins can retire another me
     if (this.isAtTerminal && !yes) await this.confirm([THEFT_TEXT], 'Report the theft?', { mayAsk: true });
 
     const result = await this.rpc('report_theft', {});
-    const { computers } = await this.rpc('list_computers', { group_id: null });
-    const still_logged_in = computers.filter((row) => row.logged_in && !row.this_computer && !row.app_password);
+    const listed = await this.rpc('list_computers', { group_id: null }).catch(nullOnFailure);
+    const still_logged_in =
+      listed?.computers.filter((row) => row.logged_in && !row.this_computer && !row.app_password) ?? null;
 
     const lines = [
       'Reported the theft. No computer was retired.',
@@ -135,7 +137,9 @@ Your own computer is also logged out. The owner and admins can retire another me
       ...retiredLinkLines(result.suspended_links),
       ...theftLines(result),
     ];
-    if (still_logged_in.length > 0) {
+    if (still_logged_in === null) {
+      lines.push('Your computers could not be listed. Check that the stolen one is not logged in: mt computers');
+    } else if (still_logged_in.length > 0) {
       lines.push(`These are still logged in. If the stolen one is among them, run: ${retireCommand}`);
       lines.push(computersTable(still_logged_in, { withUser: false, withFolder: false }));
     }

@@ -56,6 +56,8 @@ You rarely need this command: the daemon finds files by itself that were moved n
     );
     if (others_count > others.length)
       lines.push(`Found ${others_count - others.length} more. List them with: mt show_shares`);
+    if (found.missing_count)
+      lines.push(`Shares that are still missing: ${found.missing_count}. List them with: mt show_shares`);
     this.done(found, lines.join('\n'));
   }
 }

@@ -175,6 +175,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'download_file.deleted': 'The number of files that `--delete` has removed',
   'relocate.others': 'The first of the other shares that were found',
   others_count: 'The number of all such shares',
+  missing_count: 'The number of your shares that are still missing',
   'singles.unavailable': 'How many of them have changed or are missing on this disk. Absent if none',
   'rate, upload_rate, download_rate': 'In bytes per second',
   peers: 'How many computers are sending',

@@ -5,11 +5,15 @@ import { formatSize, plural } from './numbers.ts';
 type NameOf = (userId: string) => string;
 
 /** Returns a phrase for each direction with a backlog, such as `sending 8 files (763 MiB), 12 minutes left`. */
-export function transferPhrases(folder: FolderTransferFields, nameOf: NameOf = String): string[] {
+export function transferPhrases(
+  folder: FolderTransferFields & Partial<Pick<FolderRow, 'status'>>,
+  nameOf: NameOf = String,
+): string[] {
   const { sending, receiving, waiting_for = [], stalled = [] } = folder;
   const from = waiting_for.length > 0 ? ` from ${computersOf(waiting_for, nameOf)}` : '';
   const phrases: string[] = [];
-  if (sending && stalled.includes('sending')) phrases.push(`sending ${amountOf(sending)}, without progress`);
+  if (sending && folder.status === 'paused') phrases.push(`${amountOf(sending)} not sent yet`);
+  else if (sending && stalled.includes('sending')) phrases.push(`sending ${amountOf(sending)}, without progress`);
   else if (sending) phrases.push(`sending ${amountOf(sending)}${timeLeftSuffix(sending)}`);
   if (receiving && stalled.includes('receiving')) phrases.push(`waiting for ${amountOf(receiving)}${from}`);
   else if (receiving) phrases.push(`receiving ${amountOf(receiving)}${from}${timeLeftSuffix(receiving)}`);

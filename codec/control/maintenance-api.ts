@@ -16,6 +16,7 @@ export const maintenanceApi = {
         path: v.string(),
         others: v.optional(v.array(v.strictObject({ ...fileFields, path: v.string() }))),
         others_count: v.optional(countSchema),
+        missing_count: v.optional(countSchema),
       }),
     ),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),

@@ -300,6 +300,14 @@ test('the steps for a stolen computer that is already retired are printed on sep
   });
 });
 
+test('a theft report succeeds although the computers cannot be listed afterwards', async () => {
+  const report_theft = () => ({ ended_browsers: 1, ended_invitations: 0 });
+  await withServer({ report_theft, list_computers: refuses('TIMEOUT', 'No leader') }, async ({ socketPath }) => {
+    const { stdout } = await mt(['computers', '--stolen', '--socket', socketPath]);
+    assert.match(stdout, /Reported the theft.*could not be listed/s);
+  });
+});
+
 test('a silent daemon: a read times out, a change has an unknown outcome', async () => {
   await withServer({ list_groups: hangs, create_group: hangs }, async (server) => {
     const [read, change] = await Promise.all([

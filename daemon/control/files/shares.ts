@@ -53,7 +53,12 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const [first, ...others] = relocated
         .slice(0, RELOCATED_LISTED_MAX)
         .map((share) => ({ group_id: share.groupId, file_name: share.fileName, path: share.path }));
-      return others.length === 0 ? first! : { ...first!, others, others_count: relocated.length - 1 };
+      const missing_count = shares.records().filter((record) => shares.files.problemOf(record) === 'missing').length;
+      return {
+        ...first!,
+        ...(others.length > 0 && { others, others_count: relocated.length - 1 }),
+        ...(missing_count > 0 && { missing_count }),
+      };
     },
 
     scrub: async (params, { signal, emit }) => {

@@ -84,7 +84,7 @@ export async function finishWhole(
     const old = last === 'untouched' && found === 'differing' ? found : last;
     const isHardLinked = Boolean(unpacked?.linked.paths.length);
     const keptAs = await giveFinalName(state.record, old, { isHardLinked, ctimeNs });
-    if (old !== 'edited' && keptAs !== null) state.noteOldCopy(keptAs);
+    if (keptAs !== null) state.noteOldCopy(keptAs, { isHiddenEdit: old !== 'edited' });
 
     return { index: unpacked?.index ?? null };
   } catch (error) {

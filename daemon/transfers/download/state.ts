@@ -96,9 +96,10 @@ export class DownloadState {
   }
 
   /** Records the path at which the replaced copy was kept, because it differed from its version. */
-  noteOldCopy(path: string): void {
+  noteOldCopy(path: string, { isHiddenEdit }: { isHiddenEdit: boolean }): void {
     const { groupId, fileName, destination } = this.#record;
-    this.#oldCopyWarning = `"${destination}" had been changed without a new modification time. It is kept as "${path}".`;
+    const how = isHiddenEdit ? ' without a new modification time' : '';
+    this.#oldCopyWarning = `"${destination}" had been changed${how}. It is kept as "${path}".`;
     this.#log.warn({ group: groupId, file: fileName, kept: path }, 'the replaced copy differed from its version');
   }
 

@@ -169,6 +169,7 @@ test('a folder that is sending is never called up to date, and Quit asks first, 
   const sender = folder('up_to_date', { sending: clips });
   const { shape, text } = iconViewOf([folder('up_to_date', club), sender]);
   assert.equal({ shape, text }, { shape: 'arrows', text: 'Sending 8 files, 12 minutes left' });
+  assert.is(statusSummary({ ...sender, status: 'paused' }), 'paused, 8 files (720.0 MB) not sent yet');
   assert.is(statusSummary(sender), 'sending 8 files (720.0 MB), 12 minutes left');
   assert.is(summarize([{ ...sender, stalled: ['sending'] }]).text, 'Sending 8 files, without progress');
   assert.match(quitQuestionOf([{ ...sender, status: 'offline' }])!, 'Still sending 8 files');

@@ -284,7 +284,7 @@ downloading('an update refuses an edited copy, and a directory with an added fil
   for (const name of ['plan', 'album'])
     for (const update of [false, true]) await failsWith('DESTINATION_EXISTS', bob.download(name, { update }));
   safety.equal([bob.read('plan'), bob.read('album/own')], ['edited', 'own']);
-  await bob.download('album', { force: true });
+  assert.match((await bob.download('album', { force: true })).warning, /had been changed\. It is kept as .*album\.old/);
   safety.equal([bob.read('album/photo'), bob.read('album.old/own')], ['second', 'own']);
 });
 

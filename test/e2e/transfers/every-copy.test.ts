@@ -234,7 +234,8 @@ runSideBySide('every copy', [
         next.write({ swapped: '6' });
         fs.rmSync(place.root, { recursive: true });
         place = next;
-        await a.ok('relocate', ...words.with(-1, next.root + words.at(-1)));
+        const { missing_count } = await a.ok('relocate', ...words.with(-1, next.root + words.at(-1)));
+        assert.is(missing_count, 1);
         safety.equal(await sharesOf(a), [
           ...names.slice(0, -1).map((name) => `shared ${next.path(name)}`),
           `missing ${lost}`,
