@@ -80,7 +80,11 @@ test('a listing costs a dormant folder no query and no round, unless its marker 
     const client = { tracker: {}, read: mock.fn(async () => ({ revision: 1 })) };
     const engine = { isDormant, wake: mock.fn(), status: () => ({ problems: [], troubles: [] }) };
     const transferStatus = { fields: () => ({}), onSenders: () => {} };
-    await listedStatus(client as never, { engine, record, signal, transferStatus, view: {} } as never, signal);
+    await listedStatus(
+      client as never,
+      { engine, record, signal, transferStatus, view: { progress: {} } } as never,
+      signal,
+    );
     return [client.read.mock.callCount(), engine.wake.mock.callCount()];
   };
   try {
