@@ -80,9 +80,11 @@ const isAt = (daemon: Daemon, name: string, path: string) => async () => {
  * through mmap.
  */
 async function startBlind(world: World, daemon: Daemon): Promise<void> {
-  const code = `import fs from 'node:fs/promises'; import { syncBuiltinESMExports } from 'node:module';
-    const { lstat } = fs;
-    fs.lstat = async (...all) => { const s = await lstat(...all); return Object.assign(s, { ctimeNs: s.mtimeNs }); };
+  const code = `import fs from 'node:fs'; import { syncBuiltinESMExports } from 'node:module';
+    const { lstatSync, promises: { lstat } } = fs;
+    const blind = (stats) => stats && Object.assign(stats, { ctimeNs: stats.mtimeNs });
+    fs.promises.lstat = async (...all) => blind(await lstat(...all));
+    fs.lstatSync = (...all) => blind(lstatSync(...all));
     syncBuiltinESMExports();`;
   const before = world.env.NODE_OPTIONS ?? '';
   world.env.NODE_OPTIONS = `${before} --import=data:text/javascript,${encodeURIComponent(code)}`;
