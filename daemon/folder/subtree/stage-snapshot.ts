@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
@@ -31,7 +32,7 @@ import {
   runJobs,
   type Transfer,
 } from './fetch-contents.ts';
-import { type Hashing, hashCopy, signaturesOf, statOrNull } from './inspect.ts';
+import { type HashedCopy, type Hashing, hashCopy, signaturesOf, statOrNull } from './inspect.ts';
 import { TreeScanner } from './scan-tree.ts';
 import type { Offers } from './tree-downloads.ts';
 import { applyNewModes, destinationExistsError, makeDirectory, resetModes } from './write-subtree.ts';
@@ -165,10 +166,13 @@ async function stageLarge(
 
 /** Serves a finished content to the other downloaders until this run ends. */
 function offer(entry: SnapshotEntry, { manifest, tree }: Described, staging: Staging): void {
-  const path = join(staging.root, STAGED_TREE, entry.path);
   const hash = hexOf(entry.hash!);
-  const identity = identityOf(lstatSync(path, { bigint: true }));
-  staging.offers.peer.set(hash, { ...identity, sizeBytes: entry.size, path, hash, manifest, tree });
+  const describe = (): HashedCopy => {
+    const path = join(staging.root, STAGED_TREE, entry.path);
+    return { ...identityOf(lstatSync(path, { bigint: true })), sizeBytes: entry.size, path, hash, manifest, tree };
+  };
+  // Most small files are passed on from memory, or to nobody.
+  staging.offers.peer.set(hash, isSmall(entry) ? () => orNull(describe) : describe());
   if (!isSmall(entry)) staging.onAnnounced(sourceOf(entry), entry.hash!);
 }
 

@@ -13,7 +13,9 @@ import type { HashedCopy } from './inspect.ts';
 import type { TreeProgress } from './tree-progress.ts';
 
 /** A run's contents by hash. Those in `own` are in the user's directory, and no peer gets them. */
-export type Offers = Readonly<Record<CopyPurpose, Map<string, HashedCopy>>>;
+export type Offers = Readonly<Record<CopyPurpose, Map<string, Offer>>>;
+/** A function defers the stat to a peer's request, and returns null if the file is gone. */
+type Offer = HashedCopy | (() => HashedCopy | null);
 
 /** What a run gets once the daemon's earlier runs in its directory have ended. */
 export interface Turn {
@@ -130,7 +132,8 @@ export class TreeDownloads implements Holder {
     for (const { groupId, userId, offers } of this.#runs.values()) {
       if (groupId !== content.groupId || userId !== this.#userId()) continue;
       const hash = hexOf(content.manifestHash);
-      const place = offers[purpose].get(hash);
+      const offer = offers[purpose].get(hash);
+      const place = typeof offer === 'function' ? offer() : offer;
       if (!place) continue;
       yield { ...place, within: null, manifest: () => place.manifest, report: () => offers[purpose].delete(hash) };
     }
