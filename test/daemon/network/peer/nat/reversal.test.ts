@@ -24,7 +24,7 @@ test('an unreachable sharer dials back on request and serves the file, even with
   }
 });
 
-test('each of 80 parallel downloads needs only one dial-back request', async () => {
+test('80 parallel downloads of small files need few dial-back requests', async () => {
   const world = new DataPlaneWorld();
   try {
     const alice = await world.daemon('alice');
@@ -33,8 +33,8 @@ test('each of 80 parallel downloads needs only one dial-back request', async () 
     const names = Array.from({ length: 80 }, (_, at) => `file-${at}`);
     for (const name of names) alice.share(name, randomBytes(1_000));
     await Promise.all(names.map((name) => bob.download(name).answer));
-    // A call that is refused would be repeated.
-    assert.is(world.calls, names.length);
+    // The queued files share one connection.
+    assert.ok(world.calls > 0 && world.calls <= names.length / 2, `${world.calls} calls`);
   } finally {
     await world.close();
   }
