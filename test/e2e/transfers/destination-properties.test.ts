@@ -173,8 +173,8 @@ class Simulation {
 
   #words({ root, isSnapshot, isBundle, daemons }: Place, version = this.#snapshots.length - 1): string[] {
     // A bundle's hash covers its modes. On a disk without them, a second daemon refuses it as an unknown content.
-    const exclusion = this.#disk.hasModes || daemons.length === 1 ? [] : ['--exclude', 'item'];
-    if (isSnapshot) return ['download_snapshot', this.#source.group, `s${version}`, root, '--update', ...exclusion];
+    const exclusion = this.#disk.hasModes ? [] : ['--exclude', 'item'];
+    if (isSnapshot) return ['download_snapshot', this.#source.group, `s${version}`, root, ...exclusion, '--update'];
     const words = ['download_file', this.#source.group, isBundle ? 'item/' : 'set/', root, '--update'];
     return isBundle || daemons.length > 1 ? [...words, '-T'] : words;
   }
