@@ -1,6 +1,8 @@
 // The trackers' real handlers and state machine, without a network or Raft. A user's command waits until the history
 // commits it, so other requests can pass between a tracker's check and its log entry, as with several trackers.
+
 import { generateKeyPairSync } from 'node:crypto';
+import { Leases } from '../../../cluster/node/presence/leases.ts';
 import { accountHandlers } from '../../../cluster/node/server/accounts.ts';
 import { adminHandlers } from '../../../cluster/node/server/admin-server.ts';
 import type { Caller, ServerContext } from '../../../cluster/node/server/context.ts';
@@ -107,6 +109,7 @@ export class Trackers {
           return needsRehash(world.state, stored) ? { rehash: { ...passwordOf(password), p: this.parallelism } } : {};
         },
       },
+      leases: new Leases(),
       reaches: { of: () => undefined },
       budgets: { accounts: { take: () => {} } },
       members: () => [{ number: 1, address: ADDRESS }],
