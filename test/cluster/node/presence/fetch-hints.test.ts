@@ -14,16 +14,18 @@ import { fingerprintOf, ok, StateWorld } from '../../state/world.ts';
 const test = suite('hints for fetches');
 
 /** Ann has published a file to Bob and Cy. Eve is no member. */
-function team() {
+function team({ hasHeartbeat = true } = {}) {
   const world = StateWorld.ofToday().people('ann', 'bob', 'cy', 'eve').group('g', 'ann', 'bob', 'cy');
   const folder = new TestFolder(world, 'ann');
   folder.commit([folder.put('plan')]);
   const engine = { isLeader: true, state: world.state } as never;
+  const reaches = new ReachabilityCache();
+  if (hasHeartbeat) reaches.heartbeat(world.session('ann'), { addresses: [] }, 0, 'ann');
   const hints = new FetchHints({
     engine,
     channels: {} as never,
     leases: new Leases(),
-    reaches: new ReachabilityCache(),
+    reaches,
   });
 
   const namedTo = async (user: string, change = {}, site = user): Promise<string[]> => {
@@ -86,7 +88,7 @@ test('a fetcher that the caller avoids is not named', async () => {
 });
 
 test('a holder without a heartbeat is at the site of its logged address', async () => {
-  const { world, namedTo } = team();
+  const { world, namedTo } = team({ hasHeartbeat: false });
   const address = addressOf(world.state.users.get('ann')!.daemons.get(fingerprintOf('ann'))!.session!);
   await namedTo('bob');
 
