@@ -1,6 +1,8 @@
 // The operator's role: who may call what, and what a suspension, a theft and a removal do.
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Leases } from '../../../../../cluster/node/presence/leases.ts';
 import { operatorHandlers } from '../../../../../cluster/node/server/console.ts';
 import { requireOperatorRole } from '../../../../../cluster/state/access/operator.ts';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
@@ -123,6 +125,7 @@ class Firm extends StateWorld {
       engine: { readBarrier: async () => {}, chainAt: () => new Uint8Array(32) },
       state: () => this.state,
       medianClock: { nowMs: () => this.at },
+      leases: new Leases(),
       reaches: { of: (session: string) => ({ is_server: session === this.session('dan') }) },
       server: {},
     };
