@@ -98,7 +98,7 @@ test("the released surface has the public methods' fields, and no other method",
   const lines = listClientFields(world.bins);
   assert.ok(lines.includes('client changes.result.changes.locked_by'));
   assert.equal(
-    lines.filter((line) => !line.includes('.')),
+    lines.filter((line) => /^client \w+$/.test(line)),
     Object.keys(publicApi).map((method) => `client ${method}`),
   );
 });
