@@ -160,6 +160,8 @@ test(
     await job.type(scriptOf('Exit numbers'));
     await ann.type('mt remove_snapshot lab run-1');
     assert.is(await job.type(`${scriptOf('Exit numbers')}; echo $?`), '6\n');
+    await job.type(scriptOf('Limiting only the internet line'));
+    assert.is(JSON.parse(await job.type('mt limits --json')).scope, 'internet');
     // gateway/snapshot-jobs.test.ts runs these.
     for (const index of [0, 1, 2]) scriptOf('A CI job with one secret', index);
     assert.is(tested.size, readFileSync(`${PROJECT}/${page}`, 'utf8').match(/^```sh$/gm)!.length, 'untested blocks');
