@@ -32,21 +32,26 @@ interface Client {
 export function connect({ socket }: { readonly socket?: string } = {}): Client {
   const daemon = new DaemonClient(socketPath(socket, process.env), CONNECT_MS);
   const pending = new Set<PendingCall>();
-  // A follower may be between two calls at `close`, and its next one would keep the process alive for ever. Other
-  // clients connect again, as in release 0.9.0.
+  // A follower may be between two calls at `close`, and its next wait would keep the process alive for ever. Every other
+  // call connects again, as in release 0.9.0.
   let isFollower = false;
-  let hasEnded = false;
+  let isFollowerClosed = false;
 
   return {
     async call(method, params = {}, options = {}) {
-      if (hasEnded) throw closedError();
-      isFollower ||= method === 'changes' && (params as { wait?: unknown } | null)?.wait === true;
+      const waitsForChanges = method === 'changes' && (params as { wait?: unknown } | null)?.wait === true;
+      if (waitsForChanges && isFollowerClosed) throw closedError();
+      isFollower ||= waitsForChanges;
+
       const started: PendingCall = { method, stop: new AbortController(), isSent: false };
       pending.add(started);
-      return await call(daemon, started, params, options).finally(() => pending.delete(started));
+      return await call(daemon, started, params, options).finally(() => {
+        pending.delete(started);
+        if (isFollowerClosed && pending.size === 0) daemon.close();
+      });
     },
     close() {
-      hasEnded = isFollower;
+      isFollowerClosed = isFollower;
       for (const unanswered of pending) unanswered.stop.abort(errorAtClose(unanswered));
       daemon.close();
     },

@@ -23,8 +23,8 @@ export interface Client {
   /** Calls a method once, and never repeats it. Rejects with an MtError. */
   call<M extends Method>(method: M, params: Params<M>, options?: CallOptions<M>): Promise<Result<M>>;
   /**
-   * Closes the connection, so that the process can exit. Pending calls fail with INTERRUPTED, and so do later ones if
-   * this client has waited for changes. A change that was already sent fails with OUTCOME_UNKNOWN.
+   * Closes the connection, so that the process can exit. Pending calls fail with INTERRUPTED, and so does a follower's
+   * next wait for changes. A change that was already sent fails with OUTCOME_UNKNOWN.
    */
   close(): void;
 }

@@ -48,12 +48,18 @@ test('a call that is not sent yet at close is never sent', async () => {
   );
 });
 
-test('a follower that is closed between two attempts cannot connect again', async () => {
-  const client = connect({ socket });
-  await failsWith('TIMEOUT', client.call('changes', { ...FOLLOW, group_id: 'unavailable' }));
-  client.close();
-  await failsWith('INTERRUPTED', client.call('whoami'));
-  await failsWith('INTERRUPTED', client.call('changes', FOLLOW));
+test('a follower that is closed between two attempts cannot wait again, but makes other calls and exits', async () => {
+  const script = `const mt = require(process.argv[1]).connect({ socket: process.argv[2] });
+    const follow = (group_id) => mt.call('changes', { group_id, wait: true }).catch(({ code }) => console.log(code));
+    follow('unavailable')
+      .then(mt.close)
+      .then(() => mt.call('whoami'))
+      .then(({ user_id }) => console.log(user_id))
+      .then(() => follow('lab'));`;
+  const bundle = join(PROJECT, 'dist', 'client', 'index.cjs');
+  const child = spawn(process.execPath, ['-e', script, bundle, socket], { timeout: 60_000 });
+  const { code, stdout, stderr } = await resultOf(child, '');
+  assert.equal({ code, stdout }, { code: 0, stdout: 'TIMEOUT\nann\nINTERRUPTED\n' }, stderr);
 });
 
 test('a signal and close each end a call to a frozen daemon, and close ends the handshake', async () => {
