@@ -110,8 +110,9 @@ export class ControlClient {
       ...(options.onEvent ? { onEvent: options.onEvent } : {}),
     });
     try {
-      const isUnbounded = unbounded || (isDefaultTimeout && LONG_LISTINGS.has(method));
-      const deadlineMs = isUnbounded ? 0 : timeoutMs + RESPONSE_GRACE_MS;
+      const deadlineMs = unbounded ? 0 : timeoutMs + RESPONSE_GRACE_MS;
+      const isRenewable = isDefaultTimeout && LONG_LISTINGS.has(method);
+      if (isRenewable) return await this.#whileResponsive(response, options.signal, deadlineMs);
       return await withDeadline(response, options.signal, deadlineMs);
     } catch (error) {
       abort.abort();
@@ -136,6 +137,18 @@ export class ControlClient {
   /** Waits until the connection closes. @throws MtError INTERRUPTED */
   async untilClosed(signal: AbortSignal): Promise<void> {
     await withDeadline(this.#connection.closed, signal, 0);
+  }
+
+  /** Like `withDeadline`, but renews the deadline as long as the daemon answers another call. */
+  async #whileResponsive<T>(work: Promise<T>, signal: AbortSignal, deadlineMs: number): Promise<T> {
+    for (;;) {
+      try {
+        return await withDeadline(work, signal, deadlineMs);
+      } catch (error) {
+        if (!(error instanceof LocalDeadline)) throw error;
+      }
+      await withDeadline(Promise.race([work, this.#connection.call('whoami', {})]), signal, deadlineMs);
+    }
   }
 
   async #authenticatePipe(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {

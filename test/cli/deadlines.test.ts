@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withClock } from '../harness/mock-clock.ts';
-import { ControlServer } from './control-server.ts';
+import { ControlServer, hangs } from './control-server.ts';
 import { mtHere } from './run-mt.ts';
 
 const test = suite('deadlines of mt');
@@ -14,6 +14,7 @@ async function listSlowly(elapse: (ms: number) => void, flags: string[]) {
       elapse(60_000);
       return { files: [] };
     },
+    whoami: () => ({ user_id: 'ann' }),
   });
   try {
     const { exit } = await mtHere(['list_files', 'lab', ...flags], { socket: server.socketPath });
@@ -33,6 +34,22 @@ test(
   withClock(async (elapse) =>
     assert.equal(await listSlowly(elapse, ['--timeout', '10']), { exit: 7, timeout_ms: 10_000 }),
   ),
+);
+
+test(
+  'without --timeout, a listing fails once the daemon answers nothing',
+  withClock(async (elapse) => {
+    const hangsForAMinute = () => {
+      elapse(60_000);
+      return hangs();
+    };
+    const server = await ControlServer.start({ list_files: hangsForAMinute, whoami: hangsForAMinute });
+    try {
+      assert.is((await mtHere(['list_files', 'lab'], { socket: server.socketPath })).exit, 7);
+    } finally {
+      await server.stop();
+    }
+  }),
 );
 
 test.run();
