@@ -1,9 +1,9 @@
 // The deadlines of reads at a busy tracker. The clock jumps ahead, so that a slow page takes no real time.
 import { mock } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { failsWith } from '../../../harness/fails-with.ts';
+import { withClock } from '../../../harness/mock-clock.ts';
 import { cleanUp, daemon, temporary, tracker } from '../../transfers/shares/sharing.ts';
 
 const test = suite('deadlines of reads');
@@ -39,9 +39,19 @@ test('an explicit timeout covers all pages, and its error does not blame missing
   await failsWith('TIMEOUT', client.listAll('list_groups', {}, { timeoutMs: 10_000 }));
 });
 
-test('a read that outlasts one attempt is not abandoned at the only tracker', async () => {
-  const one = await tracker({ list_groups: () => sleep(3_500, { groups: [], next: null }) });
-  assert.equal(await daemon(temporary(), [one.address]).client.listAll('list_groups', {}), []);
-});
+test(
+  'a read that outlasts one attempt is not abandoned at the only tracker',
+  withClock(async (elapse) => {
+    let reads = 0;
+    const one = await tracker({
+      list_groups: () => {
+        if (++reads === 1) elapse(3_500);
+        return { groups: [], next: null };
+      },
+    });
+    assert.equal(await daemon(temporary(), [one.address]).client.listAll('list_groups', {}), []);
+    assert.is(reads, 1);
+  }),
+);
 
 test.run();
