@@ -7,7 +7,7 @@ import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { isGuest } from '../state/operator.ts';
 import { groups } from '../state/page-state.ts';
-import { Banner } from '../widgets/banners.tsx';
+import { Banner, DismissButton } from '../widgets/banners.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { directoryHref } from './files.tsx';
@@ -40,9 +40,7 @@ export function DeliveriesBanner(): JSX.Element | null {
           </li>
         ))}
       </ul>
-      <button type="button" class="plain" aria-label="Dismiss" onClick={dismiss}>
-        <Icon name="close" />
-      </button>
+      <DismissButton onClick={dismiss} />
     </Banner>
   );
 }

@@ -6,8 +6,7 @@ import { useDismissed } from '../state/dismissed.ts';
 import { useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { groups } from '../state/page-state.ts';
-import { Banner } from '../widgets/banners.tsx';
-import { Icon } from '../widgets/icons.tsx';
+import { Banner, DismissButton } from '../widgets/banners.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
@@ -57,9 +56,7 @@ function DeletionBanner({ deletion, onUndone, onDismiss }: DeletionProps) {
       <button type="button" disabled={isBusy} onClick={submit}>
         Undo
       </button>
-      <button type="button" class="plain" aria-label="Dismiss" onClick={onDismiss}>
-        <Icon name="close" />
-      </button>
+      <DismissButton onClick={onDismiss} />
     </Banner>
   );
 }

@@ -3,7 +3,7 @@ import { announcementsOf } from '../../render/people.ts';
 import { useDismissed } from '../state/dismissed.ts';
 import { groupName } from '../state/names.ts';
 import { currentRoute, groups, hrefTo } from '../state/page-state.ts';
-import { Banner } from '../widgets/banners.tsx';
+import { Banner, DismissButton } from '../widgets/banners.tsx';
 import { Icon } from '../widgets/icons.tsx';
 
 export function AdditionsBanner() {
@@ -28,9 +28,7 @@ export function AdditionsBanner() {
           </li>
         ))}
       </ul>
-      <button type="button" class="plain" aria-label="Dismiss" onClick={dismiss}>
-        <Icon name="close" />
-      </button>
+      <DismissButton onClick={dismiss} />
     </Banner>
   );
 }

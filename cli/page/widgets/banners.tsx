@@ -57,6 +57,14 @@ export function Banner({
   );
 }
 
+export function DismissButton({ onClick }: { readonly onClick: () => void }): JSX.Element {
+  return (
+    <button type="button" class="plain" aria-label="Dismiss" onClick={onClick}>
+      <Icon name="close" />
+    </button>
+  );
+}
+
 /** The line that stands for several banners, and shows or hides them. */
 export function BannerLine(): JSX.Element | null {
   const count = total.value;
