@@ -3,15 +3,10 @@
 const files = (...names: string[]): ReadonlySet<string> => new Set(names.map((name) => `${name}.test.ts`));
 
 /**
- * End-to-end tests that run every day: one path through the classic commands, a folder, the gateway and a new cluster.
- * All others are long or release tests.
+ * End-to-end tests that run every day: one path through the classic commands, a folder and the gateway. All others are
+ * long or release tests.
  */
-const DAILY = files(
-  'e2e/shares/classic-commands',
-  'e2e/folders/folder-sync',
-  'e2e/gateway/gateway-flow',
-  'e2e/cluster/own-cluster',
-);
+const DAILY = files('e2e/shares/classic-commands', 'e2e/folders/folder-sync', 'e2e/gateway/gateway-flow');
 /**
  * Files whose cost outweighs their risk. Cost alone is no reason: each promise of SECURITY.md and each mutant of
  * sim/guards/mutants.ts must keep an everyday test, which docs/security.test.ts and sim/mutants.test.ts check.
@@ -124,18 +119,29 @@ const LONG = files(
   'sim/folder/irregular-trees',
   'sim/folder/file-costs',
   'sim/folder/work-growth',
+  'sim/folder/writers',
   'sim/keeper/keepers',
   'soak/cluster/plant',
-  // Cheaper files of little risk: latency, budgets of work, and tests of our own tools.
+  // Cheaper files of little risk: latency, budgets of work, status, and tests of our own tools.
   'cli/packaging/check-node',
+  'cluster/node/server/kept-groups',
+  'cluster/node/server/stream-guard',
   'cluster/node/server/watch-file',
+  'cluster/state/read-costs',
   'cluster/state/write-costs',
   'codec/bin/run-program',
+  'daemon/folder/service/compare',
+  'daemon/gateway/acme/acme',
+  'daemon/session/clone',
+  'daemon/transfers/fetch/delta/delta-transfer',
+  'daemon/transfers/shares/integrity/restored-trees',
   'docs/json-page',
+  'docs/manual',
   'set-ups/guards',
   'sim/cluster/linearizability',
   'sim/cluster/subscribers',
   'sim/folder/lone-edits',
+  'sim/folder/transfer-status',
   'sim/folder/work-budgets',
   'soak/cluster/history',
   'soak/folder/checks',
@@ -205,12 +211,16 @@ const REQUIRED = files(
   'cluster/persistence/disk-full',
   'cluster/persistence/flipped-bits',
   'cluster/persistence/power-cut',
+  // What a new user meets first.
+  'docs/manual',
+  'e2e/cluster/own-cluster',
   // The simulators' seeds.
   'sim/accounts/seeds',
   'sim/folder/firm',
   'sim/folder/seeds',
   'sim/keeper/keepers',
   // The journeys that guard most against a loss or a leak.
+  'sim/folder/writers',
   'e2e/folders/folder-guard',
   'e2e/folders/folder-last-copies',
   'e2e/folders/folder-restore',

@@ -12,7 +12,8 @@ const OUTPUT_CHARS_MAX = 4_000_000;
 /** How long the processes that a file started may outlive it. */
 const LEFT_GRACE_MS = 10_000;
 const LEFT_LOOK_MS = 100;
-const NODE_ARGS = ['--disable-warning=ExperimentalWarning', `--require=${join(import.meta.dirname, 'recorder.cjs')}`];
+const PRELOADS = ['recorder.cjs', 'resolve-sources.cjs'].map((name) => `--require=${join(import.meta.dirname, name)}`);
+const NODE_ARGS = ['--disable-warning=ExperimentalWarning', ...PRELOADS];
 const IS_WINDOWS = process.platform === 'win32';
 /** Node does not report a child's CPU time, so a shell writes it to descriptor 3. */
 const TIMED = IS_WINDOWS ? [] : ['/bin/sh', '-c', '"$@" 3>&-; code=$?; times >&3; exit $code', 'sh'];
