@@ -12,7 +12,7 @@ import { encodeChanges, isStored, keyOf, VALUE_COLUMNS } from './row-codec.ts';
  * The buffer's capacity: more than the fetches that can finish together, so that their rows are installed before they
  * are written.
  */
-const BUFFERED_ROWS_MAX = 2_000;
+const BUFFERED_ROWS_MAX = 3_000;
 
 interface Change {
   /** What the table has. null: no row, or one whose derived columns may be out of date. */

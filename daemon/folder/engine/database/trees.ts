@@ -342,8 +342,11 @@ export class Trees implements TreeView {
       .all(publisher, limit + this.#writer.size) as string[];
     const unchanged = stored.filter((path) => !this.#writer.get(path)).slice(0, limit);
     this.preload(unchanged);
-    const rows = [...unchanged, ...this.#writer.inState(state)].map((path) => this.get(path));
-    return inFetchOrder(rows.filter(({ remote }) => remote?.publisher === publisher)).slice(0, limit);
+    const buffered = [...this.#writer.inState(state)];
+    const rows = [...unchanged, ...buffered]
+      .map((path) => this.get(path))
+      .filter(({ remote }) => remote?.publisher === publisher);
+    return buffered.length === 0 ? rows : inFetchOrder(rows).slice(0, limit);
   }
 
   withProblem(): Row[] {
