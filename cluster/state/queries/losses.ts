@@ -46,22 +46,28 @@ export interface LossViewer {
   readonly isCopiedOffsite?: (daemon: Daemon) => boolean;
 }
 
-/** Returns the current files that only the departing daemons have. */
+/**
+ * Returns the current files that only the departing daemons have. A leaver's own shares count even if they are missing
+ * or changed, as they do for the rule that checks the departure.
+ */
 export function lostFiles(
   state: State,
   departure: Departure,
   { servablePiecesOf = allPiecesServable, damagedIn = () => [] }: LossViewer = {},
 ): SoleCopies {
-  const { group, requester } = departure;
+  const { group, own, leaver, requester } = departure;
   const versions = requester?.missing.flatMap((hash) => [...filesWith(state, group, hash)]) ?? [];
   const missing = new Set(versions.filter(({ retired }) => retired === 0).map(({ name }) => name));
-  const ownSession = requester && state.sessionsByFingerprint.get(requester.fingerprint)?.id;
+  const requesterSession = requester && state.sessionsByFingerprint.get(requester.fingerprint)?.id;
+  const leaverSessions = new Set(leaver && own.map(({ session }) => session?.id));
   return soleCopiesIn(
     state,
     group,
     holdersIn(state, departure),
-    (session, groupId, name) =>
-      session === ownSession && missing.has(name) ? 0 : servablePiecesOf(session, groupId, name),
+    (session, groupId, name) => {
+      if (leaverSessions.has(session)) return null;
+      return session === requesterSession && missing.has(name) ? 0 : servablePiecesOf(session, groupId, name);
+    },
     (groupId) => [...damagedIn(groupId), ...missing],
   );
 }
@@ -117,8 +123,8 @@ export function otherLosses(state: State, departures: readonly Departure[], view
 }
 
 /**
- * Adds the other daemons whose copies do not count. A rule still counts every download, as released logs require. It
- * therefore finds only files that a preview has named too.
+ * Adds the other daemons whose copies do not count. A rule still counts every download, as released logs require. A
+ * preview may discount more of the others' copies than a rule, but never fewer: the rule would refuse it for ever.
  */
 function holdersIn(state: State, departure: Departure): Holders {
   const { group, own, leaver } = departure;

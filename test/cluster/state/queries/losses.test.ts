@@ -190,6 +190,27 @@ test('a missing share is no copy of a current or removed file, even on a compute
   expectLoss('Trash');
 });
 
+test('a preview names every file that its rule counts, even if the leaver’s share is missing', () => {
+  const { world, group, bob, store } = firm();
+  const { state } = world;
+  bob.commit([bob.put('a'), bob.put('b')]);
+  store.commit([], { hold: ['b'] });
+  bob.commit([], { release: ['b'] });
+  const viewer = { ...OPERATOR, damagedIn: () => ['a', 'b'], servablePiecesOf: () => 0 };
+  const leavers = { ...ALL, ...BOB, fingerprint: null };
+  const previews = [
+    planLeaving(state, group, 'bob', viewer).only_copies,
+    planRemoval(state, state.users.get('bob'), null, viewer).groups[0].only_copies,
+    listLastCopies(state, world.actor('ann'), leavers, viewer.servablePiecesOf, viewer.damagedIn).files,
+    storeCopiesIn(state, [group], viewer).only_copies ?? [],
+  ];
+  assert.is(planLeaving(state, group, 'bob', NO_VIEWER).unnamed, 1);
+  assert.equal(
+    previews.map((files) => files.map(({ path }) => path).join()),
+    ['a', 'a', 'a', 'b'],
+  );
+});
+
 test('a snapshot and the Trash refuse the departure of the store, and only members learn the name', () => {
   const { world, group, ann, store } = firm();
   ann.commit([ann.put('a')]);
