@@ -13,6 +13,7 @@ import { mayUseGroup } from '../../state/lookups.ts';
 import type { Group } from '../../state/model/records.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
 import { requireGroupAsMember } from '../../state/queries/queries.ts';
+import { countUndeclared } from '../../state/queries/store-problem.ts';
 import { hasVersionBefore } from '../../state/queries/trash.ts';
 import { invalidStoreCode, storeLossError, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
@@ -66,14 +67,28 @@ const planStoreOff: Handler<'plan_store_off'> = async (
 /** The one guard of `mt store GROUP off`, `--store off` and `retire_store`. @throws MtError NEEDS_ATTENTION */
 export function requireStoreUnneeded(context: ServerContext, groups: readonly Group[], preview: LossPreview): void {
   const longTerm = describeLongTermVersions(context, groups);
+  const undeclared = describeUndeclaredFiles(context, groups);
   const loss = storeLossError(preview);
-  if (longTerm === null && loss !== null) throw loss;
-  if (longTerm === null) return;
-  throw new MtError(
-    'NEEDS_ATTENTION',
-    loss ? `${longTerm}. ${loss.message}` : longTerm,
-    withCommand('To give them up, add ', '--yes', '. Storing again may not bring the old versions back.'),
-  );
+  if (longTerm === null && undeclared === null) {
+    if (loss) throw loss;
+    return;
+  }
+
+  const advice = longTerm
+    ? withCommand('To give them up, add ', '--yes', '. Storing again may not bring the old versions back.')
+    : withCommand('Try again once the store has listed its files. Or add ', '--yes', ': members then cannot get them.');
+  throw new MtError('NEEDS_ATTENTION', [longTerm, undeclared, loss?.message].filter(Boolean).join('. '), advice);
+}
+
+/** Describes the files that no preview names, because they have no holder until the store declares them. */
+function describeUndeclaredFiles(context: ServerContext, groups: readonly Group[]): string | null {
+  const counts = groups.map((group) => countUndeclared(context.state(), group));
+  const affected = groups.filter((_, index) => counts[index]! > 0);
+  if (affected.length === 0) return null;
+
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  const where = affected.length > 1 ? `its groups, such as ${affected[0]!.id}` : affected[0]!.id;
+  return `The server's store is logged out, starting or without its disk, and may have the only copy of ${total} of the files in ${where}`;
 }
 
 /**

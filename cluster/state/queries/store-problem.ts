@@ -20,8 +20,25 @@ export function storeProblemField(state: State, group: Group): { store_problem?:
 export function startingStoreOf(group: Group): Daemon | null {
   const store = onlineStoreOf(group);
   if (store === undefined || isDiskMissing(store, group)) return null;
-  const folder = folderOf(store, group);
-  return folder === undefined || (folder.applied === 0 && folder.state === 'syncing') ? store : null;
+  return isDeclaring(folderOf(store, group)) ? store : null;
+}
+
+/**
+ * Counts a stored group's current files that have no holder, and may be on the store's disk all the same: the store is
+ * logged out, has yet to declare its files, or lacks its disk.
+ */
+export function countUndeclared(state: State, group: Group): number {
+  if (group.storeMember === null) return 0;
+  const store = group.storeMember.user.daemons.items().find(({ session }) => session !== null);
+  if (store && !isDiskMissing(store, group) && !isDeclaring(folderOf(store, group))) return 0;
+  return state.tallies
+    .of({ id: group.number })
+    .filter(({ kind, sharers }) => kind === 'file' && state.sharerSets.get(sharers).completeCount === 0)
+    .reduce((sum, { count }) => sum + count, 0);
+}
+
+function isDeclaring(folder: Folder | undefined): boolean {
+  return folder === undefined || (folder.applied === 0 && folder.state === 'syncing');
 }
 
 function storeProblemOf(state: State, group: Group): StoreProblem | null {

@@ -43,6 +43,10 @@ function goOffline(world, daemon) {
   ok(world.runCluster('expire', { sessions: [{ session, epoch: world.state.sessions.get(session).epoch }] }));
 }
 
+function guardStore({ state }, group) {
+  requireStoreUnneeded({ state: () => state }, [group], storeCopiesIn(state, [group]));
+}
+
 function randomFirm(seed) {
   const made = firm();
   const { world, ann, bob, desk, store } = made;
@@ -221,11 +225,35 @@ test('a snapshot and the Trash refuse the departure of the store, and only membe
     storeLossError(storeCopiesIn(world.state, [group])).message,
     /"signed" in g; 1 of the files in the Trash/,
   );
-  assert.throws(() => requireStoreUnneeded({}, [group], storeCopiesIn(world.state, [group])), /signed/);
+  assert.throws(() => guardStore(world, group), /signed/);
   safety.equal(lossLines(storeCopiesIn(world.state, [group], NO_VIEWER)), [
     'Snapshots with files that no other computer has: 1',
     'Files in the Trash that no other computer has: 1',
   ]);
+});
+
+test('files without a holder refuse the departure of a store that has not declared its own', () => {
+  const { world, group, ann, store } = firm();
+  ann.commit([ann.put('a')]);
+  store.commit([], { hold: ['a'] });
+  ann.commit([], { release: ['a'] });
+  const expectRefusal = () => safety.throws(() => guardStore(world, group), /only copy of 1 of the files in g/);
+
+  ok(world.runCluster('retire_key', { fingerprint: fingerprintOf('store') }));
+  world.finishJobs();
+  expectRefusal();
+  ok(world.storeCode('second'));
+  ok(world.storeLogin('heir', 'second'));
+  expectRefusal();
+
+  const heir = Object.assign(new TestFolder(world, 'heir'), { mode: 'receive', state: 'missing' });
+  heir.commit([]);
+  expectRefusal();
+  heir.state = 'attention';
+  heir.commit([]);
+  guardStore(world, group);
+  goOffline(world, 'heir');
+  guardStore(world, group);
 });
 
 test('the off-site copy is named unless another folder on the server has the group, and refuses nothing', () => {
