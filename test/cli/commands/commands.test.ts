@@ -626,6 +626,25 @@ test('mt app_password prints the password on stdout only, and an empty --path do
   assert.equal(server.calls, []);
 });
 
+test('mt store GROUP off warns if the group has snapshots', async () => {
+  let names = ['final'];
+  const asked = await ControlServer.start({
+    store_group: ({ on }) => ({ stored: on ? 'on' : 'off' }),
+    list_members: () => ({ members, everyone_edits: true, is_team: true, stored: 'off' }),
+    list_snapshot_names: () => ({ names }),
+  });
+  const warningOf = async (choice: string) =>
+    (await mtHere(['store', 'lab', choice], { socket: asked.socketPath })).stderr;
+  try {
+    assert.match(await warningOf('off'), /snapshots of lab.*edit.*mt keep lab/s);
+    assert.is(await warningOf('on'), '');
+    names = [];
+    assert.is(await warningOf('off'), '');
+  } finally {
+    await asked.stop();
+  }
+});
+
 test('mt status', async () => {
   assert.match((await mt(['status'], { socket: server.socketPath })).stdout, /leader +tracker 2/);
   const { stdout } = await mtHere(['status', '--json'], { socket: server.socketPath });
