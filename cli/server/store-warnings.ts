@@ -142,7 +142,7 @@ function undoWarningsOf(groups: Shown['groups']): ServerWarning[] {
 function writeBackWarnings(path: string): ServerWarning[] {
   const program = orNull(() => writeBackProgramAt(path));
   if (program === null) return [];
-  const message = `The store's directory ${path} is on a mount of ${program}, which may have files only in its cache. So the store confirms no copy, and mt free and the gateway cannot rely on it. Move it to a disk or a distributed file system: ${RESTART_COMMANDS} --store DIR`;
+  const message = `The store's directory ${path} is on a mount of ${program}, which may have files only in its cache. So the store confirms no copy, and mt free and the gateway cannot rely on it. But mt wait and the counts of copies still include it. Move it to a disk or a distributed file system: ${RESTART_COMMANDS} --store DIR`;
   return [{ code: 'STORE_WRITE_BACK', message }];
 }
 

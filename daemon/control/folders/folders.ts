@@ -12,6 +12,7 @@ import type { FolderStatus } from '../../folder/engine/engine.ts';
 import { rowOf } from '../../folder/engine/engine.ts';
 import type { Devices } from '../../folder/ports/trackers.ts';
 import type { Folder } from '../../folder/service/folder.ts';
+import { isNetworkStore } from '../../folder/service/pacing.ts';
 import { stateOfDevice, waitForFolders } from '../../folder/service/wait.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { noTracker } from '../../network/trackers/errors.ts';
@@ -155,11 +156,15 @@ async function unstartedRows(folders: ControlContext['folders']): Promise<Folder
 
 /**
  * Returns a folder's status for a listing of all folders. A dormant folder that is in place relies on the trackers'
- * notifications, because a query and a round for each of thousands would outlast the caller's timeout.
+ * notifications, because a query and a round for each of thousands would outlast the caller's timeout. So does the
+ * idle store on a network disk, where monitoring would otherwise cause most of the requests.
  */
 export async function listedStatus(client: TrackerClient, folder: Folder, signal: AbortSignal): Promise<FolderStatus> {
-  const { engine, view } = folder;
-  const isResting = engine.isDormant && !view.failure && (await isInPlace(folder.record)) && !folder.signal.aborted;
+  const { engine, view, record } = folder;
+  const isRemote = isNetworkStore(view.settings);
+  const mayRest = !view.failure && (engine.isDormant || (isRemote && !engine.isBusy));
+  const isResting =
+    mayRest && (await (isRemote ? diskAnswers(record.path) : isInPlace(record))) && !folder.signal.aborted;
   if (isResting) return statusOf(folder, client.tracker ? engine.notifiedRevision : noTracker());
   return (await currentStatus(client, folder, signal)).status;
 }

@@ -16,7 +16,6 @@ import { computerName } from '../../session/computer-name.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import { proofPortsOf } from '../../transfers/proof/ports.ts';
 import { RealDisk } from '../disk/real-disk.ts';
-import { isInPlace } from '../disk/root.ts';
 import { Watcher } from '../disk/watcher.ts';
 import type { EnginePorts, FolderView, MovePorts } from '../engine/engine.ts';
 import { Engine } from '../engine/engine.ts';
@@ -25,7 +24,7 @@ import type { Clock } from '../ports/clock.ts';
 import { type FolderTrackers, hashBytesOf } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { adaptToOlderTrackers } from './older-trackers.ts';
-import { FolderTicker, ownTurn } from './pacing.ts';
+import { FolderTicker, ownTurn, wakeIfDisplaced } from './pacing.ts';
 import { TransferStatus } from './transfer-status.ts';
 import { UnderReplicatedFiles } from './under-replicated-files.ts';
 import { listVersions } from './version-listing.ts';
@@ -111,7 +110,7 @@ export class Folder {
     this.#tick = new FolderTicker(() => {
       const { engine, record } = this;
       if (!engine.isBusy) officeLocks.check();
-      if (engine.isResting) void isInPlace(record).then((isThere) => isThere || engine.wake());
+      if (engine.isResting) void wakeIfDisplaced(engine);
       engine.onTick();
       if (record.isActive) this.transferStatus.onTick();
       return engine.isResting;

@@ -1,7 +1,11 @@
 // Paces the periodic work of folders, so that the store's thousands of dormant ones cost little and delay no other.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { networkDiskAt } from '../../base/system/network-disks.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
+import { isInPlace } from '../disk/root.ts';
+import type { Engine } from '../engine/engine.ts';
+import type { FolderSettings } from '../rules/settings.ts';
 
 const TICK_MS = 2_000;
 const RESTING_TICK_MS = 60_000;
@@ -35,6 +39,19 @@ export class FolderTicker {
     this.#timer?.stop();
     this.#timer = every(intervalMs, () => this.#setInterval(this.#tick() ? RESTING_TICK_MS : TICK_MS));
   }
+}
+
+/**
+ * Reports whether this is a folder of the store on a network disk. Each look at its directory costs requests, so only
+ * the engine's own periodic check verifies it while it is idle.
+ */
+export function isNetworkStore({ isStore, record }: FolderSettings): boolean {
+  return isStore === true && networkDiskAt(record.path) !== null;
+}
+
+/** Starts a round in a resting folder whose marker is gone. */
+export async function wakeIfDisplaced(engine: Pick<Engine, 'record' | 'view' | 'wake'>): Promise<void> {
+  if (!isNetworkStore(engine.view.settings) && !(await isInPlace(engine.record))) engine.wake();
 }
 
 let lastTurn: Promise<void> = Promise.resolve();

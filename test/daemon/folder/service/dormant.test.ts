@@ -1,4 +1,4 @@
-// Counts the work that the daemon does for the store's folders of archived groups.
+// Counts the work that the daemon does for the store's folders of archived groups, and for those on a network disk.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -6,10 +6,11 @@ import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { NetworkMounts } from '../../../../codec/system/files/network-mounts.ts';
 import { listedStatus } from '../../../../daemon/control/folders/folders.ts';
 import { markerPath } from '../../../../daemon/folder/rules/ignore.ts';
 import { FolderScrub } from '../../../../daemon/folder/scrub/folder-scrub.ts';
-import { FolderTicker, ownTurn } from '../../../../daemon/folder/service/pacing.ts';
+import { FolderTicker, ownTurn, wakeIfDisplaced } from '../../../../daemon/folder/service/pacing.ts';
 
 const test = suite('dormant folders');
 const { signal } = new AbortController();
@@ -82,7 +83,7 @@ test('a listing costs a dormant folder no query and no round, unless its marker 
     const transferStatus = { fields: () => ({}), onSenders: () => {} };
     await listedStatus(
       client as never,
-      { engine, record, signal, transferStatus, view: { progress: {} } } as never,
+      { engine, record, signal, transferStatus, view: { progress: {}, settings: { record } } } as never,
       signal,
     );
     return [client.read.mock.callCount(), engine.wake.mock.callCount()];
@@ -94,6 +95,28 @@ test('a listing costs a dormant folder no query and no round, unless its marker 
     rmSync(record.path, { recursive: true });
   }
   assert.equal(await workOfListing(true), [1, 1]);
+});
+
+test('an idle store on a network disk is neither woken nor read for a listing or a resting tick', async () => {
+  // Without a marker, every check of the directory ends in a round.
+  const record = { groupId: 'lab', id: 'id', path: join(tmpdir(), 'mt-dormant-none') };
+  const wakesOf = async ({ isStore = true, isDormant = false, failure = null as Error | null }): Promise<number[]> => {
+    const client = { tracker: {}, read: async () => ({ revision: 1 }) };
+    const view = { progress: {}, settings: { record, isStore }, failure };
+    const engine = { isDormant, record, view, wake: mock.fn(), status: () => ({ problems: [], troubles: [] }) };
+    const transferStatus = { fields: () => ({}), onSenders: () => {} };
+    await listedStatus(client as never, { engine, record, signal, transferStatus, view } as never, signal);
+    const forListing = engine.wake.mock.callCount();
+    if (isDormant) await wakeIfDisplaced(engine as never);
+    return [forListing, engine.wake.mock.callCount() - forListing];
+  };
+  assert.equal(await wakesOf({ isDormant: true }), [1, 1]);
+
+  mock.method(NetworkMounts.prototype, 'at', () => ({ id: 'nas', path: tmpdir() }));
+  assert.equal(await wakesOf({}), [0, 0]);
+  assert.equal(await wakesOf({ isDormant: true }), [0, 0]);
+  assert.equal(await wakesOf({ isStore: false }), [1, 0]);
+  assert.equal(await wakesOf({ failure: new Error('missing') }), [1, 0]);
 });
 
 test.run();
