@@ -20,7 +20,7 @@ Removed files and earlier versions stay in the archive, the hidden directory .mt
 
 --room is a quota. Files with the fewest copies are fetched first. When the quota is reached, archived versions are evicted first, then files that at least two other computers have. A last copy is never evicted.
 
-Run the command again to change the limits; one that you leave out is removed. With another directory it moves the folder there with its limits, also to another disk; a synced folder stays two-way.`;
+Run the command again to change the limits; one that you leave out is removed, unless the folder is moving or has failed. With another directory it moves the folder there with its limits, also to another disk; a synced folder stays two-way.`;
   static override examples = [
     'mt keep lab /srv/lab',
     { description: 'In at most 500 GB:', command: 'mt keep lab /srv/lab --room 500G' },
@@ -68,9 +68,9 @@ Run the command again to change the limits; one that you leave out is removed. W
       ...(undoDays !== null && { undo_days: undoDays, yes: flags.yes === true }),
     };
     let kept = await this.rpc('keep', request);
-    // In a request that moves the folder, 0 stands for a flag that was left out.
+    // In a request that moves or repairs the folder, 0 stands for a flag that was left out.
     if (flags.versions !== undefined && kept.versions !== request.versions)
-      kept = await this.rpc('keep', { ...request, room: kept.room, copies: kept.copies });
+      kept = await this.rpc('keep', { ...request, room: kept.room, copies: kept.copies, exact: true });
 
     if (undoDays !== null && kept.undo_days !== undoDays) {
       throw new MtError(

@@ -22,7 +22,14 @@ const keeperOptions = {
 export const keepApi = {
   /** Makes this daemon a keeper of the group. Repeating it changes the directory or the options. */
   keep: change(
-    { ...groupFields, path: pathSchema, ...keeperOptions, yes: v.optional(v.boolean()) },
+    {
+      ...groupFields,
+      path: pathSchema,
+      ...keeperOptions,
+      yes: v.optional(v.boolean()),
+      /** Without it, a folder that moves or has failed keeps each limit that is null or 0 here. */
+      exact: v.optional(v.boolean()),
+    },
     v.strictObject({
       ...groupFields,
       directory: v.string(),

@@ -17,11 +17,18 @@ const MOVE_MS_MAX = 3_000;
 
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
-    keep: async ({ group_id, path, room, copies, versions, undo_days, yes, ...rest }, { signal }) => {
+    keep: async ({ group_id, path, room, copies, versions, undo_days, yes, exact, ...rest }, { signal }) => {
       const { folder, isNew, ended } = await modes.keep(
         group_id,
         path,
-        { roomBytes: room, copies, versions, ...(undo_days && { undoDays: undo_days }), isConfirmed: yes },
+        {
+          roomBytes: room,
+          copies,
+          versions,
+          ...(undo_days && { undoDays: undo_days }),
+          isConfirmed: yes,
+          isExact: exact,
+        },
         callOptions(rest, signal),
       );
 

@@ -57,6 +57,8 @@ export interface SyncChange {
 interface KeepChange extends KeepOptions {
   /** The user accepts that a shorter undo period deletes versions. */
   readonly isConfirmed?: boolean | undefined;
+  /** A limit that is left out is removed in any case. */
+  readonly isExact?: boolean | undefined;
 }
 
 type Sharing = Partial<FolderRecord> & Pick<FolderRecord, 'groupId' | 'path' | 'mode'>;
@@ -130,11 +132,15 @@ export class Modes {
     });
   }
 
-  /** Starts or changes a keeper. Without `undoDays`, its period stays, and a move keeps all limits. @throws MtError */
+  /**
+   * Starts or changes a keeper. Without `undoDays`, its period stays. So do all limits during a move or a failure,
+   * when the command is meant to place the folder.
+   * @throws MtError
+   */
   keep(
     groupId: string,
     typed: string,
-    { isConfirmed, ...options }: KeepChange,
+    { isConfirmed, isExact, ...options }: KeepChange,
     wait: CallSettings,
   ): Promise<StartedFolder> {
     return this.#folders.serialized(async () => {
@@ -147,8 +153,10 @@ export class Modes {
       const fromDays = before?.record.keep.undoDays ?? UNDO_DAYS_MIN;
       const toDays = options.undoDays ?? fromDays;
       if (!isConfirmed) requireNotShorter({ fromDays, toDays });
-      const isMoved = before !== undefined && before.record.path !== directory.path;
-      const limits = isMoved ? withFormerLimits(options, before.record.keep) : options;
+      const limits =
+        before && !isExact && isBeingPlaced(before, directory.path)
+          ? withFormerLimits(options, before.record.keep)
+          : options;
       const keep = { ...limits, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
 
       // Keeping does not end the publishing of a folder that is synced or watched.
@@ -496,6 +504,11 @@ export class Modes {
 function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
   const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
+}
+
+/** Reports whether naming this directory moves the folder, repeats its unfinished move, or repairs it. */
+function isBeingPlaced({ record, view }: Folder, path: string): boolean {
+  return record.path !== path || Boolean(record.movingFrom || view.failure);
 }
 
 function withFormerLimits(given: KeepOptions, former: KeepOptions): KeepOptions {

@@ -39,7 +39,7 @@ function untilCopies(daemon: Daemon, count: number): Promise<unknown> {
 }
 
 test(
-  'a keeper that moves keeps the limits that the command does not name',
+  'a keeper that moves or has failed keeps the limits that the command does not name',
   inLab(['ann'], async ({ ann }) => {
     const limitsAfter = async (...words: string[]) => {
       const { room, copies, versions } = await ann.ok('keep', 'lab', ...words);
@@ -51,6 +51,16 @@ test(
     assert.equal(await limitsAfter('second'), limits);
     assert.equal(await limitsAfter('third', '--copies', '1', '--versions', '0'), { ...limits, copies: 1, versions: 0 });
     assert.equal(await limitsAfter('third'), { room: null, copies: null, versions: 0 });
+
+    // The advice for a missing directory is to name it again.
+    await limitsAfter('third', '--room', '1M', '--copies', '2', '--versions', '3');
+    const repairAfterLoss = async (...words: string[]) => {
+      rmSync(ann.path('third'), { recursive: true });
+      await untilKept(ann, { state: 'waiting' });
+      return await limitsAfter('third', ...words);
+    };
+    assert.equal(await repairAfterLoss(), limits);
+    assert.equal(await repairAfterLoss('--versions', '0'), { ...limits, versions: 0 });
   }),
 );
 
