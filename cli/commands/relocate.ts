@@ -11,7 +11,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 export default class Relocate extends BaseCommand<'relocate'> {
   static override description = `Tells the daemon where shared files are now, after you moved or renamed them.
 
-The daemon reads the file once. If its content is the same, it is shared from its new place. Other missing shares that have moved with it are found too, each in its own group. With only a directory, the daemon searches it for all missing shares.
+The daemon reads the file once. If its content is the same, it is shared from its new place. Other missing shares that have moved with it are found too, each in its own group. With only a directory, the daemon searches it for all missing shares. If a group and a share of the implied group have the same name, the share is meant.
 
 You rarely need this command: the daemon finds files by itself that were moved nearby. mt show_shares lists those that are missing.`;
   static override examples = [

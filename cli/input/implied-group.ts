@@ -2,8 +2,9 @@
 // group. Loaded only for lines that may be such.
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
-import { type DaemonRpc, folderRoots } from '../client/folders.ts';
+import { type DaemonRpc, folderRoots, unlessTooOld } from '../client/folders.ts';
 import { entryExists, foldersContaining, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
 
 /** The most groups that an error lists. */
@@ -42,6 +43,7 @@ export async function groupForShortLine(line: GrouplessLine, rpc: DaemonRpc): Pr
  * Infers the group for a line whose first word may be a group or a path. A folder's group is known without the
  * trackers.
  * @returns the group, if no group has that name and the word is an existing path of the implied group; otherwise null.
+ * For `mt relocate`, a share's name takes precedence over a group's: scripts give it a file and that file's new path.
  * @throws MtError if the trackers are unavailable, since the command would wait for them a second time.
  */
 export async function groupForPathLine(
@@ -50,6 +52,8 @@ export async function groupForPathLine(
   rpc: DaemonRpc,
 ): Promise<string | null> {
   try {
+    const sharing = line.name === 'relocate' ? await groupSharing(line, rpc) : null;
+    if (sharing !== null) return sharing;
     if ((await folders()).some(({ group_id }) => group_id === line.first)) return null;
     if (await groupExists(line.first, rpc)) return null;
     const groups = await candidates(line, rpc);
@@ -60,6 +64,15 @@ export async function groupForPathLine(
       throw error;
     return null;
   }
+}
+
+/** Returns the implied group if the first word names one of its single shares, else null. */
+async function groupSharing(line: GrouplessLine, rpc: DaemonRpc): Promise<string | null> {
+  const shares = (await unlessTooOld(rpc('show_shares', { singles: true })))?.shares ?? [];
+  const named = shares.filter(({ file_name }) => pathOfFileName(file_name) === line.first);
+  if (named.length === 0) return null;
+  const groups = await candidates(line, rpc);
+  return groups.length === 1 && named.some(({ group_id }) => group_id === groups[0]) ? groups[0]! : null;
 }
 
 /** Reports whether a group exists. It uses `list_locks`, whose result grows least with the group. */

@@ -645,6 +645,24 @@ test('mt store GROUP off warns if the group has snapshots', async () => {
   }
 });
 
+test('mt relocate reads the first of two words as a share of the implied group, even if it names a group', async () => {
+  const asked = await ControlServer.start({
+    list_groups: () => ({ groups }),
+    show_shares: () => ({ shares: [{ ...lab, file_name: 'photos', path: '/old/photos', state: 'missing' }] }),
+    relocate: ({ group_id, file_name = 'found', path }) => ({ group_id, file_name, path }),
+  });
+  const relocated = async (first: string): Promise<string> => {
+    const { stdout } = await mtHere(['relocate', first, '/new', '--json'], { socket: asked.socketPath });
+    const { group_id, file_name } = JSON.parse(stdout);
+    return `${group_id} ${file_name}`;
+  };
+  try {
+    assert.equal([await relocated('photos'), await relocated('lab')], ['lab photos', 'lab found']);
+  } finally {
+    await asked.stop();
+  }
+});
+
 test('mt status', async () => {
   assert.match((await mt(['status'], { socket: server.socketPath })).stdout, /leader +tracker 2/);
   const { stdout } = await mtHere(['status', '--json'], { socket: server.socketPath });
