@@ -143,6 +143,8 @@ export const RULES_SINCE = {
   lateTheft: 10,
   /** The `directory` of `link_upload`. */
   visitorDirectories: 10,
+  /** A restore keeps the cause of a link's suspension, and its own retirements leave `recovered`. */
+  suspensionCauses: 10,
 } as const;
 
 /**

@@ -161,8 +161,10 @@ export const linkRules = {
       if (tree) changeTree(tx.state, tree, { lastId: tree.lastId + skipped });
     revokeAppPasswords(tx, tx.state.appPasswords.all());
     revokeLoginCodes(tx.state, tx.state.factors.allCodes());
+    // A link that a thief may have made must not look as if only the restore had suspended it.
+    const keepsDoubt = tx.state.version >= RULES_SINCE.suspensionCauses;
     for (const link of tx.state.gateway.linksByExpiry.values())
-      if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
+      if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: (keepsDoubt && link.doubt) || 'recovered' });
     return {};
   },
 

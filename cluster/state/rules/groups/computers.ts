@@ -18,7 +18,7 @@ import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { otherManagedGroups } from '../../queries/offboarding.ts';
+import { linksOf, otherManagedGroups } from '../../queries/offboarding.ts';
 import { removeFolder } from '../../tree/folders.ts';
 import { recordRetirement } from '../../tree/retirements.ts';
 import { endSession } from '../accounts/end-session.ts';
@@ -65,7 +65,7 @@ export const computerRules = {
   /** Retires a computer's or gateway's key for every user. It scans all users, once per restore. */
   retire_key(tx, { fingerprint }) {
     const daemons = [...tx.state.users.values()].flatMap((user) => user.daemons.get(fingerprint) ?? []);
-    for (const daemon of daemons.sort((a, b) => compareText(a.user.id, b.user.id))) retireFromAccount(tx, daemon);
+    for (const daemon of daemons.sort((a, b) => compareText(a.user.id, b.user.id))) retireAfterRestore(tx, daemon);
     forgetGatewayKey(tx.state, fingerprint);
     // A browser's key is derived from a gateway's, but its session does not record which, so revoke all.
     for (const session of [...tx.state.gateway.sessionsByExpiry.values()]) endSession(tx, session, 'revoked');
@@ -97,6 +97,15 @@ export function retireFromAccount(tx: Transaction, daemon: Daemon): ResultOf<'re
   if (state.version < RULES_SINCE.admins) return {};
   for (const group of [...daemon.user.groups].sort((a, b) => compareText(a.id, b.id))) retire(tx, group, daemon);
   return withdrawGrantsOf(tx, daemon, null);
+}
+
+/** Retires a computer of the replaced server. That casts no doubt on its links, so they stay `recovered`. */
+function retireAfterRestore(tx: Transaction, daemon: Daemon): void {
+  const { state } = tx;
+  const links = state.version >= RULES_SINCE.suspensionCauses ? linksOf(state, daemon.user) : [];
+  const recovered = links.filter(({ doubt }) => doubt === 'recovered');
+  retireFromAccount(tx, daemon);
+  for (const link of recovered) state.gateway.setSuspension(link, { doubt: 'recovered' });
 }
 
 /**

@@ -352,6 +352,29 @@ test('a recovery suspends every link that shows later content, and a suspended -
   assert.is(standing(world, 'newest'), 'ended');
 });
 
+test('a restore neither hides a retirement nor looks like one, except under rules 9', () => {
+  for (const [version, expected] of [
+    [9, ['top/pub recovered', 'top/pub retired']],
+    [10, ['top/pub retired', 'top/pub recovered']],
+  ] as const) {
+    const { world } = team(StateWorld.ofToday(version));
+    for (const daemon of ['laptop', 'server']) {
+      ok(world.login('bob', daemon));
+      ok(makeLink(world, daemon, `on ${daemon}`));
+    }
+    const reportTheft = (daemon: string) =>
+      ok(world.run('bob', 'retire_stolen_computer', { fingerprint: fingerprintOf(daemon) }));
+    reportTheft('laptop');
+    ok(world.runCluster('suspend_links', {}));
+    ok(world.runCluster('retire_key', { fingerprint: fingerprintOf('server') }));
+    safety.equal([standing(world, 'on laptop'), standing(world, 'on server')], expected);
+
+    ok(world.login('bob', 'phone'));
+    reportTheft('phone');
+    safety.is(standing(world, 'on server'), 'top/pub retired');
+  }
+});
+
 test('a fixed link is gone once no computer has any of its files', () => {
   const { world, ann } = team();
   ok(makeLink(world, 'bob', 'directory', { mode: 'fixed' }));
