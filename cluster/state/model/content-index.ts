@@ -33,6 +33,19 @@ export function prefixOf(tree: number, hash: string): number {
   return (Number.parseInt(hash.slice(0, 12), 16) + tree) % 2 ** 47;
 }
 
+/**
+ * Returns an SQL condition: a current file has the content of the row `version`, which has `tree` and `hash`. It
+ * computes `prefixOf` by reading the digits as a JSON5 number, since SQLite has no other way to parse hex.
+ */
+export function hasCurrentTwinSql(version: string): string {
+  const prefix = `((('0x0' || hex(substr(${version}.hash, 1, 6))) ->> '$') + ${version}.tree) % ${2 ** 47}`;
+  const isIn = (level: number): string => `EXISTS (
+    SELECT 1 FROM contents CROSS JOIN entries AS twin ON twin.rowid = entry
+    WHERE level = ${level} AND prefix = ${prefix} AND rank < ${RETIRED_RANK}
+    AND twin.tree = ${version}.tree AND twin.hash = ${version}.hash)`;
+  return `(${LEVELS.map(isIn).join(' OR ')})`;
+}
+
 /** Returns a version's sort key among those with the same content. It is equal on all trackers, and ties are few. */
 export function rankOf({ id, retired }: Pick<IndexedVersion, 'id' | 'retired'>): number {
   return retired === 0 ? id : RETIRED_RANK + retired;

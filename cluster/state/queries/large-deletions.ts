@@ -5,6 +5,7 @@ import { DAY_MS, MINUTE_MS } from '../../../codec/time.ts';
 import type { LargeDeletion } from '../../../codec/tracker/activity-rpc.ts';
 import { isRetiredFrom, requireSession } from '../access/guards.ts';
 import type { Actor } from '../log/types.ts';
+import { hasCurrentTwinSql } from '../model/content-index.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { type TallyKind, talliedSize } from '../model/tallies.ts';
@@ -20,17 +21,22 @@ const PAUSE_MS_MAX = 60 * MINUTE_MS;
 const AGE_MS_MAX = 14 * DAY_MS;
 /** The newest versions that are read, at about 1 µs each. */
 const EXAMINED_MAX = 100_000;
+/** A search for the same content takes about 4 µs, so smaller files count as deleted without it. */
+const TWIN_BYTES_MIN = 2 ** 20;
 const LISTED_MAX = 50;
 
-/** For each log entry since a time, newest first: the deleted files whose name is still free. */
+/**
+ * For each log entry since a time, newest first: the deleted files whose name is still free, and whose content no
+ * current file has. A rename onto an existing name is logged as an edit and a deletion.
+ */
 const DELETED_BY_REVISION = `
   SELECT retired, max(retired_at), count(*), total(size) FROM (
-    SELECT dir, name, retired, retired_at, size, removed FROM entries INDEXED BY entries_versions
+    SELECT dir, name, retired, retired_at, size, removed, tree, hash FROM entries INDEXED BY entries_versions
     WHERE stage = 2 AND tree = ? ORDER BY retired DESC ${LIMIT}
   ) AS version
   WHERE removed AND retired_at >= ? AND NOT EXISTS (
     SELECT 1 FROM entries INDEXED BY entries_place WHERE dir = version.dir AND stage = 0 AND name = version.name
-  )
+  ) AND NOT (size >= ${TWIN_BYTES_MIN} AND ${hasCurrentTwinSql('version')})
   GROUP BY retired ORDER BY retired DESC`;
 
 type Deletion = Omit<LargeDeletion, 'is_own'>;

@@ -15,17 +15,23 @@ const test = suite('large deletions');
 const G = { group_id: 'g' };
 const MIB = 2 ** 20;
 
+function manifestOf(text, sizeMib) {
+  const geometry = {
+    size: sizeMib * MIB,
+    pieceSize: 4 * MIB,
+    pieceCount: sizeMib / 4,
+    rows: new Uint8Array(13 * sizeMib),
+  };
+  return new Uint8Array(encodeManifest({ ...geometry, sha1: contentOf(text).sha1 }));
+}
+
 /** Ann owns a group whose files have these sizes in MiB. */
 function team(sizes) {
   const world = StateWorld.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   const [ann, bob, cat] = ['ann', 'bob', 'cat'].map((name) => new TestFolder(world, name));
-  for (const [path, size] of Object.entries(sizes)) {
-    const geometry = { size: size * MIB, pieceSize: 4 * MIB, pieceCount: size / 4, rows: new Uint8Array(13 * size) };
-    ann.commit([
-      { ...ann.put(path), manifest: new Uint8Array(encodeManifest({ ...geometry, sha1: contentOf(path).sha1 })) },
-    ]);
-  }
+  for (const [path, size] of Object.entries(sizes))
+    ann.commit([{ ...ann.put(path), manifest: manifestOf(path, size) }]);
   const listed = (user) => listLargeDeletions(world.state, world.actor(user), world.state.now).deletions;
   const seen = (user = 'ann') => listed(user).map(({ user_id, files, size }) => `${user_id} ${files} ${size / MIB}`);
   return { world, bob, cat, listed, seen };
@@ -60,6 +66,14 @@ test('a move, an edit and deletions that are hours apart are no large deletion',
   world.passHours(2);
   bob.commit([bob.remove('b')]);
   assert.equal(seen(), []);
+});
+
+test('a file whose content remains under another name is not deleted', () => {
+  const { bob, seen } = team({ draft: 2048, final: 4 });
+  bob.commit([{ ...bob.put('final'), manifest: manifestOf('draft', 2048) }, bob.remove('draft')]);
+  assert.equal(seen(), []);
+  bob.commit([bob.remove('final')]);
+  safety.is(seen().length, 1);
 });
 
 test('the desktop announces a deletion once, although it grows and the program restarts', () => {
