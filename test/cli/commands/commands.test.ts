@@ -626,6 +626,43 @@ test('mt app_password prints the password on stdout only, and an empty --path do
   assert.equal(server.calls, []);
 });
 
+test('mt store GROUP off warns if the group has snapshots', async () => {
+  let names = ['final'];
+  const asked = await ControlServer.start({
+    store_group: ({ on }) => ({ stored: on ? 'on' : 'off' }),
+    list_members: () => ({ members, everyone_edits: true, is_team: true, stored: 'off' }),
+    list_snapshot_names: () => ({ names }),
+  });
+  const warningOf = async (choice: string) =>
+    (await mtHere(['store', 'lab', choice], { socket: asked.socketPath })).stderr;
+  try {
+    assert.match(await warningOf('off'), /snapshots of lab.*edit.*mt keep lab/s);
+    assert.is(await warningOf('on'), '');
+    names = [];
+    assert.is(await warningOf('off'), '');
+  } finally {
+    await asked.stop();
+  }
+});
+
+test('mt relocate reads the first of two words as a share of the implied group, even if it names a group', async () => {
+  const asked = await ControlServer.start({
+    list_groups: () => ({ groups }),
+    show_shares: () => ({ shares: [{ ...lab, file_name: 'photos', path: '/old/photos', state: 'missing' }] }),
+    relocate: ({ group_id, file_name = 'found', path }) => ({ group_id, file_name, path }),
+  });
+  const relocated = async (first: string): Promise<string> => {
+    const { stdout } = await mtHere(['relocate', first, '/new', '--json'], { socket: asked.socketPath });
+    const { group_id, file_name } = JSON.parse(stdout);
+    return `${group_id} ${file_name}`;
+  };
+  try {
+    assert.equal([await relocated('photos'), await relocated('lab')], ['lab photos', 'lab found']);
+  } finally {
+    await asked.stop();
+  }
+});
+
 test('mt status', async () => {
   assert.match((await mt(['status'], { socket: server.socketPath })).stdout, /leader +tracker 2/);
   const { stdout } = await mtHere(['status', '--json'], { socket: server.socketPath });

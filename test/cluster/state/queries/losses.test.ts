@@ -43,6 +43,10 @@ function goOffline(world, daemon) {
   ok(world.runCluster('expire', { sessions: [{ session, epoch: world.state.sessions.get(session).epoch }] }));
 }
 
+function guardStore({ state }, group) {
+  requireStoreUnneeded({ state: () => state }, [group], storeCopiesIn(state, [group]));
+}
+
 function randomFirm(seed) {
   const made = firm();
   const { world, ann, bob, desk, store } = made;
@@ -190,6 +194,27 @@ test('a missing share is no copy of a current or removed file, even on a compute
   expectLoss('Trash');
 });
 
+test('a preview names every file that its rule counts, even if the leaver’s share is missing', () => {
+  const { world, group, bob, store } = firm();
+  const { state } = world;
+  bob.commit([bob.put('a'), bob.put('b')]);
+  store.commit([], { hold: ['b'] });
+  bob.commit([], { release: ['b'] });
+  const viewer = { ...OPERATOR, damagedIn: () => ['a', 'b'], servablePiecesOf: () => 0 };
+  const leavers = { ...ALL, ...BOB, fingerprint: null };
+  const previews = [
+    planLeaving(state, group, 'bob', viewer).only_copies,
+    planRemoval(state, state.users.get('bob'), null, viewer).groups[0].only_copies,
+    listLastCopies(state, world.actor('ann'), leavers, viewer.servablePiecesOf, viewer.damagedIn).files,
+    storeCopiesIn(state, [group], viewer).only_copies ?? [],
+  ];
+  assert.is(planLeaving(state, group, 'bob', NO_VIEWER).unnamed, 1);
+  assert.equal(
+    previews.map((files) => files.map(({ path }) => path).join()),
+    ['a', 'a', 'a', 'b'],
+  );
+});
+
 test('a snapshot and the Trash refuse the departure of the store, and only members learn the name', () => {
   const { world, group, ann, store } = firm();
   ann.commit([ann.put('a')]);
@@ -200,11 +225,35 @@ test('a snapshot and the Trash refuse the departure of the store, and only membe
     storeLossError(storeCopiesIn(world.state, [group])).message,
     /"signed" in g; 1 of the files in the Trash/,
   );
-  assert.throws(() => requireStoreUnneeded({}, [group], storeCopiesIn(world.state, [group])), /signed/);
+  assert.throws(() => guardStore(world, group), /signed/);
   safety.equal(lossLines(storeCopiesIn(world.state, [group], NO_VIEWER)), [
     'Snapshots with files that no other computer has: 1',
     'Files in the Trash that no other computer has: 1',
   ]);
+});
+
+test('files without a holder refuse the departure of a store that has not declared its own', () => {
+  const { world, group, ann, store } = firm();
+  ann.commit([ann.put('a')]);
+  store.commit([], { hold: ['a'] });
+  ann.commit([], { release: ['a'] });
+  const expectRefusal = () => safety.throws(() => guardStore(world, group), /only copy of 1 of the files in g/);
+
+  ok(world.runCluster('retire_key', { fingerprint: fingerprintOf('store') }));
+  world.finishJobs();
+  expectRefusal();
+  ok(world.storeCode('second'));
+  ok(world.storeLogin('heir', 'second'));
+  expectRefusal();
+
+  const heir = Object.assign(new TestFolder(world, 'heir'), { mode: 'receive', state: 'missing' });
+  heir.commit([]);
+  expectRefusal();
+  heir.state = 'attention';
+  heir.commit([]);
+  guardStore(world, group);
+  goOffline(world, 'heir');
+  guardStore(world, group);
 });
 
 test('the off-site copy is named unless another folder on the server has the group, and refuses nothing', () => {
