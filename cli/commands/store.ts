@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { storeFilesSentence } from '../../codec/tracker/loss-text.ts';
-import { unlessTooOld } from '../client/folders.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { previewLines } from '../common/only-copies.ts';
@@ -65,7 +65,7 @@ Turning it off is refused while only the server has a current file, a file of a 
 
   /** Warns that snapshots are at risk: a synced folder counts as a copy of their files, but only until an edit. */
   async #warnOfSnapshots(group_id: string): Promise<void> {
-    const snapshots = await unlessTooOld(this.rpc('list_snapshot_names', { group_id }));
+    const snapshots = await this.rpc('list_snapshot_names', { group_id }).catch(nullOnFailure);
     if (!snapshots?.names.length) return;
     this.warning(
       `The snapshots of ${group_id} now depend on members' computers. If only one has a file, an edit there can destroy the snapshot's version. Unless the group has a keeper, start one on another computer: mt keep ${group_id} <directory>`,
