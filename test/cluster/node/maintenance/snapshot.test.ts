@@ -35,9 +35,9 @@ function firstIndex(dataDir: string): number {
 }
 
 /** A Raft snapshot may come late, and the next one is then due only after more entries. */
-function writeUntilCut(owner, group_id: string, dataDirs: string[]): Promise<unknown> {
+function writeUntilCut(owner, group_id: string, dataDirs: string[], index = 100): Promise<unknown> {
   return until('the log begins later', async () => {
-    if (dataDirs.every((dataDir) => firstIndex(dataDir) > 100)) return true;
+    if (dataDirs.every((dataDir) => firstIndex(dataDir) > index)) return true;
     await owner.command('allow_edits', { group_id, everyone: false });
     return false;
   });
@@ -128,10 +128,10 @@ test('a follower without room for the snapshot is tried less and less often, say
   const cluster = await LocalCluster.start(3, { everyEntries: 60, entriesKept: 10 }, { log });
   try {
     const ann = await (await cluster.client(1)).signUp('ann');
-    await cluster.stopOne(3);
+    await stopThird(cluster);
     const names = Array.from({ length: 400 }, (_, i) => `g-${'x'.repeat(50)}-${i}`);
     await Promise.all(names.map((group_id) => ann.command('create_group', { group_id })));
-    await until('the log begins later', () => [1, 2].every((n) => firstIndex(cluster.dataDir(n)) > 300));
+    await writeUntilCut(ann, names[0]!, [cluster.dataDir(1), cluster.dataDir(2)], 300);
     for (const number of [1, 2]) {
       await cluster.stopOne(number);
       await cluster.startOne(number);
