@@ -28,7 +28,7 @@ const ROOT_CHECK_MS = 10 * SECOND_MS;
  * the root anyway.
  */
 const REMOTE_ROOT_CHECK_MS = 10 * MINUTE_MS;
-/** That interval in a dormant folder. In between, service/folder.ts only checks that the marker exists. */
+/** That interval in a dormant folder. In between, service/pacing.ts checks the marker on a local disk. */
 const DORMANT_ROOT_CHECK_MS = HOUR_MS;
 /** How much longer a dormant folder pauses between safety scans and collections. */
 const DORMANT_FACTOR = 24;
