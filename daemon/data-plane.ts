@@ -136,7 +136,10 @@ class PeerDataPlane implements DataPlane {
     };
 
     this.#manager = new DownloadManager(this.#downloading, this);
-    this.#staged = new StagedDownloads({ ...this.fetching, serving: this.#serving }, join(dirname(db.name), 'staging'));
+    this.#staged = new StagedDownloads(
+      { ...this.fetching, ports, serving: this.#serving },
+      join(dirname(db.name), 'staging'),
+    );
     this.#batches = new BatchFetcher(this.fetching, this.#staged);
   }
 

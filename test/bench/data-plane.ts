@@ -275,6 +275,7 @@ function portsOf(
       prepare: () => {},
       reportChanged: () => {},
       addDownloaded: async () => null,
+      isSharedAgain: () => false,
       reportCancelled: () => {},
     },
     copies: new LocalCopies([shareHolder({ find, namesOf: () => [], reportChanged: () => {}, bundles: () => [] })]),

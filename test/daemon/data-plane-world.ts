@@ -187,6 +187,7 @@ export class DataPlaneWorld {
         this.hold(daemon, share.fileName, true);
         return this.trackerError ? `not recorded: ${this.trackerError.message}` : null;
       },
+      isSharedAgain: ({ file, manifestHash }) => shares.find(file, manifestHash) !== null,
       reportCancelled: ({ fileName }) => void this.files.get(fileName)?.holders.delete(fingerprint),
     };
     return {

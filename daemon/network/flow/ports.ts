@@ -252,6 +252,8 @@ export interface SharePort {
    * @returns null, or a warning if the trackers do not know of it yet.
    */
   addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null>;
+  /** Reports whether a share, an earlier copy or a folder has this content, even if its disk is unmounted. */
+  isSharedAgain(content: { file: FileRef; manifestHash: Uint8Array }): boolean;
   /** Notifies the trackers, through the outbox, that a download of this content was cancelled. */
   reportCancelled(file: FileRef, manifestHash: Uint8Array): void;
 }

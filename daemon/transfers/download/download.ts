@@ -18,6 +18,7 @@ import type { DownloadRecord, Placement } from '../../storage/database/download-
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
 import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
+import { retractPartial } from '../fetch/retract.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
@@ -40,7 +41,6 @@ import { DownloadState } from './state.ts';
 const SOURCELESS_GRACE_MS = 1_000;
 /** A download that was parked announces itself only after this long, since it may be parked again. */
 const RETRY_ANNOUNCE_MS = 30_000;
-const RETRACT_MS_MAX = 1_000;
 
 export class Download {
   readonly #context: DownloadContext;
@@ -373,13 +373,10 @@ export class Download {
 
   /** Closes a download that will continue later, and notifies the trackers that it is no source until then. */
   async #release(): Promise<void> {
-    const { ports, serving } = this.#context;
-    const { groupId, fileName, manifestHash } = this.record;
     const open = this.#open;
     if (!open) return;
     await this.#closeIfLost(open).finally(() => this.#close());
-    if (!open.isAnnounced || serving.has(this.record, manifestHash)) return;
-    await ports.trackers.dropCopy({ groupId, fileName }, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
+    if (open.isAnnounced) await retractPartial(this.#context, this.record, this.record.manifestHash);
   }
 
   #halt(why: { reasonCode: string | null; reason: string | null }): void {

@@ -19,6 +19,7 @@ export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
     reportChanged: (file, state, hash) => shares.reportChanged(file, state, hash),
     prepare: () => shares.prepare(),
     addDownloaded: (share, standing) => shares.addDownloaded(share, standing),
+    isSharedAgain: (content) => shares.isSharedAgain(content),
     reportCancelled: (file, hash) => shares.reportCancelled(file, hash),
   };
 }

@@ -2,7 +2,7 @@
 
 import type { Logger } from 'pino';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { PeerPorts, VersionRef } from '../../network/flow/ports.ts';
+import type { PeerPorts, SharePort, VersionRef } from '../../network/flow/ports.ts';
 import type { Dialler } from '../../network/peer/dial.ts';
 import type { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
@@ -17,6 +17,7 @@ export interface FetchContext {
 
 /** The dependencies of a swarm download, which also serves its verified pieces to peers. */
 export interface OpenContext extends FetchContext {
+  readonly ports: PeerPorts & { readonly shares: Pick<SharePort, 'isSharedAgain'> };
   readonly serving: PeerServer;
 }
 

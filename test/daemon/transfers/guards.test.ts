@@ -33,6 +33,8 @@ downloading.after(() => team.close());
 const group = () => ({ group_id: team.groupId });
 const file = (file_name: string) => ({ ...group(), file_name });
 const listed = async () => (await bob.call('list_files', group())).files.map(({ file_name }) => file_name);
+const annsDownload = async () =>
+  (await ann.call('show_downloads', {})).downloads.find(({ group_id }) => group_id === team.groupId);
 
 /** Overwrites the start of a file and restores its mtime, as `touch -r` does. */
 function editInvisibly(path: string, text: string): void {
@@ -439,6 +441,16 @@ downloading(
     safety.equal(fs.readdirSync(bob.path('out')).sort(), ['a', 'b', 'notes']);
   },
 );
+
+downloading('pausing a download keeps the only holder of a file whose disk is unplugged', async () => {
+  await ann.publish('plan', 'plan');
+  fs.rmSync(ann.path('plan'));
+  await ann.call('show_shares', {});
+  await ann.download('plan', { detach: true });
+  await until('it lacks a source', async () => (await annsDownload())?.reason_code === 'NO_SEEDERS');
+  await ann.call('pause_download', file('plan'));
+  safety.equal(await listed(), ['plan']);
+});
 
 uploading.run();
 serving.run();

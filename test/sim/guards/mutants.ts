@@ -269,4 +269,11 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: '',
     test: [TRANSFERS, 'an update keeps the mode'],
   },
+  {
+    name: "a paused download drops its daemon's complete copy",
+    file: 'daemon/transfers/fetch/retract.ts',
+    find: 'ports.shares.isSharedAgain({ file, manifestHash })',
+    replace: 'false',
+    test: [TRANSFERS, 'pausing a download keeps the only holder'],
+  },
 ];

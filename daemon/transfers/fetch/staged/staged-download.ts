@@ -16,6 +16,7 @@ import type { BasisFile } from '../delta/basis.ts';
 import { findIdenticalCopy } from '../delta/delta-transfer.ts';
 import { hasPeers, locate } from '../locating.ts';
 import { changedHolderReason, NoSeeders } from '../reasons.ts';
+import { retractPartial } from '../retract.ts';
 import { downloadRow } from '../row.ts';
 import { findSpaceProblem } from '../space.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
@@ -41,7 +42,6 @@ const ANNOUNCE_AFTER_MS = 1_000;
  * A larger download is announced at once. On a fast path, the seeder would send it to every member within that delay.
  */
 const DELAYED_BYTES_MAX = 32 * 1024 * 1024;
-const RETRACT_MS_MAX = 1_000;
 /** The maximum number of passes. Verified pieces that change on the disk are fetched again, but not forever. */
 const PASSES_MAX = 3;
 
@@ -291,14 +291,7 @@ export class StagedDownload {
     return copy && manifest ? { ...copy, manifest } : null;
   }
 
-  /**
-   * Notifies the trackers that this daemon is no longer a partial source. If that fails, peers are refused when they
-   * dial.
-   */
   async #retract(manifestHash: Uint8Array): Promise<void> {
-    const { groupId, fileName } = this.request;
-    const file = { groupId, fileName };
-    if (!this.#isAnnounced || this.#context.serving.has(file, manifestHash)) return;
-    await this.#context.ports.trackers.dropCopy(file, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
+    if (this.#isAnnounced) await retractPartial(this.#context, this.request, manifestHash);
   }
 }
