@@ -6,7 +6,6 @@ import type { Logger } from 'pino';
 import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { RECORDED_SHARES_MAX } from '../../../codec/tracker/logged-commands.ts';
-import { diskAnswers } from '../../base/system/network-disks.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
@@ -40,7 +39,7 @@ export async function announceShares(deps: AnnouncerDeps, session: StoredSession
   const { shares } = deps;
   await deps.lostVersions?.publish(signal);
   // The periodic check covers them from then on.
-  for (const record of unannounced(shares)) if (await diskAnswers(record.path)) await shares.checkFile(record);
+  for (const record of unannounced(shares)) await shares.checkFile(record);
   while (!signal.aborted) {
     const left = unannounced(shares);
     if (left.length === 0) return;

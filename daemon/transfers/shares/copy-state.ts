@@ -4,10 +4,9 @@ import { lstat, opendir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { closing } from '../../../codec/closing.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
-import { diskAnswers } from '../../base/system/network-disks.ts';
 import type { EarlierCopy } from '../../storage/database/earlier-copy-table.ts';
 import { matchTreeBySizes } from '../../storage/disk/tree/same-tree.ts';
-import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { compareUnlessSilent, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 
 /**
  * `renumbered`: only inode numbers differ, as after a restored backup or a remount. `absent`: it is missing from a
@@ -17,8 +16,8 @@ import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.
 export type CopyState = 'intact' | 'changed' | 'renumbered' | 'absent' | 'away';
 
 export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
-  if (!(await diskAnswers(copy.path))) return 'away';
-  const found = await compareShare(copy);
+  const found = await compareUnlessSilent(copy);
+  if (found === 'silent') return 'away';
   if (found === 'intact') return found;
   try {
     const stats = await lstat(copy.path, { bigint: true });

@@ -9,10 +9,12 @@ import { getOrInsert } from '../../../codec/maps.ts';
 import { fileArgument, shellWord } from '../../../codec/system/base/shell-word.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../storage/database/share-table.ts';
-import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import { compareUnlessSilent } from '../../storage/disk/tree/tree-index.ts';
 import { damagedAmong } from './records.ts';
 
 export type FileProblem = 'missing' | 'changed';
+/** null: intact. `silent`: its disk does not answer, so the result of the last check stays. */
+export type FileCheck = FileProblem | 'silent' | null;
 
 /** A missing file is usually found again within this time, and is not reported to the trackers before that. */
 const REPORT_DELAY_MS = 2_000;
@@ -38,10 +40,11 @@ export class ShareFiles {
   }
 
   /** Stats the file. `isCurrent` is called afterwards to confirm that the record is still valid. */
-  async checkFile(record: ShareRecord, isCurrent: () => boolean): Promise<FileProblem | null> {
+  async checkFile(record: ShareRecord, isCurrent: () => boolean): Promise<FileCheck> {
     const key = userFileKey(record.userId, record);
-    const found = await compareShare(record);
+    const found = await compareUnlessSilent(record);
     if (this.#held.has(key) || !isCurrent()) return null;
+    if (found === 'silent') return found;
     this.#setProblem(key, found === 'intact' ? null : found);
     return found === 'intact' ? null : found;
   }

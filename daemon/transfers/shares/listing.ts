@@ -1,6 +1,5 @@
 // Builds the rows of `mt show_shares`: each share with the current state of its file.
 import type { ShareRow } from '../../../codec/control/control-api.ts';
-import { diskAnswers } from '../../base/system/network-disks.ts';
 import type { ShareRecord } from '../../storage/database/share-table.ts';
 import { statUnchanged } from './bulk-stat.ts';
 import type { Shares } from './registry.ts';
@@ -16,7 +15,7 @@ export async function listShares(shares: Shares): Promise<ShareRow[]> {
     const some = records.slice(from, from + CHECKS_AT_ONCE);
     const intact = await statUnchanged(some.filter((record) => shares.files.problemOf(record) === null));
     for (const record of some) {
-      if (!intact.has(record) && (await diskAnswers(record.path))) await shares.checkFile(record);
+      if (!intact.has(record)) await shares.checkFile(record);
       // The check may have moved the share to a spare copy.
       const now = shares.record(record) ?? record;
       rows.push(shares.files.row(now, usualState(shares, now)));

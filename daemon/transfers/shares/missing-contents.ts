@@ -4,7 +4,7 @@ import type { LocalVersion } from '../../storage/database/share-table.ts';
 import { copyStateOf } from './copy-state.ts';
 import type { Shares } from './registry.ts';
 
-/** Returns the manifest hashes of the group's shares and earlier copies that are not intact, up to the limit. */
+/** Returns the manifest hashes of the group's shares and earlier copies that may not be intact, up to the limit. */
 export async function findMissingContents(shares: Shares, groupId: string): Promise<Uint8Array<ArrayBuffer>[]> {
   const hashes: Uint8Array<ArrayBuffer>[] = [];
   for await (const { manifestHash } of damagedCopies(shares, groupId)) {

@@ -5,6 +5,7 @@ import { isMtError, notLoggedIn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
+import { untilDiskAnswers } from '../../base/system/network-disks.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { SharePort, VersionStatus } from '../../network/flow/ports.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../../network/trackers/outbox.ts';
@@ -21,7 +22,7 @@ import type {
 } from '../../storage/database/share-table.ts';
 import { SpareCopyTable } from '../../storage/database/spare-copy-table.ts';
 import { FILE_IS_GONE, notSharedHere, unrecordedDownloadWarning, unreportedStopError } from './errors.ts';
-import { type FileProblem, ShareFiles } from './files.ts';
+import { type FileCheck, type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
 import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, verifiedScrubState } from './records.ts';
 import { findIntactSpare } from './spares.ts';
@@ -120,29 +121,39 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.session ? this.#records.of(this.session.userId) : [];
   }
 
-  /** Stats a share's file. A missing or changed one falls back to a spare copy, or is no longer served. */
-  async checkFile({ userId, ...file }: ShareRecord): Promise<FileProblem | null> {
+  /**
+   * Stats a share's file. A missing or changed one falls back to a spare copy, or is no longer served. It waits for no
+   * silent disk: a share there falls back too, or stays as it is.
+   */
+  async checkFile({ userId, ...file }: ShareRecord): Promise<FileCheck> {
     const current = () => this.#records.get(userId, file);
     let record = current();
-    let [problem, before]: [FileProblem | null, FileProblem | null] = [null, null];
+    let problem: FileCheck = null;
+    let before: FileProblem | null = null;
     // If it was moved or repaired during the check, the result is about the old file.
     for (let seen: ShareRecord | null = null; record && record !== seen; record = current()) {
       const checked: ShareRecord = record;
       seen = checked;
       before = this.files.problemOf(checked);
       problem = await this.files.checkFile(checked, () => current() === checked);
-      const spare = problem && (await findIntactSpare(this, checked));
-      if (spare && current() === checked) this.#move(checked, spare);
+      const spare = problem ? await findIntactSpare(this, checked) : null;
+      // A silent disk's copy is probably intact, which a corrupt spare is not.
+      const isWorse = problem === 'silent' && spare?.corrupt;
+      if (spare && !isWorse && current() === checked) this.#move(checked, spare);
     }
-    if (record && problem && !before && this.record(record)) {
+    if (record && problem && problem !== 'silent' && !before && this.record(record)) {
       this.reportChanged(record, problem);
       this.#deps.onStopped(record);
     }
     return problem;
   }
 
-  /** Reports whether the share is intact at this record's path. After a fallback, that path may hold an edit. */
+  /**
+   * Reports whether the share is intact at this record's path, once its disk answers. After a fallback, that path may
+   * hold an edit.
+   */
   async isIntactAt(record: ShareRecord): Promise<boolean> {
+    await untilDiskAnswers(record.path);
     return (await this.checkFile(record)) === null && this.#records.get(record.userId, record)?.path === record.path;
   }
 

@@ -2,7 +2,6 @@
 // to ticket holders, so that an earlier version can be fetched and a removed file restored. `mt show_shares` does not
 // list them.
 
-import { existsSync } from 'node:fs';
 import { isMtError } from '../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
@@ -12,7 +11,7 @@ import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earli
 import type { StoredSession } from '../../storage/database/settings-table.ts';
 import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
-import { findIntactSpare, type SpareSource, sparesOf } from './spares.ts';
+import { findIntactSpare, findLikelySpare, type SpareSource } from './spares.ts';
 
 /** The part of the share registry that this file uses. */
 export interface VersionsOwner extends SpareSource {
@@ -109,10 +108,7 @@ export class ShareVersions {
   keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
     const before = this.#owner.copyOf(file);
     if (!before || (next && sameBytes(before.manifestHash, next.manifestHash))) return null;
-    const place =
-      before.path === next?.path
-        ? sparesOf(this.#owner, this.#owner.record(file)!).find(({ path, corrupt }) => !corrupt && existsSync(path))
-        : before;
+    const place = before.path === next?.path ? findLikelySpare(this.#owner, this.#owner.record(file)!) : before;
     if (!place) return null;
     const kept = { ...before, ...place };
     this.add(kept);

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { decodeTree } from '../../../../codec/content/tree.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { compareFile, type FileIdentity, sameFile } from '../../../base/system/file-identity.ts';
-import { untilDiskAnswers } from '../../../base/system/network-disks.ts';
+import { diskAnswers, untilDiskAnswers } from '../../../base/system/network-disks.ts';
 import { STATS_LENGTH, statAll } from './tree-thread.ts';
 
 /** Inode, mtime and path length. */
@@ -108,11 +108,20 @@ export function fileAt(files: readonly { readonly position: number }[], position
   return Math.max(0, low - 1);
 }
 
+type RecordedShare = FileIdentity & { readonly path: string; readonly tree?: Uint8Array | null };
+
 /** Compares a share's file or directory with its recorded stat data. It waits while the disk is silent. */
-export async function compareShare(
-  share: FileIdentity & { readonly path: string; readonly tree?: Uint8Array | null },
-): Promise<'intact' | 'missing' | 'changed'> {
+export async function compareShare(share: RecordedShare): Promise<'intact' | 'missing' | 'changed'> {
   await untilDiskAnswers(share.path);
+  return await compareNow(share);
+}
+
+/** As `compareShare`, for work that must not wait for a silent disk, because it covers other disks too. */
+export async function compareUnlessSilent(share: RecordedShare): Promise<'intact' | 'missing' | 'changed' | 'silent'> {
+  return (await diskAnswers(share.path)) ? await compareNow(share) : 'silent';
+}
+
+function compareNow(share: RecordedShare): Promise<'intact' | 'missing' | 'changed'> {
   return share.tree ? compareTree(share.path, readTreeIndex(share.tree)) : compareFile(share.path, share);
 }
 

@@ -14,6 +14,7 @@ import { lruLimit } from '../../../../codec/maps.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
 import { hexOf } from '../../../base/system/hex.ts';
+import { diskAnswers } from '../../../base/system/network-disks.ts';
 import type { EarlierCopy } from '../../../storage/database/earlier-copy-table.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
@@ -106,6 +107,7 @@ export class MovedShareFinder {
   /** Serves the share from `path` if that has its content. @returns whether it does. */
   async adopt(record: ShareRecord, path: string): Promise<boolean> {
     const { shares, log } = this.#deps;
+    if (!(await diskAnswers(path))) return false;
     if (record.tree) return Boolean(await this.#isTreeAt(record, path));
     const candidate = await candidateAt(path);
     if (candidate?.identity.sizeBytes !== record.sizeBytes) return false;
@@ -123,7 +125,8 @@ export class MovedShareFinder {
 
   async #search(record: ShareRecord, problem: 'missing' | 'changed', number: number): Promise<void> {
     const { shares, log } = this.#deps;
-    if (this.#closing.signal.aborted || !(await shares.checkFile(record))) return;
+    const found = this.#closing.signal.aborted ? null : await shares.checkFile(record);
+    if (found === null || found === 'silent') return;
     // A folder tracks its own files.
     if (shares.folders.owns(record.groupId, record.path)) return;
     // The file was moved into a folder, or a folder has another copy.

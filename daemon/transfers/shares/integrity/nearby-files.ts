@@ -1,9 +1,10 @@
 // A bounded directory walk around a missing file's old path: its directory, then those below, then those above. It
-// reads only metadata, and skips symlinks and hidden directories.
+// reads only metadata, and skips symlinks, hidden directories and silent mounts.
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { HAS_MODES, ownUid } from '../../../../codec/system/base/users.ts';
 import { identityOf } from '../../../base/system/file-identity.ts';
+import { diskAnswers } from '../../../base/system/network-disks.ts';
 import type { Candidate } from './search-plan.ts';
 
 /** Entries per search: a second or two of disk time. */
@@ -46,6 +47,7 @@ async function* below(root: string, seen: Set<string>, budget: { entries: number
       for (const entry of entries) {
         if (budget.entries-- <= 0) return;
         const path = join(directory, entry.name);
+        if (entry.isDirectory() && !(await diskAnswers(path))) continue;
         if (entry.isDirectory() && !entry.name.startsWith('.')) next.push(path);
         if (!entry.isFile() && !entry.isDirectory()) continue;
         const stats = await lstat(path, { bigint: true }).catch(() => null);

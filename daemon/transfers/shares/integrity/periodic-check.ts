@@ -2,7 +2,6 @@
 // seconds. It reads no content.
 
 import type { Logger } from 'pino';
-import { diskAnswers } from '../../../base/system/network-disks.ts';
 import { every, type Ticker } from '../../../base/system/ticks.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { statUnchanged } from '../bulk-stat.ts';
@@ -71,10 +70,11 @@ export class PeriodicCheck {
 
     const intact = await statUnchanged(due.filter((record) => shares.files.problemOf(record) === null));
     for (const record of due) {
-      if (intact.has(record) || !(await diskAnswers(record.path))) continue;
+      if (intact.has(record)) continue;
       const beganMs = performance.now();
       if (beganMs < (this.#restUntilMs.get(record) ?? 0)) continue;
       const problem = await shares.checkFile(record);
+      if (problem === 'silent') continue;
       // A directory takes a stat for each file, so its next check waits in proportion to this one's duration.
       if (record.tree) this.#restUntilMs.set(record, beganMs + (performance.now() - beganMs) / CHECK_TIME_FRACTION);
       if (problem) void finder.searchIfDue(record, problem, performance.now());

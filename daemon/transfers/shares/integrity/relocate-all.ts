@@ -7,6 +7,7 @@ import { pathOfFileName } from '../../../../codec/group-path.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { exists } from '../../../base/system/exists.ts';
+import { diskAnswers } from '../../../base/system/network-disks.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
 import { statUnchanged } from '../bulk-stat.ts';
@@ -90,6 +91,7 @@ async function adoptMissing(
   for await (const record of missingShares(shares)) {
     for (const candidate of new Set(candidatesOf(record))) {
       signal.throwIfAborted();
+      if (!(await diskAnswers(candidate))) continue;
       // A symlink is not followed, and a folder tracks its own files.
       const isUsable =
         (await realpath(candidate).catch(() => null)) === candidate && !shares.folders.owns(record.groupId, candidate);
@@ -101,13 +103,19 @@ async function adoptMissing(
   return adopted;
 }
 
-/** Stats the shares now, because the periodic check may not have seen the move yet. */
+/**
+ * Stats the shares now, because the periodic check may not have seen the move yet. Those on a silent disk count as
+ * missing, since the user may have restored them elsewhere.
+ */
 async function* missingShares(shares: Shares): AsyncGenerator<ShareRecord> {
   const records = shares.records();
   for (let from = 0; from < records.length; from += STATS_AT_ONCE) {
     const some = records.slice(from, from + STATS_AT_ONCE);
     const intact = await statUnchanged(some);
-    for (const record of some) if (!intact.has(record) && (await shares.checkFile(record)) === 'missing') yield record;
+    for (const record of some) {
+      const found = intact.has(record) ? null : await shares.checkFile(record);
+      if (found === 'missing' || found === 'silent') yield record;
+    }
   }
 }
 

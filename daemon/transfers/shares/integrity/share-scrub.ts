@@ -81,8 +81,8 @@ export class ShareScrub implements ScrubSource {
       const now = shares.record(file);
       if (from === null || !now) continue;
       const problem = await shares.checkFile(now);
-      if (problem) throw lostError(now, problem);
-      // A repair is writing to it.
+      if (problem && problem !== 'silent') throw lostError(now, problem);
+      // A repair is writing to it, or its disk does not answer.
       await sleep(HELD_MS, null, { signal: call.signal, ref: false });
     }
     const now = shares.record(file);
