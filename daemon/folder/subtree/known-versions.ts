@@ -96,6 +96,24 @@ export async function findHeldElsewhere(
   return held;
 }
 
+/** Returns the hashes among these contents that a current file or a snapshot needs, and no other computer has. */
+export async function findLastCopies(entries: readonly Inspected[], ports: DownloadPorts): Promise<Set<string>> {
+  const { client, groupId: group_id, wait } = ports;
+  const files = entries.filter(({ content }) => content);
+  const needed: Inspected[] = [];
+  for (let start = 0; start < files.length; start += BATCH_ITEMS_MAX) {
+    const batch = files.slice(start, start + BATCH_ITEMS_MAX);
+    const hashes = batch.map(({ content }) => bytesOf(content!.hash));
+    // Trackers that lack this query have neither moves nor snapshots.
+    const status = await client
+      .read('check_contents', { group_id, hashes }, wait)
+      .catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'));
+    needed.push(...batch.filter((_, index) => status?.retired_at[index] === null || status?.pinned[index]));
+  }
+  const held = await findHeldElsewhere(needed, ports);
+  return new Set(needed.map(({ content }) => content!.hash).filter((hash) => !held.has(hash)));
+}
+
 /** Reports whether the group has had this entry at this path. */
 export async function wasVersion(
   path: string,

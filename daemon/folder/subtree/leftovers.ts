@@ -1,5 +1,5 @@
 // Finds the files of a downloaded directory that the group has moved or removed since. `--delete` removes those that
-// this daemon has written and nobody has changed. The others are named.
+// this daemon has written and nobody has changed, unless the group still depends on them. The others are named.
 
 import { type Dirent, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import type { Destination } from './destination.ts';
 import type { DirectoryLock } from './directory-lock.ts';
 import { type Inspected, ignoredAs, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
-import { wasVersion } from './known-versions.ts';
+import { findLastCopies, wasVersion } from './known-versions.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
@@ -37,6 +37,8 @@ interface Run extends DownloadPorts {
 interface Leftover extends Pick<Found, 'path' | 'diskPath'> {
   /** False for a bundle. */
   readonly isDirectory: boolean;
+  /** It stays because the group needs its content, which no other computer has. */
+  readonly isLastCopy?: boolean;
 }
 
 export interface LeftoverReport {
@@ -70,9 +72,11 @@ export async function settleLeftovers(run: Run): Promise<LeftoverReport> {
   const deleted = filesAmong(found).length - stale.length;
   const fields = deletes ? { deleted } : {};
   if (paths.length === 0) return { isClean: deleted === 0, warning: null, fields };
+  const lastCopies = filesAmong(staying.filter(({ isLastCopy }) => isLastCopy));
+  const others = filesAmong(staying.filter(({ isLastCopy }) => !isLastCopy));
   return {
     isClean: false,
-    warning: joinWarnings(staleWarning(stale, run), unverifiedWarning(run)),
+    warning: joinWarnings(staleWarning(others, run), lastCopiesWarning(lastCopies, run), unverifiedWarning(run)),
     fields: { ...fields, leftovers: paths.slice(0, LISTED_MAX), leftovers_count: paths.length },
   };
 }
@@ -90,6 +94,13 @@ function staleWarning(paths: readonly string[], { destination, source, deletes }
   return `${destination.root} has files that ${source}/ no longer has: ${listed(paths)}. ${advice}`;
 }
 
+function lastCopiesWarning(paths: readonly string[], { destination, source }: Run): string | null {
+  if (paths.length === 0) return null;
+  const reason =
+    'They stay because the group has them at another path or in a snapshot, and no other computer has them.';
+  return `${destination.root} has the last copies of files that ${source}/ no longer has: ${listed(paths)}. ${reason}`;
+}
+
 function unverifiedWarning({ destination: { root, unverified }, source }: Run): string | null {
   if (unverified.length === 0) return null;
   const advice = 'Remove them. If they are yours, move them away for one run.';
@@ -102,6 +113,16 @@ function filesAmong(leftovers: readonly Leftover[]): string[] {
 
 /** Deletes through the installer, which reads each file again. @returns the leftovers that stay. */
 async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promise<Leftover[]> {
+  const files = new Map<Leftover, Inspected>();
+  for (const leftover of leftovers) {
+    const read = leftover.isDirectory ? null : await readIfDeletable(leftover, run);
+    if (read) files.set(leftover, read);
+  }
+  // A content that was moved within the directory has its new copy by now.
+  const wantedHashes = new Set([...run.wanted.values()].map((signature) => signature.split(' ')[1]));
+  const unwanted = [...files.values()].filter(({ content }) => content && !wantedHashes.has(content.hash));
+  const lastCopies = await findLastCopies(unwanted, run);
+
   run.lock.check();
   makeDirectory(join(run.directory.path, run.staging), { mode: 0o700 });
   const removals = new Map<string, Removal<Found>[]>();
@@ -111,7 +132,12 @@ async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promis
 
   const staying: Leftover[] = [];
   for (const leftover of leftovers) {
-    const read = await readIfDeletable(leftover, run);
+    // A directory is read only now, after its files were deleted.
+    const read = leftover.isDirectory ? await readIfDeletable(leftover, run) : files.get(leftover);
+    if (read?.content && lastCopies.has(read.content.hash)) {
+      staying.push({ ...leftover, isLastCopy: true });
+      continue;
+    }
     if (read)
       removals.set(leftover.path, [
         { entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false },

@@ -407,6 +407,33 @@ downloading("an earlier version stays online from a spare copy after a subdirect
   safety.is(copies.length, 1);
 });
 
+downloading('--delete keeps the last copy of a file that is current elsewhere, or in a snapshot', async () => {
+  const request = { ...group(), path: 'site', destination: bob.path(), detach: false, peer: null, force: false };
+  const download = () => bob.call('download_subdirectory', { ...request, update: true, delete: true });
+  const publish = (path: string, content: string) => ann.publish(fileNameOfPath(path), content);
+  const remove = (name: string) => ann.call('remove_file', file(fileNameOfPath(`site/${name}`)));
+  await publish('site/pinned', 'pinned');
+  await ann.call('snapshot', { ...group(), name: 'first' });
+  for (const name of ['index', 'moved', 'held', 'removed']) await publish(`site/${name}`, name);
+  await download();
+
+  // As after two moves, one of them of a file that only Bob has.
+  await publish('other/held', 'held');
+  await bob.publish('moved', 'moved');
+  fs.rmSync(bob.path('moved'));
+  for (const name of ['moved', 'held', 'pinned', 'removed']) await remove(name);
+  const { shares } = ann.daemon.context;
+  await until('Ann has seen the removals', () => shares.versions.of(team.groupId).length === 4);
+  for (const name of ['site/pinned', 'site/moved']) fs.rmSync(ann.path(fileNameOfPath(name)));
+  await shares.versions.check(0);
+  await until('Ann has given up her copies', () => shares.pendingNames(team.groupId).size === 0);
+
+  const { fetched } = await download();
+  safety.equal(fs.readdirSync(bob.path('site')).sort(), ['index', 'moved', 'pinned']);
+  assert.equal(fetched!.leftovers, ['moved', 'pinned']);
+  assert.match(fetched!.warning, /moved.*pinned.*no other computer has them/);
+});
+
 const fillWithBundle = (force = false) =>
   bob.download('set', { destination: bob.path('out'), no_target_directory: true, update: true, delete: true, force });
 

@@ -41,7 +41,7 @@ test('--delete leaves edited, added, adopted and awaited files, and whatever is 
     groupId: 'lab',
     signal,
     folderRoots: [],
-    client: { connection: null },
+    client: { connection: null, read: async () => ({ retired_at: [], pinned: [] }) },
     trees: { records: new DestinationTable(db) },
     shares: { versions: { check: async () => [] } },
   } as unknown as DownloadPorts;
