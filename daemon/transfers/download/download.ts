@@ -17,7 +17,7 @@ import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
-import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
+import type { StallReason } from '../fetch/reasons.ts';
 import { retractPartial } from '../fetch/retract.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
@@ -216,7 +216,7 @@ export class Download {
     // Waiting for a turn needs no source, and neither does searching a large basis, which takes minutes.
     const lacksSource = open?.isConnected
       ? open.swarm.stats.sources === 0 && !open.isFollowing
-      : admission.isWaiting && admission.isAlone;
+      : admission.isWaiting && admission.aloneReason !== null;
     // The time of a parked download runs on during its next attempts.
     const isStalled = lacksSource || admission.stall !== null;
     this.sourcelessSinceMs =
@@ -284,8 +284,8 @@ export class Download {
     this.#located = null;
     this.#state.clearPause();
     this.#hopefulAtMs = performance.now();
-    if (this.#admission.isAlone && !this.#admission.idle())
-      this.#park(nobodyOnline(this.record.peer, located?.changed_holder));
+    const { aloneReason } = this.#admission;
+    if (aloneReason && !this.#admission.idle()) this.#park(aloneReason);
     else open.connect(located, this.#admission.stall ? RETRY_ANNOUNCE_MS : 0);
   }
 

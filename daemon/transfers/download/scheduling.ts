@@ -6,13 +6,14 @@
 // others are parked: they are closed, and take turns to query the trackers.
 
 import { backoffMs } from '../../../codec/backoff.ts';
+import { hasCause } from '../../../codec/causes/causes.ts';
 import { FairQueue } from '../../../codec/service/fair-queue.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DataPlanePorts, LocatedFile } from '../../network/flow/ports.ts';
 import type { Activity } from '../../queue/activity.ts';
 import { FEW_FILES_MAX, SMALL_FETCH_BYTES_MAX, type Turn } from '../../queue/queue.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
-import { AWAITING_TURN, type StallReason } from '../fetch/reasons.ts';
+import { AWAITING_TURN, nobodyOnline, type StallReason } from '../fetch/reasons.ts';
 import { swarmRequestOf } from './record.ts';
 import { fitsBatch, type SmallDownload, SmallDownloads, type Transfers } from './small-downloads.ts';
 
@@ -71,8 +72,8 @@ interface Applicant {
 export class Admission {
   /** It was requested together with many others. */
   isBulk = false;
-  /** The trackers listed no source at the last query. */
-  isAlone = false;
+  /** Why the trackers listed no source at the last query; null if they listed one, or did not respond. */
+  aloneReason: StallReason | null = null;
   /** Why it was parked, until there is a sign of a source. */
   stall: StallReason | null = null;
   readonly #scheduler: Scheduler;
@@ -207,12 +208,12 @@ export class Admission {
     const hasPeer = located?.peers.some(
       ({ fingerprint, user_id }) => fingerprint !== identity.fingerprint && user_id === (record.peer ?? user_id),
     );
-    if (this.isAlone && hasPeer) this.stall = null;
-    this.isAlone = isCurrent && !hasPeer;
+    if (hasPeer && (this.aloneReason || hasCause(this.stall, 'offline'))) this.stall = null;
+    this.aloneReason = isCurrent && !hasPeer ? nobodyOnline(record.peer, located?.changed_holder) : null;
 
     // Even without a source it opens once, because this computer may have the content.
-    if (this.isAlone && this.stall) this.park(this.stall);
-    else if (this.isAlone) this.#enqueue('alone');
+    if (this.aloneReason && this.stall) this.park(this.aloneReason);
+    else if (this.aloneReason) this.#enqueue('alone');
     else if (this.isBulk && isCurrent && fitsBatch(record) && !copies.has(record, 'own')) this.#joinBatch(record);
     else this.#enqueue(record.sizeBytes > SMALL_FETCH_BYTES_MAX ? 'long' : 'short');
   }

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { PRIORITIES } from '../../../../daemon/queue/queue.ts';
@@ -120,13 +121,40 @@ test('a batch does not replace a newer version that was published from its desti
   safety.is(bob.read('f23').toString(), 'the only copy');
 });
 
-test('a running download says that the file has changed at its only seeder', async ({ world, bob }) => {
-  world.files.get(inSet('f0'))!.holders.clear();
+test('open and parked downloads say that the files have changed at their only seeder', async ({ world, bob }) => {
+  const names = NAMES.slice(0, 10).map(inSet);
+  for (const name of names) world.files.get(name)!.holders.clear();
   world.changedHolder = 'alice';
-  await bob.download(inSet('f0'), { detach: true }).answer;
-  await until('it names the seeder', () =>
-    bob.row(inSet('f0'))!.reason?.includes('alice is online, but the file has changed'),
+  await Promise.all(names.map((name) => bob.download(name, { detach: true }).answer));
+  await until('all name the seeder', () =>
+    bob.plane.list().every(({ reason }) => reason?.includes('alice is online, but the file has changed')),
   );
+});
+
+test('a parked download stops blaming the trackers once they respond', async ({ world, alice, bob }) => {
+  const ports = world.portsOf(bob);
+  const file = { groupId: GROUP, fileName: inSet('f0') };
+  const record = {
+    ...file,
+    manifestHash: world.files.get(file.fileName)!.hash,
+    publisher: 'alice',
+    peer: null,
+    sizeBytes: 2,
+  };
+  const admission = new Admission(new Scheduler(ports, bob.plane), {
+    record: () => record as unknown as DownloadRecord,
+    wake: () => {},
+    fill: async () => false,
+  });
+  const causeAfterOutage = async () => {
+    admission.park({ code: 'NO_QUORUM', ...withCause('No tracker can say who has this file', 'offline') });
+    admission.request(await ports.trackers.locateFile(file, {}));
+    return admission.reason?.cause;
+  };
+  occupy(bob);
+  assert.is(await causeAfterOutage(), 'awaiting_turn');
+  world.offline(alice);
+  assert.is(await causeAfterOutage(), 'no_source');
 });
 
 test("one publisher's parked downloads do not delay the poll for another's", ({ world, bob }) => {
