@@ -163,7 +163,8 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     } catch (error) {
       bar.stop();
       if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) throw oldDaemonError();
-      throw isMtError(error, 'INTERRUPTED') ? stillRunningError(group_id, path) : error;
+      if (!isMtError(error, 'INTERRUPTED')) throw error;
+      throw events.endsWithCommand ? stoppedError() : stillRunningError(group_id, path);
     }
   }
 
@@ -210,6 +211,14 @@ function describeDeleted({ deleted }: { deleted?: number | undefined }): string 
 function oldDaemonError(): MtError {
   const advice = 'Restart the daemon: mt daemon stop, then mt daemon start';
   return new MtError('DAEMON_VERSION', 'The running daemon is too old to fetch a subdirectory', advice);
+}
+
+function stoppedError(): MtError {
+  return new MtError(
+    'INTERRUPTED',
+    'The download has stopped',
+    'What was fetched is kept. Repeat the command to continue.',
+  );
 }
 
 function stillRunningError(group: string, file: string): MtError {

@@ -54,6 +54,8 @@ export function requireProtocol(
 
 /** Shows a download's events. */
 export class DownloadEvents {
+  /** The daemon has reported that the download stops when the command does. */
+  endsWithCommand = false;
   readonly #display: Display;
   #publication: string | null = null;
 
@@ -61,13 +63,19 @@ export class DownloadEvents {
     this.#display = display;
   }
 
-  readonly onEvent = (event: TransferProgress | PublicationEvent): void => {
+  readonly onEvent = (
+    event: (TransferProgress & { ends_with_call?: boolean | undefined }) | PublicationEvent,
+  ): void => {
     const { bar, progress, json, warn } = this.#display;
     if ('publication' in event) {
       this.#publication = event.publication;
       warn(escapeForTerminal(event.publication));
-    } else if (progress) printProgress(event, json);
-    else bar.update(event);
+      return;
+    }
+    const { ends_with_call = false, ...row } = event;
+    this.endsWithCommand = ends_with_call;
+    if (progress) printProgress(row, json);
+    else bar.update(row);
   };
 
   /** Returns the result for --json, whose `warning` includes the one that came as an event. */

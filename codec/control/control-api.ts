@@ -76,6 +76,13 @@ export const downloadRowSchema = v.strictObject({
 });
 export type DownloadRow = v.InferOutput<typeof downloadRowSchema>;
 
+const downloadProgressSchema = v.strictObject({
+  ...downloadRowSchema.entries,
+  /** The download does not continue once its call is cancelled. */
+  ends_with_call: v.optional(v.boolean()),
+});
+export type DownloadProgress = v.InferOutput<typeof downloadProgressSchema>;
+
 export const shareRowSchema = v.strictObject({
   ...fileFields,
   path: v.string(),
@@ -323,7 +330,7 @@ export const controlApi = {
         warning: v.nullable(v.string()),
       }),
     ),
-    event: v.union([downloadRowSchema, publicationEventSchema]),
+    event: v.union([downloadProgressSchema, publicationEventSchema]),
   },
   show_downloads: read({}, v.strictObject({ downloads: v.array(downloadRowSchema) })),
   /** Returns which parts of a running download have arrived, and from whom. */

@@ -12,8 +12,10 @@ import * as assert from 'uvu/assert';
 import { COMMAND_NAMES, commandNamed } from '../../cli/help/command-table.ts';
 import { COMMAND_SYNONYMS } from '../../cli/help/synonyms.ts';
 import { withCause } from '../../codec/causes/causes.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { ownServerDir } from '../../codec/system/base/default-paths.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { recordStart } from '../../daemon/base/process/last-start.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
@@ -421,6 +423,24 @@ test('Ctrl-C exits with 130, and says that a download continues in the backgroun
     assert.is((await json.done).exit, 130);
     assert.is(JSON.parse(json.stdout).error.code, 'INTERRUPTED');
     await until('the daemon heard that nobody waits', () => server.cancelled === 3);
+  });
+});
+
+test('Ctrl-C says to repeat a download that ends with its command', async () => {
+  const row = { group_id: 'lab', file_name: 'set', state: 'downloading', destination: '/out' } as const;
+  const progress = { bytes_done: 0, size: 1, rate: 0, peers: 0, reason: null, reason_code: null };
+  const fill: Handlers<ControlApi>['download_file'] = (_params, { emit }) => {
+    emit({ ...row, ...progress, ends_with_call: true });
+    return new Promise(() => {});
+  };
+  await withServer({ download_file: fill }, async (server) => {
+    const words = ['download_file', 'lab', 'set', '.', '-T', '--progress', '--json'];
+    const download = new RunningMt(words, { socket: server.socketPath });
+    await until('it has begun', () => download.stdout.includes('bytes_done'));
+    download.child.kill('SIGINT');
+    assert.is((await download.done).exit, 130);
+    assert.match(download.stdout, 'Repeat the command to continue');
+    assert.not.match(download.stdout, /background|ends_with_call/);
   });
 });
 

@@ -1,6 +1,6 @@
 // Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for
 // the next start, where flags and the configuration file take precedence.
-import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
+import type { ControlApi, DownloadProgress } from '../../../codec/control/control-api.ts';
 import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
 import { isMtError, MtError, nullOn, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
@@ -109,14 +109,14 @@ async function downloadFile(
     emit,
     isBulk,
     onBegun,
-  }: DownloadStart & { signal: AbortSignal; emit(event: DownloadRow | PublicationEvent): void },
+  }: DownloadStart & { signal: AbortSignal; emit(event: DownloadProgress | PublicationEvent): void },
 ): Promise<DownloadResult> {
   const ports = await downloadPortsOf(context, params, signal);
   // The command itself warns about a copy in the group's own folder.
   const warnAbout = await publicationWarner(context, { ...params, emit }, (groupId) => groupId === params.group_id);
 
   let hasBegun = false;
-  const onProgress = (row: DownloadRow): void => {
+  const onProgress = (row: DownloadProgress): void => {
     if (!hasBegun) warnAbout(row.destination);
     hasBegun = true;
     onBegun();

@@ -4,6 +4,7 @@
 import { lstatSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
 import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
@@ -64,11 +65,26 @@ interface Bundle {
 /** The files that are as wanted, by path in the bundle, each with its spelling on the disk. */
 type Installed = Map<string, FileIdentity & { path: string }>;
 
-/** Fills the existing directory `root`. @throws MtError as `downloadSubdirectory` */
-export async function downloadBundleInto(
+/**
+ * Fills the existing directory `root`. It ends with its call, which keeps what was fetched, or by `cancel_download`.
+ * @throws MtError as `downloadSubdirectory`
+ */
+export function downloadBundleInto(
+  root: string,
+  wanted: Pick<Run, 'request' | 'file'>,
+  call: DownloadPorts & DownloadCallOptions,
+): Promise<DownloadResult> {
+  const named = { groupId: call.groupId, fileName: wanted.request.file_name };
+  return call.trees.cancellable(named, call.signal, (signal) => {
+    const isCancelled = (): boolean => signal.aborted && !call.signal.aborted;
+    return fill(root, wanted, { ...call, signal, isCancelled });
+  });
+}
+
+async function fill(
   root: string,
   { request, file }: Pick<Run, 'request' | 'file'>,
-  call: DownloadPorts & DownloadCallOptions,
+  call: DownloadPorts & DownloadCallOptions & { isCancelled(): boolean },
 ): Promise<DownloadResult> {
   const { group_id, file_name, force } = request;
   const source = pathOfFileName(file_name);
@@ -76,9 +92,10 @@ export async function downloadBundleInto(
   const changes = new LocalChanges(root, { ...call, force, refusesInFolder: false });
   await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
   const row = { group_id, file_name, destination: root, state: 'downloading', peers: 0, reason_code: null } as const;
-  using progress = new TreeProgress(file.size, ({ bytes_done, size, rate = 0, reason = null }) =>
-    call.onProgress({ ...row, bytes_done, size, rate, reason }),
-  );
+  const report = ({ bytes_done, size, rate = 0, reason = null }: TreeProgressEvent): void =>
+    call.onProgress({ ...row, bytes_done, size, rate, reason, ends_with_call: true });
+  report({ bytes_done: 0, size: file.size });
+  using progress = new TreeProgress(file.size, report);
 
   const work = async (turn: Turn): Promise<DownloadResult> => {
     using lock = await turn.lock();
@@ -95,6 +112,12 @@ export async function downloadBundleInto(
       changes,
       progress,
       lock,
+    }).catch(async (error: unknown) => {
+      if (call.isCancelled() && lock.isHeld) {
+        await call.transfers.discardStaging(join(directory.path, staging), new Set());
+        await rm(directory.at(staging), { recursive: true, force: true });
+      }
+      throw error;
     });
   };
   return await call.trees.run({ ...call, directory, progress }, work).catch((error: unknown) => {

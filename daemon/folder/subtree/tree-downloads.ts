@@ -51,7 +51,7 @@ export class TreeDownloads implements Holder {
   readonly #userId: () => string | null;
   /** By directory. */
   readonly #runs = new Map<string, Run>();
-  /** The running commands for subdirectories, with the function that cancels each and waits for its end. */
+  /** The running commands for subdirectories and bundles, with the function that cancels each and waits for its end. */
   readonly #commands = new Map<FileRef, () => Promise<unknown>>();
   #sweep: Promise<void> | null = null;
 
@@ -97,7 +97,7 @@ export class TreeDownloads implements Holder {
     }
   }
 
-  /** Runs the command for a subdirectory, which `cancel` can end. */
+  /** Runs the command for a subdirectory or a bundle, which `cancel` can end. */
   async cancellable<T>(directory: FileRef, signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const cancelled = new AbortController();
     const result = work(AbortSignal.any([signal, cancelled.signal]));

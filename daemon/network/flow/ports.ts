@@ -6,7 +6,7 @@ import type { KeyObject } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import type { InferOutput } from 'valibot';
 import type { Manifest } from '../../../codec/content/manifest.ts';
-import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
+import type { ControlApi, DownloadProgress, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { Address, FileRef } from '../../../codec/ids.ts';
 import type { LimitScope } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
@@ -33,7 +33,7 @@ export interface DownloadCallOptions {
   /** Aborted when the caller cancels (Ctrl-C). The call ends with CANCELLED, but the download continues. */
   readonly signal: AbortSignal;
   /** Called at once, and then a few times a second. */
-  readonly onProgress: (row: DownloadRow) => void;
+  readonly onProgress: (row: DownloadProgress) => void;
   /** Given by a caller that has examined the destination itself. */
   readonly placement?: Placement;
   /** The download is one of many that a command starts. */

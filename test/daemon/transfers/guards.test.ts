@@ -479,6 +479,27 @@ downloading('pausing a download keeps the only holder of a file whose disk is un
   safety.equal(await listed(), ['plan']);
 });
 
+downloading("a bundle's download into a directory says that it ends with its call, and can be cancelled", async () => {
+  ann.write('set/a', 'a');
+  await ann.upload('set');
+  bob.write('out/notes', 'mine');
+  const events: object[] = [];
+  const request = { ...file('set'), destination: bob.path('out'), no_target_directory: true };
+  const { queue } = bob.daemon.context.dataPlane;
+  const turns = Array.from({ length: 64 }, (_, index) =>
+    queue.request({ priority: 'bulk', lane: `${index}`, sizeBytes: 0 }),
+  );
+  const ended = failsWith('CANCELLED', bob.call('download_file', request, { onEvent: (event) => events.push(event) }));
+  await until('it waits for a turn', () => fs.existsSync(bob.path(`out/${stagingName({ ...group(), path: 'set' })}`)));
+
+  await bob.call('cancel_download', file('set')).finally(() => {
+    for (const turn of turns) turn.end();
+  });
+  await ended;
+  assert.ok('ends_with_call' in events[0]!);
+  safety.equal(fs.readdirSync(bob.path('out')), ['notes']);
+});
+
 uploading.run();
 serving.run();
 downloading.run();
