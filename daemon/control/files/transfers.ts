@@ -2,7 +2,8 @@
 // the next start, where flags and the configuration file take precedence.
 import type { ControlApi, DownloadProgress } from '../../../codec/control/control-api.ts';
 import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
-import { isMtError, MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+import { isNameWithin, pathOfFileName } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
@@ -65,9 +66,9 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       try {
         await dataPlane.pause(file);
       } catch (error) {
-        throw isMtError(error, 'NO_SUCH_DOWNLOAD') && context.trees.commandsIn(file).length > 0
-          ? unpausableError()
-          : error;
+        if (!isMtError(error, 'NO_SUCH_DOWNLOAD')) throw error;
+        if (context.trees.commandsIn(file).length > 0) throw unpausableError();
+        throw isFolderFetching(context, file) ? folderFetchError(file) : error;
       }
       return {};
     },
@@ -83,7 +84,10 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       );
       await Promise.allSettled(starting.map(({ result }) => result));
       const hadCommand = await context.trees.cancel(file);
-      await dataPlane.cancel(file).catch(hadCommand ? nullOn('NO_SUCH_DOWNLOAD') : undefined);
+      await dataPlane.cancel(file).catch((error: unknown) => {
+        if (!isMtError(error, 'NO_SUCH_DOWNLOAD')) throw error;
+        if (!hadCommand) throw isFolderFetching(context, file) ? folderFetchError(file) : error;
+      });
       return {};
     },
     limits: (change) => {
@@ -91,6 +95,20 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       return dataPlane.limits(change);
     },
   };
+}
+
+function isFolderFetching({ dataPlane, folders }: ControlContext, { groupId, fileName }: FileRef): boolean {
+  const isFetching = dataPlane.runningFetches(groupId).some(({ file_name }) => isNameWithin(file_name, fileName));
+  return isFetching && folders.receiver(groupId) !== undefined;
+}
+
+/** Refuses to stop a folder's running fetches in a directory, because the folder would begin with the next files. */
+function folderFetchError({ groupId, fileName }: FileRef): MtError {
+  return new MtError(
+    'NO_SUCH_DOWNLOAD',
+    `"${pathOfFileName(fileName)}" is being fetched by the folder of ${groupId}, not by a download`,
+    withCommand('Pause the folder with: ', `mt sync ${groupId} --pause`),
+  );
 }
 
 function unpausableError(): MtError {

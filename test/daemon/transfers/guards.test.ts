@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nullOn } from '../../../codec/errors.ts';
+import { type MtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
 import { stagingName } from '../../../daemon/folder/subtree/choose-root.ts';
@@ -431,7 +431,7 @@ downloading('--delete keeps the last copy of a file that is current elsewhere, o
   const { fetched } = await download();
   safety.equal(fs.readdirSync(bob.path('site')).sort(), ['index', 'moved', 'pinned']);
   assert.equal(fetched!.leftovers, ['moved', 'pinned']);
-  assert.match(fetched!.warning, /moved.*pinned.*no other computer has them/);
+  assert.match(fetched!.warning!, /moved.*pinned.*no other computer has them/);
 });
 
 const fillWithBundle = (force = false) =>
@@ -498,6 +498,21 @@ downloading("a bundle's download into a directory says that it ends with its cal
   await ended;
   assert.ok('ends_with_call' in events[0]!);
   safety.equal(fs.readdirSync(bob.path('out')), ['notes']);
+});
+
+downloading('a directory that a folder is fetching is refused with the command that pauses the folder', async () => {
+  fs.mkdirSync(bob.path('synced'));
+  await bob.call('sync', { ...group(), path: bob.path('synced') });
+  const fetches = [file(fileNameOfPath('clips/a.mp4'))];
+  const spy = mock.method(bob.daemon.context.dataPlane, 'runningFetches', () => fetches as never);
+  const adviceFor = (name: string) =>
+    bob.call('pause_download', file(name)).then(String, (error: MtError) => error.suggestion!);
+  try {
+    assert.match(await adviceFor('clips'), `mt sync ${team.groupId} --pause`);
+    assert.match(await adviceFor('clip'), 'mt show_downloads');
+  } finally {
+    spy.mock.restore();
+  }
 });
 
 uploading.run();
