@@ -6,7 +6,7 @@ import type { KeyObject } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import type { InferOutput } from 'valibot';
 import type { Manifest } from '../../../codec/content/manifest.ts';
-import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
+import type { ControlApi, DownloadProgress, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { Address, FileRef } from '../../../codec/ids.ts';
 import type { LimitScope } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
@@ -33,7 +33,7 @@ export interface DownloadCallOptions {
   /** Aborted when the caller cancels (Ctrl-C). The call ends with CANCELLED, but the download continues. */
   readonly signal: AbortSignal;
   /** Called at once, and then a few times a second. */
-  readonly onProgress: (row: DownloadRow) => void;
+  readonly onProgress: (row: DownloadProgress) => void;
   /** Given by a caller that has examined the destination itself. */
   readonly placement?: Placement;
   /** The download is one of many that a command starts. */
@@ -252,6 +252,8 @@ export interface SharePort {
    * @returns null, or a warning if the trackers do not know of it yet.
    */
   addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null>;
+  /** Reports whether a share, an earlier copy or a folder has this content, even if its disk is unmounted. */
+  isSharedAgain(content: { file: FileRef; manifestHash: Uint8Array }): boolean;
   /** Notifies the trackers, through the outbox, that a download of this content was cancelled. */
   reportCancelled(file: FileRef, manifestHash: Uint8Array): void;
 }

@@ -17,7 +17,8 @@ import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
-import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
+import type { StallReason } from '../fetch/reasons.ts';
+import { retractPartial } from '../fetch/retract.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
@@ -40,7 +41,6 @@ import { DownloadState } from './state.ts';
 const SOURCELESS_GRACE_MS = 1_000;
 /** A download that was parked announces itself only after this long, since it may be parked again. */
 const RETRY_ANNOUNCE_MS = 30_000;
-const RETRACT_MS_MAX = 1_000;
 
 export class Download {
   readonly #context: DownloadContext;
@@ -216,7 +216,7 @@ export class Download {
     // Waiting for a turn needs no source, and neither does searching a large basis, which takes minutes.
     const lacksSource = open?.isConnected
       ? open.swarm.stats.sources === 0 && !open.isFollowing
-      : admission.isWaiting && admission.isAlone;
+      : admission.isWaiting && admission.aloneReason !== null;
     // The time of a parked download runs on during its next attempts.
     const isStalled = lacksSource || admission.stall !== null;
     this.sourcelessSinceMs =
@@ -284,8 +284,8 @@ export class Download {
     this.#located = null;
     this.#state.clearPause();
     this.#hopefulAtMs = performance.now();
-    if (this.#admission.isAlone && !this.#admission.idle())
-      this.#park(nobodyOnline(this.record.peer, located?.changed_holder));
+    const { aloneReason } = this.#admission;
+    if (aloneReason && !this.#admission.idle()) this.#park(aloneReason);
     else open.connect(located, this.#admission.stall ? RETRY_ANNOUNCE_MS : 0);
   }
 
@@ -373,13 +373,10 @@ export class Download {
 
   /** Closes a download that will continue later, and notifies the trackers that it is no source until then. */
   async #release(): Promise<void> {
-    const { ports, serving } = this.#context;
-    const { groupId, fileName, manifestHash } = this.record;
     const open = this.#open;
     if (!open) return;
     await this.#closeIfLost(open).finally(() => this.#close());
-    if (!open.isAnnounced || serving.has(this.record, manifestHash)) return;
-    await ports.trackers.dropCopy({ groupId, fileName }, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
+    if (open.isAnnounced) await retractPartial(this.#context, this.record, this.record.manifestHash);
   }
 
   #halt(why: { reasonCode: string | null; reason: string | null }): void {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nullOn } from '../../../codec/errors.ts';
+import { type MtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
 import { stagingName } from '../../../daemon/folder/subtree/choose-root.ts';
@@ -33,6 +33,8 @@ downloading.after(() => team.close());
 const group = () => ({ group_id: team.groupId });
 const file = (file_name: string) => ({ ...group(), file_name });
 const listed = async () => (await bob.call('list_files', group())).files.map(({ file_name }) => file_name);
+const annsDownload = async () =>
+  (await ann.call('show_downloads', {})).downloads.find(({ group_id }) => group_id === team.groupId);
 
 /** Overwrites the start of a file and restores its mtime, as `touch -r` does. */
 function editInvisibly(path: string, text: string): void {
@@ -405,6 +407,33 @@ downloading("an earlier version stays online from a spare copy after a subdirect
   safety.is(copies.length, 1);
 });
 
+downloading('--delete keeps the last copy of a file that is current elsewhere, or in a snapshot', async () => {
+  const request = { ...group(), path: 'site', destination: bob.path(), detach: false, peer: null, force: false };
+  const download = () => bob.call('download_subdirectory', { ...request, update: true, delete: true });
+  const publish = (path: string, content: string) => ann.publish(fileNameOfPath(path), content);
+  const remove = (name: string) => ann.call('remove_file', file(fileNameOfPath(`site/${name}`)));
+  await publish('site/pinned', 'pinned');
+  await ann.call('snapshot', { ...group(), name: 'first' });
+  for (const name of ['index', 'moved', 'held', 'removed']) await publish(`site/${name}`, name);
+  await download();
+
+  // As after two moves, one of them of a file that only Bob has.
+  await publish('other/held', 'held');
+  await bob.publish('moved', 'moved');
+  fs.rmSync(bob.path('moved'));
+  for (const name of ['moved', 'held', 'pinned', 'removed']) await remove(name);
+  const { shares } = ann.daemon.context;
+  await until('Ann has seen the removals', () => shares.versions.of(team.groupId).length === 4);
+  for (const name of ['site/pinned', 'site/moved']) fs.rmSync(ann.path(fileNameOfPath(name)));
+  await shares.versions.check(0);
+  await until('Ann has given up her copies', () => shares.pendingNames(team.groupId).size === 0);
+
+  const { fetched } = await download();
+  safety.equal(fs.readdirSync(bob.path('site')).sort(), ['index', 'moved', 'pinned']);
+  assert.equal(fetched!.leftovers, ['moved', 'pinned']);
+  assert.match(fetched!.warning!, /moved.*pinned.*no other computer has them/);
+});
+
 const fillWithBundle = (force = false) =>
   bob.download('set', { destination: bob.path('out'), no_target_directory: true, update: true, delete: true, force });
 
@@ -439,6 +468,52 @@ downloading(
     safety.equal(fs.readdirSync(bob.path('out')).sort(), ['a', 'b', 'notes']);
   },
 );
+
+downloading('pausing a download keeps the only holder of a file whose disk is unplugged', async () => {
+  await ann.publish('plan', 'plan');
+  fs.rmSync(ann.path('plan'));
+  await ann.call('show_shares', {});
+  await ann.download('plan', { detach: true });
+  await until('it lacks a source', async () => (await annsDownload())?.reason_code === 'NO_SEEDERS');
+  await ann.call('pause_download', file('plan'));
+  safety.equal(await listed(), ['plan']);
+});
+
+downloading("a bundle's download into a directory says that it ends with its call, and can be cancelled", async () => {
+  ann.write('set/a', 'a');
+  await ann.upload('set');
+  bob.write('out/notes', 'mine');
+  const events: object[] = [];
+  const request = { ...file('set'), destination: bob.path('out'), no_target_directory: true };
+  const { queue } = bob.daemon.context.dataPlane;
+  const turns = Array.from({ length: 64 }, (_, index) =>
+    queue.request({ priority: 'bulk', lane: `${index}`, sizeBytes: 0 }),
+  );
+  const ended = failsWith('CANCELLED', bob.call('download_file', request, { onEvent: (event) => events.push(event) }));
+  await until('it waits for a turn', () => fs.existsSync(bob.path(`out/${stagingName({ ...group(), path: 'set' })}`)));
+
+  await bob.call('cancel_download', file('set')).finally(() => {
+    for (const turn of turns) turn.end();
+  });
+  await ended;
+  assert.ok('ends_with_call' in events[0]!);
+  safety.equal(fs.readdirSync(bob.path('out')), ['notes']);
+});
+
+downloading('a directory that a folder is fetching is refused with the command that pauses the folder', async () => {
+  fs.mkdirSync(bob.path('synced'));
+  await bob.call('sync', { ...group(), path: bob.path('synced') });
+  const fetches = [file(fileNameOfPath('clips/a.mp4'))];
+  const spy = mock.method(bob.daemon.context.dataPlane, 'runningFetches', () => fetches as never);
+  const adviceFor = (name: string) =>
+    bob.call('pause_download', file(name)).then(String, (error: MtError) => error.suggestion!);
+  try {
+    assert.match(await adviceFor('clips'), `mt sync ${team.groupId} --pause`);
+    assert.match(await adviceFor('clip'), 'mt show_downloads');
+  } finally {
+    spy.mock.restore();
+  }
+});
 
 uploading.run();
 serving.run();
