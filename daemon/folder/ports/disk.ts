@@ -4,6 +4,7 @@
 // Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a
 // symlink. Calls are synchronous where possible, so that a check and the step that depends on it are adjacent. Failures
 // are NodeJS.ErrnoException.
+import { orNull } from '../../../codec/or-null.ts';
 import { type Local, NO_LOCAL } from '../core/entries.ts';
 
 export interface Stat {
@@ -227,6 +228,17 @@ export function hasStamp(a: Stamp | null | undefined, b: Stamp): boolean {
     a.inode === b.inode &&
     a.executable === b.executable
   );
+}
+
+/**
+ * Stats a file that the engine has just linked, and whose other name it has removed. FUSE mounts such as bindfs cache
+ * attributes for each name, so they show the former link count and ctime until the file is read.
+ */
+export function statAfterLink(disk: Pick<Disk, 'stat' | 'readHead'>, path: string): Stat | null {
+  const stat = disk.stat(path);
+  if (stat?.kind !== 'file' || stat.linkCount === 1) return stat;
+  orNull(() => disk.readHead(path, 1));
+  return disk.stat(path);
 }
 
 export { errnoOf } from '../../../codec/system/base/errno.ts';

@@ -4,7 +4,14 @@ import { closeSync, openSync, readdirSync, statfsSync, statSync, truncateSync, u
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
 import { ARCHIVE, Folder, runSideBySide, type Scene, settle, startFrom } from '../../harness/folders.ts';
-import { mountRefusal, whyNoDisk, withForeignDisk, withMount } from '../../harness/mount.ts';
+import {
+  mountRefusal,
+  whyNoDisk,
+  whyNoUnmappableDisk,
+  withBindfs,
+  withForeignDisk,
+  withMount,
+} from '../../harness/mount.ts';
 import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
@@ -120,6 +127,25 @@ runSideBySide('disks', [
       );
       await a.ok('list_files');
       assert.is((await b.member.mt('cat', b.group, 'letter')).stdout, 'text');
+    },
+  },
+  {
+    name: 'on a mount that caches attributes, an update makes no conflict copy, and a new file confirms its copy',
+    skip: await whyNoUnmappableDisk(),
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await withBindfs(b.root, ['-o', 'attr_timeout=60'], async () => {
+        a.write({ plan: 'first' });
+        await settle(await a.sync(), await b.sync());
+        a.write({ plan: 'second' });
+        await settle(a, b);
+        // Reading the new file would refresh its attributes.
+        a.write({ notes: 'notes' });
+        await a.ok('wait', '--everyone');
+        await a.ok('free', 'notes');
+        assert.equal([a.content(), b.content()], [{ plan: 'second' }, { notes: 'notes', plan: 'second' }]);
+        await b.ok('unsync');
+      });
     },
   },
   {

@@ -12,7 +12,7 @@ import { isErrno } from '../../../base/system/disk-error.ts';
 import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { unconfirmedBase } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
-import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
+import { fileEntry, hasStamp, StaleScan, statAfterLink } from '../../ports/disk.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { membersOf } from '../bundles/contents.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
@@ -362,7 +362,7 @@ export class Archive {
   verifyOne(file: ArchivedFile): boolean {
     const { disk, archived, contents } = this.#workspace;
     try {
-      const stat = disk.stat(this.diskPathOf(file));
+      const stat = statAfterLink(disk, this.diskPathOf(file));
       if (!stat) {
         archived.delete(file);
         return true;
