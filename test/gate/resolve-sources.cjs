@@ -1,5 +1,5 @@
-// Preloaded into a test file: resolves relative imports of `.ts` files without the disk. Node would look up the real path
-// and the package.json of each import, which is a third of the time that loading the sources takes.
+// Preloaded into a test file: resolves relative imports of `.ts` files without the disk. Node would look up the real
+// path and the package.json of each import, which is a third of the time that loading the sources takes.
 'use strict';
 const { registerHooks } = require('node:module');
 

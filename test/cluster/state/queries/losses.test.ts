@@ -243,16 +243,16 @@ test('files without a holder refuse the departure of a store that has not declar
   world.finishJobs();
   expectRefusal();
   ok(world.storeCode('second'));
-  ok(world.storeLogin('heir', 'second'));
+  ok(world.storeLogin('successor', 'second'));
   expectRefusal();
 
-  const heir = Object.assign(new TestFolder(world, 'heir'), { mode: 'receive', state: 'missing' });
-  heir.commit([]);
+  const successor = Object.assign(new TestFolder(world, 'successor'), { mode: 'receive', state: 'missing' });
+  successor.commit([]);
   expectRefusal();
-  heir.state = 'attention';
-  heir.commit([]);
+  successor.state = 'attention';
+  successor.commit([]);
   guardStore(world, group);
-  goOffline(world, 'heir');
+  goOffline(world, 'successor');
   guardStore(world, group);
 });
 

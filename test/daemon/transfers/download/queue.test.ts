@@ -153,7 +153,7 @@ test('a parked download stops blaming the trackers once they respond', async ({ 
   };
   occupy(bob);
   assert.is(await causeAfterOutage(), 'awaiting_turn');
-  world.offline(alice);
+  await alice.stop();
   assert.is(await causeAfterOutage(), 'no_source');
 });
 
