@@ -258,7 +258,7 @@ const daemonCommands = {
     },
     { since: RULES_SINCE.bulkShares, result: v.strictObject({ refused: v.array(countSchema) }) },
   ),
-  /** Removes this daemon's share of a file, or its cancelled download. */
+  /** Removes this daemon's share of a file, with its earlier versions. */
   stop_share: command(fileFields),
   /** Removes this daemon's share of one content of a file, and keeps its other versions. */
   drop_copy: command(contentFields, { since: RULES_SINCE.fileVersions }),

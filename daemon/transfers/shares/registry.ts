@@ -344,10 +344,10 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     });
   }
 
+  /** Withdraws only this content. `stop_share` would also withdraw the local copies of the file's other versions. */
   reportCancelled(file: FileRef, manifestHash: Uint8Array): void {
-    if (!this.session || this.isSharedAgain({ file, manifestHash })) return;
-    if (this.record(file) || this.folders.has(file)) this.notifyTrackers('drop_copy', file, manifestHash);
-    else this.notifyTrackers('stop_share', file, null);
+    if (this.session && !this.isSharedAgain({ file, manifestHash }))
+      this.notifyTrackers('drop_copy', file, manifestHash);
   }
 
   reportLost(file: FileRef, manifestHash: Uint8Array): void {

@@ -33,8 +33,8 @@ downloading.after(() => team.close());
 const group = () => ({ group_id: team.groupId });
 const file = (file_name: string) => ({ ...group(), file_name });
 const listed = async () => (await bob.call('list_files', group())).files.map(({ file_name }) => file_name);
-const annsDownload = async () =>
-  (await ann.call('show_downloads', {})).downloads.find(({ group_id }) => group_id === team.groupId);
+const downloadOf = async (member: typeof ann) =>
+  (await member.call('show_downloads', {})).downloads.find(({ group_id }) => group_id === team.groupId);
 
 /** Overwrites the start of a file and restores its mtime, as `touch -r` does. */
 function editInvisibly(path: string, text: string): void {
@@ -474,7 +474,7 @@ downloading('pausing a download keeps the only holder of a file whose disk is un
   fs.rmSync(ann.path('plan'));
   await ann.call('show_shares', {});
   await ann.download('plan', { detach: true });
-  await until('it lacks a source', async () => (await annsDownload())?.reason_code === 'NO_SEEDERS');
+  await until('it lacks a source', async () => (await downloadOf(ann))?.reason_code === 'NO_SEEDERS');
   await ann.call('pause_download', file('plan'));
   safety.equal(await listed(), ['plan']);
 });
@@ -514,6 +514,27 @@ downloading('a directory that a folder is fetching is refused with the command t
     spy.mock.restore();
   }
 });
+
+for (const ending of ['pause_download', 'cancel_download'] as const) {
+  downloading(`${ending} of the newest version withdraws no copy of an earlier one`, async () => {
+    // After the removal, Bob has the first version without sharing the file.
+    await bob.publish('plan', 'first');
+    await ann.download('plan');
+    await ann.publish('plan', 'second');
+    await ann.call('remove_file', file('plan'));
+    const { shares } = bob.daemon.context;
+    await until('Bob has seen the removal', () => shares.versions.of(team.groupId).length === 1);
+    await ann.call('restore_file', { ...file('plan'), version: null });
+    fs.rmSync(ann.path('plan'));
+
+    await bob.download('plan', { destination: bob.path('newest'), detach: true });
+    await until('it lacks a source', async () => (await downloadOf(bob))?.reason_code === 'NO_SEEDERS');
+    await bob.call(ending, file('plan'));
+    await until('the trackers know', () => shares.pendingNames(team.groupId).size === 0);
+    const { versions } = await bob.call('list_versions', file('plan'));
+    safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
+  });
+}
 
 uploading.run();
 serving.run();

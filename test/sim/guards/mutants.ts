@@ -276,4 +276,11 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: 'false',
     test: [TRANSFERS, 'pausing a download keeps the only holder'],
   },
+  {
+    name: "a cancelled download withdraws its daemon's earlier versions",
+    file: 'daemon/transfers/shares/registry.ts',
+    find: "this.notifyTrackers('drop_copy', file, manifestHash);\n  }\n\n  reportLost",
+    replace: "this.notifyTrackers('stop_share', file, null);\n  }\n\n  reportLost",
+    test: [TRANSFERS, 'cancel_download of the newest version'],
+  },
 ];

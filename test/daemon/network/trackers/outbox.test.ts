@@ -108,7 +108,7 @@ test('a command stays queued while its flush fails, and is sent once that succee
   });
   let told = 0;
   const one = await tracker({
-    stop_share: () => {
+    drop_copy: () => {
       told++;
       return {};
     },
@@ -204,7 +204,7 @@ test('an unconfirmed share is not announced to a new group of the same name afte
   assert.equal({ notifications: told, shares: shares.records().length }, { notifications: 2, shares: 0 });
 });
 
-test("when the trackers' disk is full, stop_share is retried, and a new share is refused and rolled back", async () => {
+test("when the trackers' disk is full, drop_copy is retried, and a new share is refused and rolled back", async () => {
   const directory = temporary();
   let isFull = true;
   let asked = 0;
@@ -213,7 +213,7 @@ test("when the trackers' disk is full, stop_share is retried, and a new share is
     if (isFull) throw new MtError('DISK_FULL', 'The disk of a tracker is full');
     return {};
   };
-  const one = await tracker({ stop_share: answer, share_file: answer as never });
+  const one = await tracker({ drop_copy: answer, share_file: answer as never });
   const { shares, outbox } = daemon(directory, [one.address]);
   await failsWith('DISK_FULL', shares.publish(share(directory)));
   assert.equal({ share: shares.find(FILE), queued: outbox.size }, { share: null, queued: 0 });
@@ -239,8 +239,9 @@ test('an undelivered stop_share is sent in the next session, unless the file is 
   });
   const { shares, outbox } = daemon(directory, [one.address]);
   const file = { ...share(directory), fileName: 'again.bin' };
+  await shares.publish(share(directory));
   await shares.publish(file);
-  shares.reportCancelled(FILE, new Uint8Array(32));
+  await shares.stop(FILE);
   await shares.stop(file);
   await until('the trackers refused them', () => outbox.size === 0);
   await shares.publish(file);
