@@ -94,7 +94,9 @@ export async function printHelp(words: readonly string[]): Promise<void> {
   if (program) return printProgramHelp(action === undefined ? [program] : [program, action]);
   const name = commandNamed(word);
   if (!name) {
-    const explanation = explainError(word);
+    // In a phrase such as `lost laptop`, the first word is a cause only by chance.
+    const isPhrase = words.length > 1 && manualLines(readManual(), words) !== null;
+    const explanation = isPhrase ? '' : explainError(word);
     return explanation ? print(process.stdout, explanation) : printTopics(word, words.slice(1));
   }
 
