@@ -29,6 +29,8 @@ const MESSAGES: Readonly<Record<UndoPlan['effect'], (path: string) => { preview:
 /** The Trash's newest rows, among which a deleted directory is looked for. */
 const TRASH_ROWS_MAX = 200;
 
+const NOT_IN_TRASH = 'The others are no longer in the Trash.';
+
 /** What an undo will do, and a function that does it and returns the message to show. */
 interface Prepared {
   readonly preview: string;
@@ -111,10 +113,11 @@ async function prepareRestore(group_id: Id, line: FeedLine): Promise<Prepared> {
   const apply = async (): Promise<string> => {
     const { restored } = await rpc('restore_deleted', { group_id, path, since, at, ...(!directory && { user_id }) });
     void warnOfSuspendedLinks(group_id, path);
-    return [`Restored ${plural(restored, 'file')}${path && ` in ${path}`}.`, ...warnings].join(' ');
+    const skipped = restored < line.rows.length ? [NOT_IN_TRASH] : [];
+    return [`Restored ${plural(restored, 'file')}${path && ` in ${path}`}.`, ...skipped, ...warnings].join(' ');
   };
   const preview = directory
     ? `This brings ${path} back for everybody, with ${plural(directory.files, 'file')}.`
-    : `This brings back the files that ${personName(user_id)} deleted then, for everybody, if they are still in the Trash.`;
+    : `This brings back the files that ${personName(user_id)} deleted then, for everybody, if they are still in the Trash. A newer file of the same name stays.`;
   return { preview: [preview, ...warnings].join(' '), apply };
 }

@@ -140,8 +140,10 @@ export async function restoreTrashRow(
   const deleted = (await listDeleted(trackers, path)).filter(
     (entry) => entry.at >= since && entry.at <= at && (deletedBy === undefined || entry.user_id === deletedBy),
   );
-  if (deleted.length === 0)
-    throw new MtError('NO_SUCH_FILE', `${path || 'It'} is no longer in the trash`, 'Somebody may have restored it.');
+  if (deleted.length === 0) {
+    const advice = 'Somebody may have restored it. If it was deleted again, restore that later deletion.';
+    throw new MtError('NO_SUCH_FILE', `${path || 'What was deleted then'} is no longer in the trash`, advice);
+  }
   const { restored, refusals } = await restore(trackers, deleted);
   const [first] = refusals;
   if (!first) return restored.filter(({ kind }) => kind !== 'directory').length;

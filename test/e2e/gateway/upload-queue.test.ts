@@ -297,14 +297,14 @@ onPhone("History's Undo restores a deleted directory, and a burst of deleted fil
   await page.getByText('This brings Papers back for everybody, with 4 files.').waitFor();
   await inspectWidths(page, 'undo-directory');
   await click(page, 'Undo');
-  await page.getByText('Restored 4 files in Papers.').waitFor();
+  await page.getByText('Restored 4 files in Papers.', { exact: true }).waitFor();
   safety.equal(await pathsIn('Papers'), ['Papers/2026', 'Papers/empty']);
 
   for (const name of ['1', '2', '3', '4']) await member.ask('delete_entry', { group_id, path: `Notes/${name}` });
   await member.upload(group_id, 'Notes/1', 'newer');
   await page.getByRole('button', { name: /^Undo: ann deleted 4 files in Notes/ }).click();
   await click(page, 'Undo');
-  await page.getByText('Restored 3 files in Notes.').waitFor();
+  await page.getByText('Restored 3 files in Notes. The others are no longer in the Trash.').waitFor();
   await inspectWidths(page, 'undone');
   safety.is((await member.send(downloadPath(group_id, 'Notes/1'))).text, 'newer');
 });
@@ -346,6 +346,7 @@ byHand('tus: only its sender can continue an upload, and bad requests change not
     refusals.map(({ status }) => status),
     [409, 413, 404, 404, 415, 412, 400, 400, 400, 413],
   );
+  assert.match(refusals.at(-1)!.text, /no room here for a file of more than \d/);
   assert.equal(await head(url), [200, '3']);
   assert.is((await patch(url, 3, 'def')).headers['upload-offset'], '6');
   assert.equal(await head(url), [200, '6']);
