@@ -21,6 +21,9 @@ import { Icon } from '../widgets/icons.tsx';
 import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 
 const EMPTY_DIRECTORY: Skip = { skipped: 'This folder is empty.' };
+const HIDDEN: Skip = { skipped: 'This link takes no hidden files or folders.' };
+/** Matches a path in a directory that a file manager does not show, such as `.git` or Word's lock file. */
+const HIDDEN_IN_DIRECTORY = /\/(\.|~\$)/;
 
 const form = document.querySelector('form')!;
 const endpoint = form.dataset.endpoint!;
@@ -78,6 +81,8 @@ function send(items: readonly DroppedItem[]): void {
   const planOf = async (item: DroppedItem): Promise<Task | Skip> => {
     const { path, content } = item;
     if (await isOsMetadata(item)) return OS_METADATA;
+    // The visitor did not choose these, so a refusal would look like a failed upload.
+    if (HIDDEN_IN_DIRECTORY.test(path)) return HIDDEN;
     if (content === 'directory') return EMPTY_DIRECTORY;
     if (content === 'unreadable') return { send: () => Promise.reject(new RequestError(UNREADABLE)) };
     const directory = path.includes('/') && { directory_key: getOrInsert(keys, path.split('/')[0]!, randomId) };

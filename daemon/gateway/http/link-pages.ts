@@ -112,12 +112,12 @@ export function uploadPage(
   );
 
   const title = `Upload files for ${makerOf(link)}`;
-  if (link.is_closed && sent === null)
-    return page(
-      title,
-      html`<h1>${title}</h1><p>This link takes no files at present. Ask its sender.</p>`,
-      link.names?.server,
-    );
+  if (sent === null && (link.is_closed || files === 0 || bytes === 0)) {
+    const refusal = link.is_closed
+      ? 'This link takes no files at present. Ask its sender.'
+      : 'This link is full. Ask its sender for a new one.';
+    return page(title, html`<h1>${title}</h1><p>${refusal}</p>`, link.names?.server);
+  }
 
   const room = html`<p class="quiet" id="room">There is room for ${files} ${files === 1 ? 'file' : 'files'} and ${formatSize(bytes)}.</p>`;
   return page(

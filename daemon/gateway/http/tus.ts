@@ -20,10 +20,12 @@
 //   as_of        optional: the revision at which the path is meant
 //
 // A refusal has its error code and its percent-encoded message in the header Upload-Error.
+
 import { isUtf8 } from 'node:buffer';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import type { StoredFormat } from '../../../codec/stored-format.ts';
+import { formatSize } from '../../../codec/text/size-text.ts';
 import type { PublishOptions, Spool } from '../spool/spool.ts';
 import { type NewStagedFile, type Sender, STAGED_TTL_MS, type StagedFile } from '../spool/staging.ts';
 import { PublicError } from './errors.ts';
@@ -129,7 +131,7 @@ async function create<D>(call: Call<D>): Promise<void> {
   if ((contentLengthOf(exchange) ?? 0) > sizeBytes) throw tooLong();
 
   const findRepeated = () => (key === null ? undefined : staging.withKey(endpoint.sender.owner, key));
-  if (sizeBytes > endpoint.sizeBytesMax && !findRepeated()) throw neverFits();
+  if (sizeBytes > endpoint.sizeBytesMax && !findRepeated()) throw neverFits(endpoint.sizeBytesMax);
   const admitted = findRepeated() ? null : await endpoint.admit(metadata, sizeBytes);
 
   // Look again: a repeated request may have created the upload during `admit`.
@@ -277,8 +279,9 @@ function tooLong(): MtError {
 }
 
 /** Returns the error for a file that can never fit. It is not 507, after which clients would retry. */
-function neverFits(): MtError {
-  return new PublicError('TOO_LARGE', 'There is no room here for a file of this size', 'Send it in another way.');
+function neverFits(sizeBytesMax: number): MtError {
+  const message = `There is no room here for a file of more than ${formatSize(sizeBytesMax)}`;
+  return new PublicError('TOO_LARGE', message, 'Send it in another way.');
 }
 
 function noSuchUpload(): MtError {

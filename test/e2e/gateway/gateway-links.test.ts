@@ -225,6 +225,9 @@ runSideBySide('links', [
       const posted = await visitor.send(link.page, formOf(parts));
       assert.is(posted.status, 413);
       assert.match(posted.text, /&#60;b&#62;größe\.txt.*two\.txt.*no room/s);
+      const full = (await visitor.send(link.page)).text;
+      assert.match(full, 'This link is full');
+      assert.not.match(full, '<form');
       await expectEverywhere([a, b], {
         'in/report.txt': 'ours',
         'in/report (2).txt': '',

@@ -254,9 +254,10 @@ onPhone("a link's page takes a directory within the maker's limits, and the make
   await page.getByText('There is room for 20 files and 512.0 MB.').waitFor();
   await inspectWidths(page, 'drop-zone');
   const source = sourceOf('Scans');
-  source.write({ 'a.txt': 'theirs', 'deep/er/b.txt': 'b', 'deep/c.txt': 'c', '.git/config': 'no', empty: null });
+  source.write({ 'a.txt': 'theirs', 'deep/er/b.txt': 'b', 'deep/c.txt': 'c', empty: null });
+  source.write({ '.git/config': 'no', '~$letter.docx': 'no', 'refused.': 'no' });
   await drop(page, source.path(''));
-  await summary(page, '3 of 5 uploaded, 1 skipped, 1 failed');
+  await summary(page, '3 of 7 uploaded, 3 skipped, 1 failed');
   await inspectWidths(page, 'dropped');
   await click(page, 'Dismiss the uploads');
   const [chooser] = await Promise.all([page.waitForEvent('filechooser'), click(page, 'Choose a folder')]);
