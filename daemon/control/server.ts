@@ -6,8 +6,9 @@ import type { Logger } from 'pino';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { IS_SUPERVISED } from '../../codec/service/supervised.ts';
-import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
+import { type Pipe, pipeProofOf, removePipeFile } from '../../codec/system/network/pipes.ts';
 import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { isDiskFull, stateError } from '../base/system/disk-error.ts';
 import { accountHandlers } from './accounts/accounts.ts';
@@ -122,6 +123,8 @@ export class ControlServer {
    */
   async close(): Promise<void> {
     this.#stopChecks();
+    // A file that stays means a crash. It goes first, because the server's `close` waits for that client.
+    if (this.#pipe) orNull(() => removePipeFile(this.#context.about.socket));
     this.#secondServer.close();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const connection of this.#connections) connection.close();

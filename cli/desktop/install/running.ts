@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { hasCause } from '../../../codec/causes/causes.ts';
-import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
+import { errorWireSchema, isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
@@ -80,7 +80,8 @@ export async function restartPrograms(
 ): Promise<void> {
   if (daemon?.unit && units.includes(daemon.unit)) await runTool('systemctl', ['--user', 'restart', daemon.unit]);
   try {
-    if (daemon) await runProgram(program, ['daemon', 'start', '--socket', socket]);
+    // On Windows, a page of 0.9.0 or earlier can take the stop for a crash, and may be starting the new daemon already.
+    if (daemon) await runProgram(program, ['daemon', 'start', '--socket', socket]).catch(nullOn('DATA_DIR_LOCKED'));
   } finally {
     if (page && !(await isPageRunning(page)))
       await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);

@@ -11,7 +11,6 @@ import {
   isPipeInUse,
   type Pipe,
   readPipeFile,
-  removePipeFile,
   writePipeFile,
 } from '../../../codec/system/network/pipes.ts';
 import { stateError } from '../../base/system/disk-error.ts';
@@ -22,7 +21,7 @@ const PROBE_MS_MAX = 2_000;
 
 /**
  * Binds `server` to a socket that only this user can use.
- * @returns the named pipe on Windows; null elsewhere.
+ * @returns the named pipe on Windows, whose file the caller removes when it stops; null elsewhere.
  * @throws MtError ADDRESS_IN_USE if a running daemon listens there, PERMISSION if other users can write to the
  * directory.
  */
@@ -55,7 +54,6 @@ async function listenOnPipe(server: Server, socket: string): Promise<Pipe> {
   if (found && isPipeInUse(found) && !(await isRefused(found.name))) throw socketInUse(socket);
   const pipe = generatePipe(socket);
   await listenAt(server, pipe.name, socket);
-  server.once('close', () => removePipeFile(socket));
   try {
     writePipeFile(socket, pipe);
   } catch (error) {

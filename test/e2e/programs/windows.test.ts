@@ -1,5 +1,5 @@
 // The three programs on Windows, as far as Wine is Windows (test/harness/wine.ts), beside the same programs on Linux.
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -96,6 +96,7 @@ testOrSkip(
     assert.match(await fails('DAEMON_UNREACHABLE', 'login', 'bob', 'pw'), /belongs to another user/);
     writeFileSync(note, JSON.stringify(pipe));
     await mt('daemon', 'stop');
+    assert.not(existsSync(note), "the page's process would take the stop for a crash");
   }),
 );
 

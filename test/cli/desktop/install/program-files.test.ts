@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { removeTemporaries, swapIn, temporaryBeside } from '../../../../cli/desktop/install/program-files.ts';
+import { restartPrograms } from '../../../../cli/desktop/install/running.ts';
+import { failsWith } from '../../../harness/fails-with.ts';
 
 const test = suite('program files');
 
@@ -22,6 +24,16 @@ test('a swap that fails or is undone leaves the old program, and nothing else', 
   undo();
   removeTemporaries(directory.path);
   assert.equal([readdirSync(directory.path), readFileSync(target, 'utf8')], [['mt'], 'old']);
+});
+
+test('a restart succeeds if another process is starting the daemon, and fails for any other reason', async () => {
+  const restartWith = (code) => {
+    const script = `console.log('{"error":{"code":"${code}","message":"no"}}'); process.exitCode = 9`;
+    const running = { daemon: { pid: 1, version: '0.9.0', unit: null }, page: null };
+    return restartPrograms(running, { program: [process.execPath, '-e', script], units: [], socket: 'unused' });
+  };
+  await restartWith('DATA_DIR_LOCKED');
+  await failsWith('DISK_FULL', restartWith('DISK_FULL'));
 });
 
 test.run();
