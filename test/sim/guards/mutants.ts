@@ -281,6 +281,6 @@ export const MUTANTS: readonly GuardMutant[] = [
     file: 'daemon/transfers/shares/registry.ts',
     find: "this.notifyTrackers('drop_copy', file, manifestHash);\n  }\n\n  reportLost",
     replace: "this.notifyTrackers('stop_share', file, null);\n  }\n\n  reportLost",
-    test: [TRANSFERS, 'cancel_download of the newest version'],
+    test: [TRANSFERS, 'of the newest version withdraws no copy'],
   },
 ];

@@ -13,7 +13,7 @@ const MODULE = new URL('../../../../codec/system/files/log-rotation.ts', import.
 const PROGRAM = `
   import { statSync, truncateSync, writeSync } from 'node:fs';
   import { mock } from 'node:test';
-  import { keepStderrRotated } from '${MODULE}';
+  import { keepStderrRotated } from ${JSON.stringify(MODULE)};
   const [own, stderr] = process.argv.slice(1);
   mock.timers.enable({ apis: ['setInterval'] });
   keepStderrRotated([own]);

@@ -28,6 +28,7 @@ import { gatewayUrlIn } from '../../../../codec/auth/invitation.ts';
 import { ADMIN_NUMBER } from '../../../../codec/cluster/admin-api.ts';
 import type { MtError } from '../../../../codec/errors.ts';
 import { listenForTunnel, readVisitor } from '../../../../codec/service/tunnel-socket.ts';
+import { HAS_PROC_FD } from '../../../../codec/system/files/open-files.ts';
 import { HttpServer } from '../../../../daemon/gateway/http/server.ts';
 import { TUNNELS_AT_ONCE, Tunnel } from '../../../../daemon/gateway/http/tunnel.ts';
 import { parseProxies } from '../../../../daemon/gateway/process/proxies.ts';
@@ -47,13 +48,13 @@ const test = suite('tunnel');
 const { signal } = new AbortController();
 const PATIENT = { timeoutMs: 60_000 };
 
-/** A gateway's listener, whose directory has a longer path than a socket may have. */
+/** A gateway's listener. On Linux, its directory has a longer path than a socket may have. */
 async function startGateway(
   cleanup: AsyncDisposableStack,
   proxies = '192.0.2.1',
 ): Promise<{ url: string; directory: string }> {
   const top = cleanup.adopt(mkdtempSync(join(tmpdir(), 'mt-tunnel-')), (path) => rmSync(path, { recursive: true }));
-  const directory = join(top, 'd'.repeat(120));
+  const directory = join(top, 'd'.repeat(HAS_PROC_FD ? 120 : 1));
   const server = new HttpServer({
     certificate: null,
     proxies: parseProxies('', proxies),
