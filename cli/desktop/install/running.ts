@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { hasCause } from '../../../codec/causes/causes.ts';
-import { errorWireSchema, isMtError, MtError, nullOn } from '../../../codec/errors.ts';
+import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
@@ -17,6 +17,8 @@ import { isPageRunning, type PermanentPage, readPermanentPage, stopPage } from '
 
 /** The timeout of a stop. A daemon flushes its downloads before it exits. */
 const STOP_MS_MAX = 60_000;
+/** How long to wait for a daemon that another process is starting. */
+const OTHER_START_MS_MAX = 30_000;
 const POLL_MS = 50;
 
 export interface InstallContext {
@@ -80,11 +82,26 @@ export async function restartPrograms(
 ): Promise<void> {
   if (daemon?.unit && units.includes(daemon.unit)) await runTool('systemctl', ['--user', 'restart', daemon.unit]);
   try {
-    // On Windows, a page of 0.9.0 or earlier can take the stop for a crash, and may be starting the new daemon already.
-    if (daemon) await runProgram(program, ['daemon', 'start', '--socket', socket]).catch(nullOn('DATA_DIR_LOCKED'));
+    if (daemon) await ensureDaemon(program, socket);
   } finally {
     if (page && !(await isPageRunning(page)))
       await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);
+  }
+}
+
+/**
+ * Starts the daemon, or waits for one that is starting already. On Windows, a page of 0.9.0 or earlier can take the
+ * stop for a crash, and start it first.
+ */
+async function ensureDaemon(program: readonly string[], socket: string): Promise<void> {
+  const deadlineMs = performance.now() + OTHER_START_MS_MAX;
+  for (;;) {
+    try {
+      return await runProgram(program, ['daemon', 'start', '--socket', socket]);
+    } catch (error) {
+      if (!isMtError(error, 'DATA_DIR_LOCKED') || performance.now() > deadlineMs) throw error;
+    }
+    await sleep(POLL_MS);
   }
 }
 

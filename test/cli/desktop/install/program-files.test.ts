@@ -26,14 +26,22 @@ test('a swap that fails or is undone leaves the old program, and nothing else', 
   assert.equal([readdirSync(directory.path), readFileSync(target, 'utf8')], [['mt'], 'old']);
 });
 
-test('a restart succeeds if another process is starting the daemon, and fails for any other reason', async () => {
-  const restartWith = (code) => {
-    const script = `console.log('{"error":{"code":"${code}","message":"no"}}'); process.exitCode = 9`;
+test('a restart waits for a daemon that another process is starting, and reports its failure', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'mt-restart-'));
+  const list = join(directory.path, 'codes');
+  // It stands in for `mt`, and fails with each listed code in turn.
+  const script = `
+    const [code, ...later] = JSON.parse(fs.readFileSync(process.argv[1]));
+    fs.writeFileSync(process.argv[1], JSON.stringify(later));
+    console.log(JSON.stringify({ error: { code, message: 'no' } }));
+    process.exitCode = code ? 9 : 0;`;
+  const restartWith = (...codes) => {
+    writeFileSync(list, JSON.stringify(codes));
     const running = { daemon: { pid: 1, version: '0.9.0', unit: null }, page: null };
-    return restartPrograms(running, { program: [process.execPath, '-e', script], units: [], socket: 'unused' });
+    return restartPrograms(running, { program: [process.execPath, '-e', script, list], units: [], socket: 'unused' });
   };
   await restartWith('DATA_DIR_LOCKED');
-  await failsWith('DISK_FULL', restartWith('DISK_FULL'));
+  await failsWith('DISK_FULL', restartWith('DATA_DIR_LOCKED', 'DISK_FULL'));
 });
 
 test.run();
