@@ -29,7 +29,7 @@ const MESSAGES: Readonly<Record<UndoPlan['effect'], (path: string) => { preview:
 /** The Trash's newest rows, among which a deleted directory is looked for. */
 const TRASH_ROWS_MAX = 200;
 
-const NOT_IN_TRASH = 'The others are no longer in the Trash.';
+const SOME_SKIPPED = 'The others have been restored, replaced or deleted again since, or are no longer kept.';
 
 /** What an undo will do, and a function that does it and returns the message to show. */
 interface Prepared {
@@ -113,7 +113,7 @@ async function prepareRestore(group_id: Id, line: FeedLine): Promise<Prepared> {
   const apply = async (): Promise<string> => {
     const { restored } = await rpc('restore_deleted', { group_id, path, since, at, ...(!directory && { user_id }) });
     void warnOfSuspendedLinks(group_id, path);
-    const skipped = restored < line.rows.length ? [NOT_IN_TRASH] : [];
+    const skipped = restored < line.rows.length ? [SOME_SKIPPED] : [];
     return [`Restored ${plural(restored, 'file')}${path && ` in ${path}`}.`, ...skipped, ...warnings].join(' ');
   };
   const preview = directory

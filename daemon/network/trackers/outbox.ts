@@ -269,7 +269,7 @@ export class Outbox {
         return null;
       }
 
-      // Trackers without this command list no earlier versions or removed files, so it is unnecessary there.
+      // Trackers without this command have no earlier versions. At worst, they still list a cancelled download.
       const isNeedless = row.method === 'drop_copy' && isMtError(error, 'PROTOCOL_VERSION') && this.#sent.has(row.seq);
       // If the trackers' disks are full, a new share is withdrawn. Other commands have already taken effect here, and
       // are retried.

@@ -305,7 +305,7 @@ onPhone("History's Undo restores a deleted directory, and a burst of deleted fil
   await member.upload(group_id, 'Notes/1', 'newer');
   await page.getByRole('button', { name: /^Undo: ann deleted 4 files in Notes/ }).click();
   await click(page, 'Undo');
-  await page.getByText('Restored 3 files in Notes. The others are no longer in the Trash.').waitFor();
+  await page.getByText('Restored 3 files in Notes. The others have been restored, replaced').waitFor();
   await inspectWidths(page, 'undone');
   safety.is((await member.send(downloadPath(group_id, 'Notes/1'))).text, 'newer');
 });
