@@ -39,12 +39,12 @@ class Prometheus {
     return (await this.#get<{ groups: { rules: Rule[] }[] }>('rules')).groups.flatMap(({ rules }) => rules);
   }
 
-  /** Returns the rules' selectors that match no series. */
+  /** Returns the rules' selectors that match no series, sorted. */
   async emptySelectors(): Promise<string[]> {
     const empty: string[] = [];
     for (const selector of (await this.rules()).flatMap(({ query }) => query.match(SELECTOR)!))
       if ((await this.query(selector)).length === 0) empty.push(selector);
-    return empty;
+    return empty.sort();
   }
 
   async #get<T>(path: string): Promise<T> {
@@ -79,8 +79,8 @@ testOrSkip(
     await server.mt('create_group', 'sales');
     await prometheus.untilHolds('ALERTS{alertname="MtBackupFailed", alertstate="firing"}');
     assert.equal(await prometheus.emptySelectors(), [
-      'mt_server_earlier_backup',
       'mt_gateway_certificate_expiry_seconds',
+      'mt_server_earlier_backup',
     ]);
 
     await compose.run('stop', 'server');
