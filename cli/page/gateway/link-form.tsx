@@ -22,7 +22,7 @@ import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 
 const EMPTY_DIRECTORY: Skip = { skipped: 'This folder is empty.' };
 const HIDDEN: Skip = { skipped: 'This link takes no hidden files or folders.' };
-/** Matches a path in a directory that a file manager does not show, such as `.git` or Word's lock file. */
+/** Matches a hidden entry of a dropped directory, such as `.git` or Word's lock file. */
 const HIDDEN_IN_DIRECTORY = /\/(\.|~\$)/;
 
 const form = document.querySelector('form')!;
