@@ -12,6 +12,7 @@ import { VERSION } from '../client/version.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { groupByExit } from '../common/error-sets.ts';
 import { unknownAction } from '../common/parent-command.ts';
+import { nearestAction } from '../input/did-you-mean.ts';
 import { columnsOf, print } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
 import { mtArguments } from '../server/run-mt.ts';
@@ -102,8 +103,12 @@ export async function printHelp(words: readonly string[]): Promise<void> {
 
   const { actions } = await loadCommand(name);
   if (actions.length === 0 || action === undefined) return printCommandHelp(name);
-  if (!actions.includes(action)) throw unknownAction(`help ${name}`, actions, action);
-  return printCommandHelp(`${name} ${action}`);
+  if (actions.includes(action)) return printCommandHelp(`${name} ${action}`);
+
+  // A phrase such as `server certificate` is a search, unless its second word is a mistyped action.
+  const topics = nearestAction(action, actions) === undefined ? manualLines(readManual(), words) : null;
+  if (topics === null) throw unknownAction(`help ${name}`, actions, action);
+  printLines([...topics, '', `A related command: mt help ${name}`]);
 }
 
 /** Explains an error code or a cause; empty for other words. A word such as `locked` gets both explanations. */
