@@ -280,7 +280,10 @@ function tooLong(): MtError {
 
 /** Returns the error for a file that can never fit. It is not 507, after which clients would retry. */
 function neverFits(sizeBytesMax: number): MtError {
-  const message = `There is no room here for a file of more than ${formatSize(sizeBytesMax)}`;
+  const message =
+    sizeBytesMax === 0
+      ? 'There is no room here for further files'
+      : `There is no room here for a file of more than ${formatSize(sizeBytesMax)}`;
   return new PublicError('TOO_LARGE', message, 'Send it in another way.');
 }
 

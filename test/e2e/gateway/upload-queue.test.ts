@@ -355,6 +355,15 @@ byHand('tus: only its sender can continue an upload, and bad requests change not
   assert.is(statSync(a.path('tus.txt')).mtimeMs, DATE.getTime());
 });
 
+byHand('tus: a link whose bytes are used up says so', async () => {
+  const link = await linkTo(unsynced, '/', '--upload', '--max-size', '1M');
+  const visitor = gateway.visitor();
+  assert.is((await visitor.put(`${link.bytes}/whole.bin`, randomBytes(2 ** 20))).status, 201);
+  const refusal = await tus(visitor).create(link.bytes, 1, { filename: 'more.bin' });
+  assert.is(refusal.status, 413);
+  assert.match(refusal.text, 'no room here for further files');
+});
+
 byHand("tus: a link's idle uploads make room, and go when the link ends", async () => {
   const link = await linkTo(unsynced, '/', '--upload', '--max-size', '1M');
   const { create, patch, head } = tus(gateway.visitor());
