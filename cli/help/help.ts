@@ -106,7 +106,8 @@ export async function printHelp(words: readonly string[]): Promise<void> {
   if (actions.includes(action)) return printCommandHelp(`${name} ${action}`);
 
   // A phrase such as `server certificate` is a search, unless its second word is a mistyped action.
-  const topics = nearestAction(action, actions) === undefined ? manualLines(readManual(), words) : null;
+  const isMistyped = actions.some((one) => nearestAction(action, [one]) !== undefined);
+  const topics = isMistyped ? null : manualLines(readManual(), words);
   if (topics === null) throw unknownAction(`help ${name}`, actions, action);
   printLines([...topics, '', `A related command: mt help ${name}`]);
 }

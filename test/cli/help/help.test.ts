@@ -31,13 +31,13 @@ test('mt help explains a cause, also one that has the name of an error code or a
   assert.match(await help('snapshot'), /USAGE.*because the snapshot <snapshot> has this version/s);
 });
 
-test('mt help searches the manual for a phrase, also if its first word names a cause or a command', async () => {
+test('mt help searches the manual for a phrase, also if its first word names a cause or has actions', async () => {
   const help = async (phrase) => (await mt(['help', ...phrase.split(' ')])).stdout;
   assert.match(await help('lost laptop'), 'A laptop is lost');
   assert.match(await help('lost password'), 'A password is forgotten or lost');
   assert.match(await help('lost xyzzy'), 'No computer has its current version');
   assert.match(await help('server certificate'), /certificate.*^A related command: mt help server$/ms);
-  assert.match((await mt(['help', 'server', 'xyzzy'])).stderr, 'Choose one of: ');
+  for (const word of ['xyzzy', 'sta']) assert.match((await mt(['help', 'server', word])).stderr, 'Choose one of: ');
 });
 
 test('mt help finds the topics of the manual, and each command that it lists prints one', async () => {
