@@ -215,6 +215,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       published: true,
       announced: session,
     });
+    const known = this.record(share);
     const before = this.versions.keepAsEarlier(share, share);
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
     // No fsync: after a power loss, the record from before publishing restores it.
@@ -223,6 +224,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.#records.set(record);
       this.versions.release(share, share.manifestHash);
     });
+    this.versions.dropOverwritten(known, share);
     this.versions.forget(record.userId, record);
     this.files.forget(record);
     this.#deps.onStopped(share, share.manifestHash); // others may be fetching it already
@@ -257,6 +259,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       : this.#add(share, 'record_share');
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
+    if (!isBeside) this.versions.dropOverwritten(known, share);
 
     try {
       await this.#deps.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });

@@ -536,6 +536,23 @@ for (const ending of ['pause_download', 'cancel_download'] as const) {
   });
 }
 
+for (const way of ['a download', 'an upload']) {
+  downloading(`a version that ${way} overwrites is no longer counted, although a later one is beside it`, async () => {
+    for (const version of [1, 2, 3]) await bob.publish(`${version}/plan`, `text ${version}`);
+    await ann.download('plan', { version: 1 });
+    await ann.download('plan', { version: 2, destination: ann.path('beside') });
+
+    if (way === 'a download') await ann.download('plan');
+    else {
+      ann.write('plan', 'text 4');
+      await ann.upload('plan', { replace: true, force: true });
+    }
+    await until('the trackers know', () => ann.daemon.context.shares.pendingNames(team.groupId).size === 0);
+    const { versions } = await bob.call('list_versions', file('plan'));
+    safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
+  });
+}
+
 uploading.run();
 serving.run();
 downloading.run();

@@ -283,4 +283,11 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: "this.notifyTrackers('stop_share', file, null);\n  }\n\n  reportLost",
     test: [TRANSFERS, 'of the newest version withdraws no copy'],
   },
+  {
+    name: 'an overwritten version still counts as a copy',
+    file: 'daemon/transfers/shares/versions.ts',
+    find: 'fileName === next.fileName',
+    replace: 'false',
+    test: [TRANSFERS, 'overwrites is no longer counted'],
+  },
 ];

@@ -1,8 +1,9 @@
 // Random commands on one shared file, through whole daemons and a real tracker. The trackers' counts of copies are
-// compared with the members' disks: with too few, an intact version cannot be restored. RUNS=100 tries more seeds.
+// compared with the members' disks: with too many, `--delete` may remove a last copy, and with too few, an intact version
+// cannot be restored. RUNS=100 tries more seeds.
 //
-// The trackers assume that a new version overwrites the latest earlier one on that computer. So earlier versions are
-// counted exactly only while each computer gets its versions in order (docs/reference/limits.md).
+// The trackers assume that a new version overwrites the latest earlier one on that computer. So they may count too
+// few unless each computer gets its versions in order (docs/reference/rules.md).
 import { globSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { test } from 'uvu';
@@ -59,10 +60,8 @@ class Run {
   async check(): Promise<void> {
     const expected = this.#contents.map((content) => this.#holdersOf(content).length);
     const counted = await this.#counts();
-    // A restored version takes over the count of an earlier one.
-    if (this.#contents.indexOf(this.#contents.at(-1)!) < this.#contents.length - 1) return;
-    const from = this.#isInOrder ? 0 : -1;
-    safety.is(counted.slice(from).join(), expected.slice(from).join(), 'the copies of each version');
+    const isRight = counted.every((count, at) => (this.#isInOrder ? count === expected[at] : count <= expected[at]!));
+    safety.ok(isRight, `the trackers count ${counted} copies of the versions, and the disks have ${expected}`);
   }
 
   async end(): Promise<void> {
@@ -107,7 +106,7 @@ class Run {
     await member.upload(path);
   }
 
-  /** Completes a download that has a source, and pauses or cancels one that has none. */
+  /** Completes a download that has a source, and cancels one that has none, at times after a pause. */
   async #download(member: LocalMember, version: number): Promise<void> {
     const holders = this.#holdersOf(this.#contents[version - 1]!);
     const isNewest = version === this.#contents.length;
@@ -124,14 +123,19 @@ class Run {
     await member.download('plan', options).catch(nullOn('ALREADY_DOWNLOADED'));
     if (hasSource) return;
 
-    if (this.#random.chance(0.5)) {
-      this.#steps.push(`${member.name} pauses`);
-      await member.call('pause_download', this.#file);
-      safety.equal(await this.#counts(), before, 'a pause changes no count');
+    const lacksSource = async () =>
+      (await member.call('show_downloads', {})).downloads.some(({ reason_code }) => reason_code === 'NO_SEEDERS');
+    await until('the download has begun', lacksSource);
+    const endings = ['pause_download', 'cancel_download'] as const;
+    for (const ending of endings.slice(this.#random.int(0, 1))) {
+      this.#steps.push(`${member.name} calls ${ending}`);
+      await member.call(ending, this.#file);
+      const after = await this.#counts();
+      safety.ok(
+        after.every((count, at) => count >= before[at]!),
+        `${ending} lowers the counts from ${before} to ${after}`,
+      );
     }
-    this.#steps.push(`${member.name} cancels`);
-    await member.call('cancel_download', this.#file);
-    safety.equal(await this.#counts(), before, 'a cancel changes no count');
   }
 
   async #restore(version: number): Promise<void> {
@@ -158,6 +162,12 @@ class Run {
     this.#steps.push(`${member.name} logs in`);
     this.#online.add(member);
     await member.login();
+    const shares = sharesOf(member);
+    const isAnnounced = () => {
+      const share = shares.record({ groupId: team.groupId, fileName: 'plan' });
+      return share === null || share.announced === shares.session?.token;
+    };
+    await until('the share is announced', isAnnounced);
   }
 }
 
@@ -182,7 +192,6 @@ async function runSeeds(isInOrder: boolean): Promise<void> {
 
 test('versions that arrive in order are each counted exactly', () => runSeeds(true));
 
-test('in any order, a newly published version is counted exactly, and ending a download changes no count', () =>
-  runSeeds(false));
+test('in any order, no version is counted too often, and ending a download lowers no count', () => runSeeds(false));
 
 test.run();
