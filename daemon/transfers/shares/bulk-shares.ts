@@ -31,9 +31,9 @@ export async function shareDownloaded(
     const known = shares.record(share);
     return known !== null && (known.path !== share.path || shares.spares.of(known).length > 0);
   };
-  const { plain = [], singles = [] } = Object.groupBy(downloaded, (share) =>
-    hasOtherPath(share) || pending.has(share.fileName) ? 'singles' : 'plain',
-  );
+  const isSingle = (share: ServableShare): boolean =>
+    hasOtherPath(share) || pending.has(share.fileName) || shares.overwrittenOutOfOrder(share) !== null;
+  const { plain = [], singles = [] } = Object.groupBy(downloaded, (share) => (isSingle(share) ? 'singles' : 'plain'));
   while (plain.length > 0) singles.push(...(await recordTogether(deps, plain.splice(0, RECORDED_SHARES_MAX))));
   let warning: string | null = null;
   while (singles.length > 0) {

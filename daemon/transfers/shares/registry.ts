@@ -215,7 +215,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       published: true,
       announced: session,
     });
-    const known = this.record(share);
+    const overwritten = this.overwrittenOutOfOrder(share);
     const before = this.versions.keepAsEarlier(share, share);
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
     // No fsync: after a power loss, the record from before publishing restores it.
@@ -224,11 +224,23 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.#records.set(record);
       this.versions.release(share, share.manifestHash);
     });
-    this.versions.dropOverwritten(known, share);
     this.versions.forget(record.userId, record);
     this.files.forget(record);
     this.#deps.onStopped(share, share.manifestHash); // others may be fetching it already
     this.folders.onShared(share.groupId, share.path);
+    if (overwritten && !this.isSharedAgain(overwritten)) this.reportLost(share, overwritten.manifestHash);
+  }
+
+  /**
+   * Returns the content that a new version overwrites, if a later version may be among the local copies. The trackers
+   * drop only a daemon's latest earlier version, so they must be told of this one.
+   */
+  overwrittenOutOfOrder(next: LocalVersion): { file: FileRef; manifestHash: Uint8Array } | null {
+    const known = this.record(next);
+    if (known?.path !== next.path || this.versions.isEmpty) return null;
+    return this.#deps.table.hasCopyAfter(known, next.manifestHash)
+      ? { file: known, manifestHash: known.manifestHash }
+      : null;
   }
 
   prepare(): void {
@@ -253,13 +265,16 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     // It may have overwritten the newest version on disk.
     if (isBeside && known?.path === share.path) await this.checkFile(known);
 
+    const overwritten = isBeside ? null : this.overwrittenOutOfOrder(share);
     const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
+    // An earlier version counts as added before every copy, since any of them may be a later one.
+    const addedAtMs = standing?.isEarlier ? 0 : Date.now();
     const row = isBeside
       ? this.notifyTrackers('record_share', share, share.manifestHash)
-      : this.#add(share, 'record_share');
+      : this.#add(share, 'record_share', addedAtMs);
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
-    if (!isBeside) this.versions.dropOverwritten(known, share);
+    if (overwritten && !this.isSharedAgain(overwritten)) this.reportLost(share, overwritten.manifestHash);
 
     try {
       await this.#deps.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
@@ -449,11 +464,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
   }
 
-  #add(share: ServableShare, method: 'share_file' | 'record_share'): OutboxRow {
+  #add(share: ServableShare, method: 'share_file' | 'record_share', addedAtMs = Date.now()): OutboxRow {
     const { userId } = this.#requireSession();
     const record = newShareRecord(share, { userId, published: method === 'record_share', announced: null });
     const remember = this.#deps.db.transaction(() => {
-      this.#deps.table.put(record, share.manifest, Date.now());
+      this.#deps.table.put(record, share.manifest, addedAtMs);
       return this.#enqueue(method, share, null);
     });
     // The outbox flushes before it sends anything.

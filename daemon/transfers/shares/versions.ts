@@ -124,15 +124,6 @@ export class ShareVersions {
     this.#owner.reportLost(known, known.manifestHash);
   }
 
-  /**
-   * Reports an overwritten share as lost if the file has other local versions. The trackers drop only a daemon's latest
-   * earlier version, which may be one of those, and would go on counting this one.
-   */
-  dropOverwritten(known: ShareRecord | null, next: ServableShare): void {
-    if (known?.path !== next.path || this.#record(known, known.manifestHash)) return;
-    if (this.of(next.groupId).some(({ fileName }) => fileName === next.fileName)) this.dropReplaced(known, next);
-  }
-
   add(share: ServableShare, isUnconfirmed = false): void {
     const { manifest, tree = null, groupId, fileName, path } = share;
     const { manifestHash, inode, sizeBytes, mtimeNs } = share;

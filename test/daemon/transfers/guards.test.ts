@@ -553,6 +553,26 @@ for (const way of ['a download', 'an upload']) {
   });
 }
 
+downloading('a version that the download of its directory overwrites is no longer counted either', async () => {
+  const fileName = fileNameOfPath('set/plan');
+  const fetchDirectory = () =>
+    ann.call('download_directory', { ...group(), path: 'set', destination: ann.path('set'), update: true });
+  const publish = async (version: number) => {
+    const path = bob.write(`${version}/plan`, `text ${version}`);
+    const request = { path, groupId: team.groupId, fileName, mode: 'replace', timeoutMs: undefined } as const;
+    await bob.daemon.context.uploads.upload({ ...request, signal: new AbortController().signal, onProgress: () => {} });
+  };
+  await publish(1);
+  await fetchDirectory();
+  for (const version of [2, 3]) await publish(version);
+  await ann.download(fileName, { version: 2, destination: ann.path('beside') });
+
+  await fetchDirectory();
+  await until('the trackers know', () => ann.daemon.context.shares.pendingNames(team.groupId).size === 0);
+  const { versions } = await bob.call('list_versions', file(fileName));
+  safety.equal([ann.read('set/plan'), versions.find(({ version }) => version === 1)?.copies], ['text 3', 1]);
+});
+
 uploading.run();
 serving.run();
 downloading.run();

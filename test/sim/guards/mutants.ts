@@ -285,8 +285,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   {
     name: 'an overwritten version still counts as a copy',
-    file: 'daemon/transfers/shares/versions.ts',
-    find: 'fileName === next.fileName',
+    file: 'daemon/transfers/shares/registry.ts',
+    find: 'this.#deps.table.hasCopyAfter(known, next.manifestHash)',
     replace: 'false',
     test: [TRANSFERS, 'overwrites is no longer counted'],
   },

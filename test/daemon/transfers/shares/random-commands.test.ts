@@ -1,5 +1,5 @@
 // Random commands on one shared file, through whole daemons and a real tracker. The trackers' counts of copies are
-// compared with the members' disks: with too many, `--delete` may remove a last copy, and with too few, an intact version
+// compared with the members' disks. With too many, `--delete` may remove a last copy. With too few, an intact version
 // cannot be restored. RUNS=100 tries more seeds.
 //
 // The trackers assume that a new version overwrites the latest earlier one on that computer. So they may count too
@@ -141,8 +141,11 @@ class Run {
   async #restore(version: number): Promise<void> {
     const content = this.#contents[version - 1]!;
     if (content === this.#contents.at(-1) || !(await this.#counts())[version - 1]) return;
+    // A documented limit: a holder that misses a restore does not learn the new order of its copies.
+    if (this.#holdersOf(content).some((holder) => !this.#online.has(holder))) return;
     this.#steps.push(`ann restores ${version} as ${this.#contents.push(content)}`);
     await ann.call('restore_file', { ...this.#file, version });
+    await this.#untilNewestIsShared();
   }
 
   async #removeAndRestore(): Promise<void> {
@@ -150,6 +153,15 @@ class Run {
     await ann.call('remove_file', this.#file);
     await this.check();
     await ann.call('restore_file', { ...this.#file, version: null });
+    await this.#untilNewestIsShared();
+  }
+
+  /** Waits until the daemons have handled a restore, which moves their shares to another path. */
+  async #untilNewestIsShared(): Promise<void> {
+    const file = { groupId: team.groupId, fileName: 'plan' };
+    const { manifest_hash } = (await ann.daemon.context.client.read('locate_file', this.#file)).file;
+    const hasHandled = (member: LocalMember) => sharesOf(member).versions.find(file, manifest_hash) === null;
+    await until('no daemon has the newest version as an earlier one', () => [...this.#online].every(hasHandled));
   }
 
   async #logout(member: LocalMember): Promise<void> {
