@@ -141,7 +141,10 @@ export class ShareTable {
     }
   }
 
-  /** Inserts the share, or replaces one with the same name. */
+  /**
+   * Inserts the share, or replaces one with the same name.
+   * @param addedAtMs only `hasCopyAfter` reads it. 0 puts the share before every copy.
+   */
   put(record: ShareRecord, manifest: Uint8Array, addedAtMs: number): void {
     this.#insert.run(
       record.userId,

@@ -573,6 +573,31 @@ downloading('a version that the download of its directory overwrites is no longe
   safety.equal([ann.read('set/plan'), versions.find(({ version }) => version === 1)?.copies], ['text 3', 1]);
 });
 
+downloading('an overwritten version is no longer counted if a later one was here before it', async () => {
+  // After the removal, Ann has the second version without sharing the file.
+  for (const version of [1, 2]) await bob.publish(`${version}/plan`, `text ${version}`);
+  await ann.download('plan', { destination: ann.path('beside') });
+  await bob.publish('3/plan', 'text 3');
+  await bob.call('remove_file', file('plan'));
+  const { shares } = ann.daemon.context;
+  await until('Ann has seen the removal', () => shares.versions.of(team.groupId).length === 1);
+  await bob.call('restore_file', { ...file('plan'), version: null });
+
+  await ann.download('plan', { version: 1 });
+  await ann.download('plan');
+  await until('the trackers know', () => shares.pendingNames(team.groupId).size === 0);
+  const { versions } = await bob.call('list_versions', file('plan'));
+  safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
+});
+
+uploading('an update in order sends no withdrawal, which a quick revert could overtake', async () => {
+  const reports = mock.method(bob.daemon.context.shares, 'reportLost');
+  await bob.publish('first/plan', 'text 1');
+  for (const version of [2, 3]) await bob.publish('plan', `text ${version}`);
+  reports.mock.restore();
+  assert.is(reports.mock.callCount(), 0);
+});
+
 uploading.run();
 serving.run();
 downloading.run();

@@ -151,6 +151,8 @@ class Run {
   async #removeAndRestore(): Promise<void> {
     this.#steps.push('ann removes the file, and restores it');
     await ann.call('remove_file', this.#file);
+    const hasHandled = (member: LocalMember) => !sharesOf(member).record({ groupId: team.groupId, fileName: 'plan' });
+    await until('the daemons have seen the removal', () => [...this.#online].every(hasHandled));
     await this.check();
     await ann.call('restore_file', { ...this.#file, version: null });
     await this.#untilNewestIsShared();
@@ -204,6 +206,6 @@ async function runSeeds(isInOrder: boolean): Promise<void> {
 
 test('versions that arrive in order are each counted exactly', () => runSeeds(true));
 
-test('in any order, no version is counted too often, and ending a download lowers no count', () => runSeeds(false));
+test('after --version and restores, no count is too high, and ending a download lowers none', () => runSeeds(false));
 
 test.run();
