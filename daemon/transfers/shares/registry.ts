@@ -233,7 +233,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /**
    * Returns the content that `next` overwrites, if a later version may be among the local copies. The trackers
-   * drop only a daemon's latest earlier version, so they must be told of this one.
+   * drop only a daemon's latest earlier version, so this one must be reported.
    */
   overwrittenOutOfOrder(next: LocalVersion): { file: FileRef; manifestHash: Uint8Array } | null {
     const known = this.record(next);
