@@ -32,6 +32,7 @@ import {
   isLoading,
   isServerDown,
   localGroups,
+  readRoute,
   start,
   userId,
 } from './state/page-state.ts';
@@ -181,9 +182,11 @@ function LandingView() {
   const isDecided = own !== undefined || isServerDown.value || groupsProblem.value !== null;
 
   useEffect(() => {
+    // The user may have navigated since this render, and the redirect would undo that.
+    if ((readRoute()[0] ?? 'groups') !== 'groups') return;
     const opens = matchMedia('(min-width: 861px)').matches || (isOnly && arrivedId !== userId.value);
     if (first && opens && isDecided) location.replace(isForHome ? hrefTo('home') : hrefTo('group', first));
-  }, [first, isOnly, isForHome, isDecided]);
+  }, [first, isOnly, isForHome, isDecided, currentRoute.value]);
 
   if (groups.value === null || first) return <h1 class="hidden">Your groups</h1>;
   return (

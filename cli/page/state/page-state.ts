@@ -91,7 +91,8 @@ export function hrefTo(...parts: readonly string[]): string {
   return `#/${parts.map(encodeURIComponent).join('/')}`;
 }
 
-function readRoute(): readonly string[] {
+/** Returns the route in the address bar. `currentRoute` follows it only with the next `hashchange`. */
+export function readRoute(): readonly string[] {
   return location.hash
     .replace(/^#\/?|\?.*/g, '')
     .split('/')

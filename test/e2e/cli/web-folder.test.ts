@@ -518,4 +518,19 @@ atPage(
   reason ?? mountRefusal(),
 );
 
+atPage('the redirect of the landing view does not undo a navigation', { plan: 'plan' }, async ({ page }) => {
+  // On a busy computer, the address can change some frames before its `hashchange` is handled.
+  await page.evaluate(async () => {
+    addEventListener('hashchange', () => history.replaceState(null, '', '#/group/lab/people'), { once: true });
+    location.hash = '#/';
+    for (let frame = 0; frame < 10; frame++) await new Promise(requestAnimationFrame);
+  });
+  assert.is(await page.locator('.at-groups').count(), 1, 'the landing view is still shown');
+  assert.is(new URL(page.url()).hash, '#/group/lab/people');
+
+  // If the user returns at once, the redirect is due again.
+  await page.evaluate("location.hash = '#/'");
+  await row(page, 'plan').waitFor();
+});
+
 test.run();
