@@ -3,7 +3,9 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStatus } from '../../network/flow/ports.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { callOptions, type LocatedContent, locate } from '../fetch/locating.ts';
 import type { EarlierCopy } from './destination.ts';
@@ -50,6 +52,22 @@ export async function chooseVersion(
     (hasOwnLog(file, copy.path, shares) || !(await isAnyUntouched(ports, shares.copiesAt(file, copy.path))));
   const earlier = isUpdate ? { path: copy.path, isEdited } : null;
   return { wanted, standing: { isEarlier, isRemoved }, isHere, earlier };
+}
+
+/**
+ * Reports whether an unfinished download ends with the content that a request wants. A download of the newest version
+ * follows newer ones, and one of an earlier version does not. @throws MtError as `locate`
+ */
+export async function fetchesRequested(
+  ports: Pick<DataPlanePorts, 'shares' | 'trackers'>,
+  record: DownloadRecord,
+  request: DownloadRequest,
+): Promise<boolean> {
+  if ((request.version ?? null) === null) return !record.isEarlier;
+  if (request.version !== record.version) return false;
+  // Versions are numbered anew when a name is reused.
+  const { wanted } = await chooseVersion(ports, { groupId: record.groupId, fileName: record.fileName }, request);
+  return sameBytes(wanted!.located.file.manifest_hash, record.manifestHash);
 }
 
 /**

@@ -29,7 +29,7 @@ import { locate } from '../fetch/locating.ts';
 import { AWAITING_TURN, noSourceError } from '../fetch/reasons.ts';
 import { requireSupportedNames } from '../fetch/swarm/names.ts';
 import type { PieceMap } from '../fetch/swarm/piece-map.ts';
-import { chooseVersion } from './choose-version.ts';
+import { chooseVersion, fetchesRequested } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
 import {
   createPartFile,
@@ -39,9 +39,9 @@ import {
   resolvesToDestination,
 } from './destination.ts';
 import { Download } from './download.ts';
-import { isFinishing, isReplaced } from './newer-version.ts';
+import { isReplaced } from './newer-version.ts';
 import type { DownloadOutcome } from './outcome.ts';
-import { destinationBusyError, downloadResultOf, storedError } from './results.ts';
+import { destinationBusyError, downloadResultOf, requireVersion, storedError } from './results.ts';
 import { Scheduler } from './scheduling.ts';
 import type { Transfers } from './small-downloads.ts';
 import { answerIfUpToDate } from './up-to-date.ts';
@@ -57,6 +57,12 @@ const REMOVALS = { total: 8, each: 8 };
 type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
 
 type Request = DownloadRequest & { readonly placement: Placement | undefined; readonly isBulk: boolean };
+
+interface Started {
+  readonly download: Download;
+  /** It existed before the request. */
+  readonly isJoined: boolean;
+}
 
 interface Beginning {
   readonly destination: Destination;
@@ -103,13 +109,13 @@ export class DownloadManager implements Managed {
     const unchanged = request.update && (await answerIfUpToDate(this.#context, request, options.signal));
     if (unchanged) return unchanged;
     const isBulk = options.isBulk ?? false;
-    const download = await this.#startOnce({ ...request, placement: options.placement, isBulk });
+    const { download, isJoined } = await this.#startOnce({ ...request, placement: options.placement, isBulk });
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);
-    // A download that was joined while finishing may have missed a newer version, which this caller wants.
-    const mayBeOld = isFinishing(download) && (request.version ?? null) === null;
     const answer = await this.#follow(download, options);
-    const isOld = mayBeOld && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
+    if (typeof request.version === 'number') return requireVersion(answer, request.version);
+    // A download that had all its pieces when it was joined may have missed a newer version, which this caller wants.
+    const isOld = isJoined && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
     return isOld ? await this.download(request, options) : answer;
   }
 
@@ -238,7 +244,7 @@ export class DownloadManager implements Managed {
     else this.#byDestination.delete(key);
   }
 
-  async #startOnce(request: Request): Promise<Download> {
+  async #startOnce(request: Request): Promise<Started> {
     const userId = this.#context.ports.identity.userId();
     if (userId === null) throw notLoggedIn();
     const key = userFileKey(userId, { groupId: request.group_id, fileName: request.file_name });
@@ -252,12 +258,12 @@ export class DownloadManager implements Managed {
     }
   }
 
-  async #start(key: string, userId: string, request: Request): Promise<Download> {
+  async #start(key: string, userId: string, request: Request): Promise<Started> {
     const file = { groupId: request.group_id, fileName: request.file_name };
     const existing = this.#downloads.get(key);
     const { ports } = this.#context;
     const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
-    if (existing?.isActive && !isOther) return await this.#join(existing, request);
+    if (existing?.isActive && !isOther) return { download: await this.#join(existing, request), isJoined: true };
 
     const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
     if (isHere && !request.placement) await this.#refuseShared(file, request);
@@ -270,12 +276,13 @@ export class DownloadManager implements Managed {
     try {
       if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
       const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
-      return await this.#begin({ ...file, userId, ...standing }, request, {
+      const download = await this.#begin({ ...file, userId, ...standing }, request, {
         destination,
         existing,
         earlier,
         ...found,
       });
+      return { download, isJoined: false };
     } finally {
       await destination.directory.close();
     }
@@ -352,10 +359,10 @@ export class DownloadManager implements Managed {
     return [...this.#downloads.values()].filter(({ isActive }) => isActive);
   }
 
-  /** Joins a running download of the same file to the same destination. */
+  /** Joins a running download of the same version to the same destination. */
   async #join(existing: Download, request: Request): Promise<Download> {
     const { record } = existing;
-    if (request.version !== undefined && request.version !== null && request.version !== record.version) {
+    if (!(await fetchesRequested(this.#context.ports, record, request))) {
       throw new MtError(
         'ALREADY_DOWNLOADED',
         `Version ${record.version} of "${record.fileName}" is being downloaded to "${record.destination}"`,

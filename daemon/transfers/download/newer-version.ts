@@ -12,17 +12,11 @@ import type { ServableShare } from '../../storage/database/share-table.ts';
 import { findAddedEntry } from '../../storage/disk/tree/added.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import type { DownloadContext } from './context.ts';
-import type { Download } from './download.ts';
 import type { EarlierVersionState } from './replace.ts';
 
 type VersionPorts = Pick<DataPlanePorts, 'shares' | 'trackers'>;
 /** The timeout of the query for a newer version. */
 const QUERY_MS_MAX = 2_000;
-
-/** Reports whether all pieces have arrived, after which a download no longer switches to a newer version. */
-export function isFinishing({ record: { phase }, open }: Download): boolean {
-  return phase === 'finishing' || (phase === 'downloading' && open !== null && open.isWhole);
-}
 
 /** Reports whether the group now has other content under that name. @throws MtError the trackers' refusal. */
 export async function isReplaced(

@@ -29,3 +29,13 @@ export function downloadResultOf({ record, manifest }: Download, warning: string
 export function storedError(code: string | null, reason: string | null): MtError {
   return new MtError(code === 'INTEGRITY' ? code : 'INTERNAL', reason ?? 'The download failed');
 }
+
+/** Returns the result if it has that version. @throws MtError VERSION_CONFLICT if the download followed a newer one. */
+export function requireVersion(result: DownloadResult, version: number): DownloadResult {
+  if (result.version === version) return result;
+  throw new MtError(
+    'VERSION_CONFLICT',
+    `"${result.destination}" has version ${result.version}, which was published during the download of version ${version}`,
+    withCommand('To replace it, repeat the command with ', '--force', '.'),
+  );
+}
