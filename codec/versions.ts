@@ -145,6 +145,8 @@ export const RULES_SINCE = {
   visitorDirectories: 10,
   /** A restore keeps the cause of a link's suspension, and its own retirements leave `recovered`. */
   suspensionCauses: 10,
+  /** `evict_downloads`. */
+  downloadEvictions: 11,
 } as const;
 
 /**
@@ -216,4 +218,6 @@ export const PROTOCOL_SINCE = {
   missingContents: 11,
   /** `newest_first` of `list_deleted`, `partial_total` of `list_trash`, and `within` of `history`. */
   narrowReads: 11,
+  /** `evict_downloads`, and `for_download` of `locate_holders`. */
+  downloadEvictions: 12,
 } as const;

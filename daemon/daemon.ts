@@ -42,6 +42,7 @@ import { FileHasher } from './storage/disk/hash.ts';
 import { HashPool } from './storage/disk/hash-pool.ts';
 import { Sha1StateCache } from './storage/disk/sha1-state-cache.ts';
 import { LocalCopies } from './storage/local-content/copies.ts';
+import { withVerification } from './transfers/download/verify-shares.ts';
 import { DaemonReader } from './transfers/reader/daemon-reader.ts';
 import { makePathPort } from './transfers/reader/path-port.ts';
 import { shareHolder } from './transfers/shares/holder.ts';
@@ -141,7 +142,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     const stopping = new AbortController();
     const hashing = { hasher: new FileHasher(pool), signal: stopping.signal };
-    const copies = new LocalCopies([shareHolder(shares), folders.contents, trees]);
+    const copies = new LocalCopies([withVerification(shareHolder(shares)), folders.contents, trees]);
 
     const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: {

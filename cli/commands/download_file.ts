@@ -12,6 +12,7 @@ import { downloadInPlace } from '../common/download-in-place.ts';
 import {
   callerFieldsFor,
   DownloadEvents,
+  isUrgent,
   refuseStdout,
   requireProtocol,
   savedOf,
@@ -91,6 +92,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     'PERMISSION',
     'ALREADY_DOWNLOADED',
     'DESTINATION_EXISTS',
+    'VERSION_CONFLICT',
     'NEEDS_ATTENTION',
   ] as const;
   static override subject = 'FILES' as const;
@@ -158,7 +160,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       if (isInFolder && pathBelow([root], result.destination) !== path) {
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
       }
-      for (const warning of warningsOf(result)) this.warning(warning);
+      for (const warning of warningsOf(result)) this.warning(warning, { isUrgent: isUrgent(result) });
       this.done(events.withWarning(result), describeDownload(result) + describeDeleted(result));
     } catch (error) {
       bar.stop();
@@ -182,7 +184,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     if (!answer?.fetched) return answer ? 'none' : 'old daemon';
 
     const { state, destination, files, size, up_to_date } = answer.fetched;
-    for (const warning of warningsOf(answer.fetched)) this.warning(warning);
+    for (const warning of warningsOf(answer.fetched)) this.warning(warning, { isUrgent: isUrgent(answer.fetched) });
     const place = escapeForTerminal(destination);
     const contents = `${plural(files, 'file')}, ${formatSize(size)}`;
     let sentence = `Fetched ${place} (${contents}${savedOf(answer.fetched)}).`;

@@ -5,7 +5,7 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
-import { callerFieldsFor, DownloadEvents, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
+import { callerFieldsFor, DownloadEvents, isUrgent, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { requireSnapshotName } from '../input/moment.ts';
@@ -87,7 +87,7 @@ With --update, a directory that holds a snapshot of the group becomes equal to t
       () => bar.stop(),
     );
 
-    for (const warning of warningsOf(result)) this.warning(warning);
+    for (const warning of warningsOf(result)) this.warning(warning, { isUrgent: isUrgent(result) });
     const place = escapeForTerminal(directory);
     const contents = `${plural(result.files, 'file')}, ${formatSize(result.size)}`;
     let text = `Wrote ${name} to ${place}: ${contents}${savedOf(result)}.`;

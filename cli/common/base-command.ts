@@ -314,11 +314,11 @@ export abstract class BaseCommand<N extends CommandName> extends Command {
   }
 
   /** Prints a warning on stderr, with --json too. */
-  protected warning(sentence: string): void {
-    if (!this.globals.quiet) this.urgentWarning(sentence);
+  protected warning(sentence: string, { isUrgent = false } = {}): void {
+    if (isUrgent || !this.globals.quiet) this.urgentWarning(sentence);
   }
 
-  /** Prints a warning that --quiet does not hide, because data may reach people for whom it is not meant. */
+  /** Prints a warning that --quiet does not hide, such as that data may reach people for whom it is not meant. */
   protected urgentWarning(sentence: string): void {
     print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
   }

@@ -12,6 +12,8 @@ interface Report {
   readonly kept_in?: string | undefined;
   readonly kept?: readonly string[] | undefined;
   readonly kept_count?: number | undefined;
+  readonly leftovers_count?: number | undefined;
+  readonly last_copies_replaced?: number | undefined;
 }
 
 interface Display {
@@ -95,6 +97,11 @@ export function warningsOf({ warning, kept_in, kept = [], kept_count = 0 }: Repo
     );
   }
   return warnings.map((text) => escapeForTerminal(text));
+}
+
+/** Reports whether a download's warnings are shown despite --quiet, because they name stale or lost files. */
+export function isUrgent({ leftovers_count, last_copies_replaced }: Report): boolean {
+  return Boolean(leftovers_count || last_copies_replaced);
 }
 
 /** Describes how much was reused from a local copy. */

@@ -172,6 +172,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   kept_count: 'The number of those files',
   'download_file.leftovers, download_directory.leftovers':
     'The first files that stay in the directory although the group no longer has them there',
+  last_copies_replaced:
+    'The number of replaced files whose content a snapshot or a current file has, and no other computer. Absent if none',
   leftovers_count: 'The number of all such files',
   'download_file.deleted': 'The number of files that `--delete` has removed',
   'relocate.others': 'The first of the other shares that were found',

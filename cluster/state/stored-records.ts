@@ -172,9 +172,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.daemon,
-    ['text', 'text', 'count', 'text', 'count', 'text'],
-    (resolver, [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '']) =>
-      Object.assign(resolver.daemon(user, fingerprint), { shareCount, name, seenAt, version }),
+    ['text', 'text', 'count', 'text', 'count', 'text', 'count'],
+    (resolver, [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '', evictedAt = 0]) =>
+      Object.assign(resolver.daemon(user, fingerprint), { shareCount, name, seenAt, version, evictedAt }),
     3,
   ),
   loader(

@@ -29,6 +29,8 @@ export const treeOutcomeFields = {
   kept_in: v.optional(v.string()),
   kept: v.optional(v.array(v.string())),
   kept_count: v.optional(countSchema),
+  /** The number of replaced files whose content the group needs, and of which it counts no other copy. */
+  last_copies_replaced: v.optional(countSchema),
 };
 
 export const directoryOutcomeFields = {

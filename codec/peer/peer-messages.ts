@@ -166,7 +166,12 @@ const payloads = {
   describe: v.tuple([piece]),
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
-  confirm: v.tuple([piece, v.array(v.tuple([manifestHashBytes, v.nullable(groupPathSchema)]))]),
+  /** The flag marks a download's request. A daemon before 0.11.0 ignores it, and checks only its receiving folders. */
+  confirm: v.tuple([
+    piece,
+    v.array(v.tuple([manifestHashBytes, v.nullable(groupPathSchema)])),
+    v.optional(v.boolean()),
+  ]),
   confirmed: v.tuple([piece, v.array(v.boolean())]),
   batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes, v.optional(v.boolean())]),
   /** `[batch number or 0, bytes]`: how much of the requested content has reached the acceptor, or its own sources. */

@@ -41,7 +41,7 @@ import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
 import { groupStoreStatusSchema, storeCopiesEntries } from './store-api.ts';
-import { ignoreChangeEntries } from './tree-rpc.ts';
+import { downloadEvictionEntries, ignoreChangeEntries } from './tree-rpc.ts';
 
 /** The most files in one `record_shares`. A tracker answers nobody while it applies them. */
 export const RECORDED_SHARES_MAX = 250;
@@ -272,6 +272,11 @@ const daemonCommands = {
    * is refused. Since rules 5, only daemons that sync or keep the group count.
    */
   give_up_copy: command({ ...contentFields, others: countSchema }, { since: RULES_SINCE.keepers }),
+  /** Orders the deletion of downloaded files (proof.ts). `kept` has the indexes in `evict` that were refused. */
+  evict_downloads: command(downloadEvictionEntries, {
+    since: RULES_SINCE.downloadEvictions,
+    result: v.strictObject({ kept: v.array(countSchema) }),
+  }),
   /** Removes and then appends ignore rules; for the owner or an admin. An existing pattern moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: RULES_SINCE.ignoreRules }),
   /** Takes or renews a file's lock. */

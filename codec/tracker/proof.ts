@@ -4,6 +4,8 @@
 //   locate_holders ──▶ tracker        the listed holders, and the log index of that list
 //   confirm ──▶ each holder           peer-messages.ts
 //   commit {evict, proof} ──▶ log     tree-rpc.ts: refused unless the confirming daemons still hold the content
+//
+// A download (log rules 11) may rely on any holder. It says so in both requests, and sends `evict_downloads`.
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
@@ -32,6 +34,8 @@ export const proofReads = {
       session: tokenSchema,
       group_id: idSchema,
       hashes: v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX)),
+      /** Since protocol 12: also lists watches, single shares and downloads. */
+      for_download: v.optional(v.boolean()),
     }),
     result: v.strictObject({
       /** The log index that this response reflects. */

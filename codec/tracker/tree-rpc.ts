@@ -191,11 +191,24 @@ export const folderReportSchema = v.strictObject({
   versions: since(RULES_SINCE.boundedWork, v.optional(countSchema)),
 });
 
+/** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */
+const confirmedBySchema = v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX));
+const proofSchema = v.strictObject({
+  asked_at: countSchema,
+  confirmers: v.pipe(v.array(fingerprintSchema), v.maxLength(CONFIRMERS_MAX)),
+});
+
+/** The parameters of `evict_downloads`. The proof is judged as a commit's, but any holder may have confirmed. */
+export const downloadEvictionEntries = {
+  group_id: idSchema,
+  evict: batchOf(v.strictObject({ hash: sha256Schema, by: confirmedBySchema })),
+  proof: proofSchema,
+};
+
 const evictionSchema = v.strictObject({
   hash: sha256Schema,
   others: countSchema,
-  /** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */
-  by: since(RULES_SINCE.freshProof, v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX)))),
+  by: since(RULES_SINCE.freshProof, v.optional(confirmedBySchema)),
 });
 
 /** The parameters of `commit`, besides request id and session. */
@@ -229,15 +242,7 @@ export const commitEntries = {
    * evicted nothing on proof after the log index `asked_at`, so that two daemons never evict on each other's
    * confirmation.
    */
-  proof: since(
-    RULES_SINCE.freshProof,
-    v.optional(
-      v.strictObject({
-        asked_at: countSchema,
-        confirmers: v.pipe(v.array(fingerprintSchema), v.maxLength(CONFIRMERS_MAX)),
-      }),
-    ),
-  ),
+  proof: since(RULES_SINCE.freshProof, v.optional(proofSchema)),
   /** The feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
   cursor: since(RULES_SINCE.freshProof, v.optional(cursorSchema)),
   /**

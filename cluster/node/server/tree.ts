@@ -110,7 +110,8 @@ export function withCompatibleTimes<T extends { mtime_ms: number | null }>(calle
 }
 
 const locate: Handler<'locate_holders'> = async (context, caller, params, call) => {
-  await requireRules(context, RULES_SINCE.freshProof, 'Freeing space', call.timeoutMs);
+  const rules = params.for_download ? RULES_SINCE.downloadEvictions : RULES_SINCE.freshProof;
+  await requireRules(context, rules, 'Freeing space', call.timeoutMs);
   const located = await treeQueryHandler(({ state }, actor) => locateHolders(state(), actor, params))(
     context,
     caller,

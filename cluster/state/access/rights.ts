@@ -74,6 +74,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   record_shares:                [yes,         yes,         yes,         yes,         yes],
   stop_share:                   [yes,         yes,         yes,         yes,         yes],
   drop_copy:                    [yes,         yes,         yes,         yes,         yes],
+  evict_downloads:              [yes,         yes,         yes,         yes,         yes],
   give_up_copy:                 [yes,         yes,         yes,         yes,         yes],
 
   // Groups and their people.

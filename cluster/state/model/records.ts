@@ -447,6 +447,8 @@ export class Daemon extends StateRecord implements DaemonKey {
   seenAt = 0;
   /** The release that the daemon reported with its name; '' if it reported none. Since rules 7. */
   version = '';
+  /** The log index of its latest `evict_downloads`, in any group. Since rules 11. */
+  evictedAt = 0;
 
   constructor(user: User, fingerprint: string) {
     super();
@@ -456,11 +458,12 @@ export class Daemon extends StateRecord implements DaemonKey {
 
   /** Whether no row needs to be stored. The records that refer to the daemon recreate it on load. */
   override get isBlank(): boolean {
-    return this.shareCount + this.seenAt === 0 && this.name === '' && this.version === '';
+    return this.shareCount + this.seenAt + this.evictedAt === 0 && this.name === '' && this.version === '';
   }
 
   row(): Row {
     const row = [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
+    if (this.evictedAt > 0) return [...row, this.name, this.seenAt, this.version, this.evictedAt];
     if (this.version !== '') return [...row, this.name, this.seenAt, this.version];
     return this.name === '' && this.seenAt === 0 ? row : [...row, this.name, this.seenAt];
   }

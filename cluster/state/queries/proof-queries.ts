@@ -9,7 +9,7 @@ import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { editsInPlace, mayConfirm, snapshotWith } from '../tree/confirmers.ts';
+import { editsInPlace, isWatching, mayConfirm, mayConfirmForDownload, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
 import { type GroupParams, peerInfo, requireGroupAsMember } from './queries.ts';
 
@@ -24,10 +24,14 @@ interface Confirmer {
 export function locateHolders(
   state: State,
   actor: Actor,
-  params: GroupParams & { readonly hashes: readonly Uint8Array[] },
+  params: GroupParams & { readonly hashes: readonly Uint8Array[]; readonly for_download?: boolean | undefined },
 ) {
   const group = requireGroupAsMember(state, actor, params.group_id);
   const { daemon: caller } = requireSession(state, actor);
+
+  const isEligible = params.for_download ? mayConfirmForDownload : mayConfirm;
+  const isEditable = (daemon: Daemon): boolean =>
+    editsInPlace(daemon, group) || (params.for_download === true && isWatching(daemon, group));
 
   const found = new Map<Daemon, Confirmer>();
   const hashes = params.hashes.map(toHex);
@@ -40,11 +44,11 @@ export function locateHolders(
 
   for (const [index, { holders, snapshot }] of standings.entries()) {
     for (const [daemon, file] of holders) {
-      if (!found.has(daemon) && !mayConfirm(state, group, daemon)) continue;
+      if (!found.has(daemon) && !isEligible(state, group, daemon)) continue;
       const peer = found.get(daemon)?.peer ?? peerInfo(file, { daemon, complete: true });
       if (peer === null) continue;
       const holder = found.get(daemon) ?? { peer, items: [], archived_items: [], file };
-      (snapshot !== null && editsInPlace(daemon, group) ? holder.archived_items : holder.items).push(index);
+      (snapshot !== null && isEditable(daemon) ? holder.archived_items : holder.items).push(index);
       // Every member may locate a current version.
       if (holder.file.retired > 0) holder.file = file;
       found.set(daemon, holder);

@@ -1,5 +1,6 @@
 // Decides which copies a daemon may rely on when it evicts its own. A download, a single share, a watch and a stopped
-// folder do not count, because their users may delete them without notifying the group. Nor does a guest's computer.
+// folder count only for another download, because their users may delete them without notifying the group. A guest's
+// computer never counts.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { File } from '../model/entry.ts';
@@ -26,6 +27,11 @@ export function mayConfirm(state: State, group: Group, daemon: Daemon): boolean 
   return folders.some((folder) => folder.state !== 'missing');
 }
 
+/** As `mayConfirm`, for the eviction of a download. A gateway's spool does not count, because it drains. */
+export function mayConfirmForDownload(_state: State, _group: Group, { user, session }: Daemon): boolean {
+  return !user.isGuest && !session?.gateway;
+}
+
 /** Reports whether the daemon's copy justifies another's eviction under the log rules in force. See `mayConfirm`. */
 export function countsForEviction(state: State, group: Group, daemon: Daemon): boolean {
   return state.version < RULES_SINCE.confirmers ? !isFolderMissing(daemon, group) : mayConfirm(state, group, daemon);
@@ -49,6 +55,11 @@ export function countsWithoutProof(state: State, group: Group, hash: string): (h
  */
 export function editsInPlace(daemon: Daemon, group: Group): boolean {
   return receiversOf(daemon, group).some(({ mode }) => mode === 'two-way');
+}
+
+/** Reports whether the daemon has a watch, whose files may be edited too. */
+export function isWatching({ folders }: Daemon, group: Group): boolean {
+  return folders.some((folder) => folder.group === group && folder.mode === 'send');
 }
 
 /** Returns a snapshot that has this content, as a current or an earlier version. */

@@ -155,6 +155,7 @@ export function isEvictionProven(
   hash: string,
   others: number,
   proof: { readonly asked_at: number; readonly confirmers: readonly (string | undefined)[] },
+  counts: typeof countsForEviction = countsForEviction,
 ): boolean {
   const named = new Set(proof.confirmers);
   // Current versions come first, so the first version shows whether the content needs a copy.
@@ -166,7 +167,8 @@ export function isEvictionProven(
     named.has(holder.fingerprint) &&
     holder !== daemon &&
     !isReleasing(state, group, holder, hash) &&
-    countsForEviction(state, group, holder) &&
+    counts(state, group, holder) &&
+    holder.evictedAt <= proof.asked_at &&
     holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
 
   // Every named daemon must still be a valid holder, so each one that is found leaves the set.

@@ -13,6 +13,7 @@ import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { excluding } from '../../folder/subtree/compare-snapshot.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../folder/subtree/download-snapshot.ts';
 import { treeError } from '../../folder/subtree/fetch-contents.ts';
+import { reportReplaced } from '../../folder/subtree/last-copies.ts';
 import { joinWarnings, totalSize } from '../../folder/subtree/write-subtree.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
@@ -87,6 +88,7 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const outcome = await (check ? checkSnapshot : writeSnapshot)(entries, request, ports).catch((error: unknown) => {
         throw treeError(error, directory);
       });
+      const replaced = reportReplaced(outcome.lastCopies);
       const published = check ? null : warnAbout(await realpath(directory));
       return {
         files: entries.filter(({ hash }) => hash !== null).length,
@@ -94,7 +96,8 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
         bytes_fetched: outcome.bytesFetched,
         excluded: exclusion.counted.size,
         up_to_date: outcome.wasUpToDate,
-        warning: joinWarnings(published, outcome.warning),
+        warning: joinWarnings(published, outcome.warning, replaced.warning),
+        ...replaced.fields,
         ...outcome.changes?.report(),
       };
     },

@@ -108,6 +108,16 @@ export function isSameSignature(found: Signature | null, other: Signature | unde
   return found === other || (!comparesModes && withoutMode(found) === withoutMode(other));
 }
 
+/** Returns the hashes of the files and bundles among these entries. */
+export function hashesAmong(entries: ReadonlyMap<string, Signature>): Set<string> {
+  return new Set([...entries.values()].flatMap((signature) => hashIn(signature) ?? []));
+}
+
+/** Returns the hash in a file's or bundle's signature, or null. */
+export function hashIn(signature: Signature): string | null {
+  return /^(?:file|executable|bundle) (.+)/.exec(signature)?.[1] ?? null;
+}
+
 function withoutMode(signature: Signature): Signature {
   return signature.replace(/^executable /, 'file ');
 }

@@ -16,15 +16,19 @@ import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
+import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { editedCopyError, lastNameOf } from '../../transfers/download/destination.ts';
 import { upToDateResult } from '../../transfers/download/up-to-date.ts';
+import { hashIn } from '../core/download-plan.ts';
 import { runningDownloads } from './choose-root.ts';
 import { excluding, holdsNothing } from './compare-snapshot.ts';
 import { Destination } from './destination.ts';
 import { downloadBundleInto } from './download-bundle.ts';
 import { type HashedCopy, inspect, statOrNull } from './inspect.ts';
 import { findHeldElsewhere, findKnownVersions, isListedVersion } from './known-versions.ts';
+import { findLastCopies, type Replaced, reportReplaced } from './last-copies.ts';
 import type { DownloadPorts } from './ports.ts';
+import { joinWarnings } from './write-subtree.ts';
 
 type Call = DownloadPorts & DownloadCallOptions;
 
@@ -37,6 +41,35 @@ export async function downloadSingle(typed: DownloadRequest, call: Call): Promis
 
   const request = (await namesEarlierCopy(typed, call)) ? { ...typed, no_target_directory: true } : typed;
   const path = orNull(() => targetOf(request));
+  const old = path === null ? [] : await copiesAt(path, request, call);
+  const result = await downloadTo(path, request, call);
+  if (result.up_to_date || old.length === 0) return result;
+
+  // The download has succeeded, even if the trackers no longer answer.
+  const replaced = reportReplaced((await findReplaced(old, request, call).catch(nullOn())) ?? []);
+  return { ...result, ...replaced.fields, warning: joinWarnings(result.warning, replaced.warning) };
+}
+
+/** Returns the file's contents that this daemon has shared or written at a path, and that a stat still finds there. */
+async function copiesAt(path: string, { file_name: fileName }: DownloadRequest, call: Call): Promise<Replaced[]> {
+  if (!orNull(() => statOrNull(path))) return [];
+  const file = { groupId: call.groupId, fileName };
+  const shared = call.shares.copiesAt(file, path);
+  const written = shared.length === 0 && hashIn(call.trees.records.ofFile({ ...file, path })?.signature ?? '');
+  const hashes = written ? [written] : [];
+  for (const copy of shared) if ((await compareShare(copy)) === 'intact') hashes.push(hexOf(copy.manifestHash));
+  return hashes.map((hash) => ({ path, absolute: path, hash }));
+}
+
+/** Returns the last copies among `old`, unless the download has brought the same content again. */
+async function findReplaced(old: readonly Replaced[], request: DownloadRequest, call: Call): Promise<Replaced[]> {
+  const last = await findLastCopies(old, call);
+  const wanted = last.length > 0 && hexOf((await locateWanted(request, call)).manifest_hash);
+  return last.filter(({ hash }) => hash !== wanted);
+}
+
+async function downloadTo(path: string | null, request: DownloadRequest, call: Call): Promise<DownloadResult> {
+  const file = { groupId: request.group_id, fileName: request.file_name };
   const stats = path === null ? null : orNull(() => statOrNull(path));
   if (stats?.isDirectory()) return await downloadOverDirectory(path!, request, call);
   // A deleted download is written again, although the share has fallen back to another copy.
@@ -175,7 +208,7 @@ async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<
   // trackers may list a holder that has overwritten its copy.
   const candidate = { ...found, path: pathOfFileName(file_name) };
   const isSuperseded = version === null && (update || (await isListedVersion(candidate.path, content, call)));
-  const isDispensable = isSuperseded || (update && (await findHeldElsewhere([found], call)).size > 0);
+  const isDispensable = isSuperseded || (update && (await findHeldElsewhere([content.hash], call)).size > 0);
   if (isDispensable && (await findKnownVersions([candidate], { source: '', update }, call)).size > 0)
     return await call.transfers.download(request, { ...call, placement: { replaces: [content.hash] } });
 

@@ -20,6 +20,7 @@ import { LOCK_NAME, STAGING } from './directory-lock.ts';
 import { flush, treeError } from './fetch-contents.ts';
 import { signaturesOf, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
+import { findLastCopiesIn, type Replaced, withReplaced } from './last-copies.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
@@ -51,6 +52,7 @@ export interface SnapshotOutcome {
   readonly bytesFetched: number;
   readonly wasUpToDate: boolean;
   readonly changes: LocalChanges | null;
+  readonly lastCopies: readonly Replaced[];
   readonly warning: string | null;
 }
 
@@ -62,7 +64,13 @@ interface Run extends SnapshotPorts, Turn {
   onAnnounced(fileName: string, manifestHash: Uint8Array): void;
 }
 
-const UP_TO_DATE: SnapshotOutcome = { bytesFetched: 0, wasUpToDate: true, changes: null, warning: null };
+const UP_TO_DATE: SnapshotOutcome = {
+  bytesFetched: 0,
+  wasUpToDate: true,
+  changes: null,
+  lastCopies: [],
+  warning: null,
+};
 
 /**
  * Writes a snapshot into a directory. After a failure, the same request continues with what was fetched.
@@ -182,6 +190,7 @@ async function synchronize(
   for (const entry of entries) if (entry.hash && plan.current.has(entry.path)) progress.complete(entry);
   requireSources(missing, run);
   requireNoTwins(plan, root);
+  const lastCopies = await findLastCopiesIn(plan, wanted, run);
 
   const wasUpToDate = missing.length + obsolete.length === 0;
   if (!wasUpToDate) {
@@ -195,12 +204,14 @@ async function synchronize(
     destination.allow(wanted);
     destination.save({ unfinished: request.name }, { isDurable: true });
     using installer = new Installer({ ...run, lock, wanted, removals: plan.removals, staging: STAGING });
-    await install(missing, plan, installer, { ...run, stamps });
+    await install(missing, plan, installer, { ...run, stamps }).catch((error: unknown) => {
+      throw withReplaced(error, lastCopies);
+    });
     lock.check();
   }
   if (lock.isHeld) await clearStaging(run);
   recordFinished(destination, entries, exclusion, stamps);
-  return { bytesFetched: progress.bytesFetched, wasUpToDate, changes, warning };
+  return { bytesFetched: progress.bytesFetched, wasUpToDate, changes, lastCopies, warning };
 }
 
 /** Adds to an error that the directory holds no whole snapshot, if an installation has stopped half-way. */

@@ -27,6 +27,7 @@ import { shareFor } from './download-single.ts';
 import { isSmall } from './fetch-contents.ts';
 import { kindOf, signatureOf, signaturesOf, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
+import { findLastCopiesIn, reportReplaced, withReplaced } from './last-copies.ts';
 import { settleLeftovers } from './leftovers.ts';
 import { LocalChanges } from './local-changes.ts';
 import { downloadEach, isObstructed } from './ordinary-downloads.ts';
@@ -113,6 +114,7 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
   await destination.adoptBundle();
   const plan = await planSubdirectory(destination, wanted, start);
   const { removals } = plan;
+  const lastCopies = await findLastCopiesIn(plan, wanted, start);
   for (const [removal] of removals.values()) {
     const { content } = removal!.entry;
     if (content) start.offers.own.set(content.hash, content);
@@ -142,7 +144,9 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
     makeDirectory(join(directory.path, staging), { mode: 0o700 });
     destination.allow(wanted);
     destination.save({}, { isDurable: true });
-    await writeEntries(missing, run);
+    await writeEntries(missing, run).catch((error: unknown) => {
+      throw withReplaced(error, lastCopies);
+    });
     // A replaced file may have been the copy of a removed one, on which others must no longer count.
     if (removals.size > 0) start.shares.versions.check(0).catch(() => {});
     lock.check();
@@ -155,11 +159,13 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
   const leftovers = await settleLeftovers({ ...run, wanted, source: request.path, deletes, awaited });
   destination.save(failure || run.state !== 'complete' ? {} : { verifiedAtMs: Date.now() });
   if (lock.isHeld) await rm(directory.at(staging), { recursive: true, force: true });
-  if (failure) throw failure;
+  if (failure) throw withReplaced(failure, lastCopies);
+  const replaced = reportReplaced(lastCopies);
   return {
     ...leftovers.fields,
+    ...replaced.fields,
     state: run.state,
-    warning: joinWarnings(warning, run.warning, leftovers.warning),
+    warning: joinWarnings(warning, run.warning, replaced.warning, leftovers.warning),
     up_to_date: missing.length === 0 && leftovers.isClean,
   };
 }

@@ -37,7 +37,10 @@ export async function findKnownVersions<T extends Candidate>(
   ports: DownloadPorts,
 ): Promise<Set<T>> {
   const { groupId, shares } = ports;
-  const heldElsewhere = await findHeldElsewhere(entries, ports);
+  const heldElsewhere = await findHeldElsewhere(
+    entries.flatMap(({ content }) => content?.hash ?? []),
+    ports,
+  );
 
   const isKnown = async (entry: T): Promise<boolean> => {
     const { content } = entry;
@@ -82,36 +85,17 @@ export async function findInSnapshots<T extends Candidate>(
 
 /** Returns the hashes among these contents of which another computer has a complete copy. */
 export async function findHeldElsewhere(
-  entries: readonly Inspected[],
+  contents: readonly string[],
   { client, groupId, wait }: DownloadPorts,
 ): Promise<Set<string>> {
-  const contents = entries.flatMap(({ content }) => content ?? []);
   const held = new Set<string>();
   for (let start = 0; start < contents.length; start += BATCH_ITEMS_MAX) {
     const batch = contents.slice(start, start + BATCH_ITEMS_MAX);
-    const hashes = batch.map(({ hash }) => bytesOf(hash));
+    const hashes = batch.map(bytesOf);
     const located = await client.read('locate_holders', { group_id: groupId, hashes }, wait).catch(unlessUnknown);
-    for (const [index, { hash }] of batch.entries()) if (located?.copies[index]) held.add(hash);
+    for (const [index, hash] of batch.entries()) if (located?.copies[index]) held.add(hash);
   }
   return held;
-}
-
-/** Returns the hashes among these contents that a current file or a snapshot needs, and no other computer has. */
-export async function findLastCopies(entries: readonly Inspected[], ports: DownloadPorts): Promise<Set<string>> {
-  const { client, groupId: group_id, wait } = ports;
-  const files = entries.filter(({ content }) => content);
-  const needed: Inspected[] = [];
-  for (let start = 0; start < files.length; start += BATCH_ITEMS_MAX) {
-    const batch = files.slice(start, start + BATCH_ITEMS_MAX);
-    const hashes = batch.map(({ content }) => bytesOf(content!.hash));
-    // Trackers that lack this query have neither moves nor snapshots.
-    const status = await client
-      .read('check_contents', { group_id, hashes }, wait)
-      .catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'));
-    needed.push(...batch.filter((_, index) => status?.retired_at[index] === null || status?.pinned[index]));
-  }
-  const held = await findHeldElsewhere(needed, ports);
-  return new Set(needed.map(({ content }) => content!.hash).filter((hash) => !held.has(hash)));
 }
 
 /** Reports whether the group has had this entry at this path. */
@@ -171,6 +155,6 @@ async function entryAt(path: string, revision: number | null, ports: DownloadPor
   return entry?.path === path ? entry : null;
 }
 
-function bytesOf(hex: string): Uint8Array<ArrayBuffer> {
+export function bytesOf(hex: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(Buffer.from(hex, 'hex'));
 }

@@ -1,31 +1,38 @@
 // Finds the files of a downloaded directory that the group has moved or removed since. `--delete` removes those that
-// this daemon has written and nobody has changed, unless the group still depends on them. The others are named.
+// this daemon has written and nobody has changed, within the limits of last-copies.ts. The others are named.
 
 import { type Dirent, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath, join as joinNames, leafName } from '../../../codec/group-path.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
-import { isSameSignature, type Removal, type Signature } from '../core/download-plan.ts';
+import type { NoProofReason } from '../../transfers/proof/gather.ts';
+import { hashesAmong, isSameSignature, type Removal, type Signature } from '../core/download-plan.ts';
 import type { GroupHistory } from '../core/group-history.ts';
 import { readPast } from '../service/compare.ts';
 import type { Destination } from './destination.ts';
 import type { DirectoryLock } from './directory-lock.ts';
 import { type Inspected, ignoredAs, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
-import { findLastCopies, wasVersion } from './known-versions.ts';
+import { wasVersion } from './known-versions.ts';
+import { evictContents, type Kept } from './last-copies.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
 import { joinWarnings, LISTED_MAX, listed, makeDirectory } from './write-subtree.ts';
 
-interface Run extends DownloadPorts {
-  readonly directory: DirectoryHandle;
-  readonly staging: string;
+const NO_PROOF: Readonly<Record<NoProofReason, string>> = {
+  last_copy: 'no other computer has them',
+  unconfirmed: 'no other computer has confirmed a copy just now',
+  older_daemon: 'the computers that have them are too old to confirm a copy',
+  older_trackers: 'the trackers are too old to let another computer confirm a copy',
+};
+
+interface Search extends DownloadPorts {
   readonly destination: Destination;
-  readonly lock: DirectoryLock;
   readonly wanted: ReadonlyMap<string, Signature>;
   /** The directory's path in the group. */
   readonly source: string;
@@ -34,11 +41,17 @@ interface Run extends DownloadPorts {
   readonly awaited: ReadonlySet<string>;
 }
 
+interface Run extends Search {
+  readonly directory: DirectoryHandle;
+  readonly staging: string;
+  readonly lock: DirectoryLock;
+}
+
 interface Leftover extends Pick<Found, 'path' | 'diskPath'> {
   /** False for a bundle. */
   readonly isDirectory: boolean;
-  /** It stays because the group needs its content, which no other computer has. */
-  readonly isLastCopy?: boolean;
+  /** Set if it stays because the group needs its content. */
+  readonly noProof?: NoProofReason | undefined;
 }
 
 export interface LeftoverReport {
@@ -72,11 +85,12 @@ export async function settleLeftovers(run: Run): Promise<LeftoverReport> {
   const deleted = filesAmong(found).length - stale.length;
   const fields = deletes ? { deleted } : {};
   if (paths.length === 0) return { isClean: deleted === 0, warning: null, fields };
-  const lastCopies = filesAmong(staying.filter(({ isLastCopy }) => isLastCopy));
-  const others = filesAmong(staying.filter(({ isLastCopy }) => !isLastCopy));
+  const warnings = [...Map.groupBy(staying, ({ noProof }) => noProof)].map(([reason, some]) =>
+    reason ? neededWarning(filesAmong(some), reason, run) : staleWarning(filesAmong(some), run),
+  );
   return {
     isClean: false,
-    warning: joinWarnings(staleWarning(others, run), lastCopiesWarning(lastCopies, run), unverifiedWarning(run)),
+    warning: joinWarnings(...warnings, unverifiedWarning(run)),
     fields: { ...fields, leftovers: paths.slice(0, LISTED_MAX), leftovers_count: paths.length },
   };
 }
@@ -86,7 +100,7 @@ export function readHistory(ports: DownloadPorts): Promise<GroupHistory | null> 
   return readPast(ports).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'FORBIDDEN'));
 }
 
-function staleWarning(paths: readonly string[], { destination, source, deletes }: Run): string | null {
+function staleWarning(paths: readonly string[], { destination, source, deletes }: Search): string | null {
   if (paths.length === 0) return null;
   const advice = deletes
     ? 'They stay because they were changed, were not written by this daemon, or a running download needs them.'
@@ -94,14 +108,13 @@ function staleWarning(paths: readonly string[], { destination, source, deletes }
   return `${destination.root} has files that ${source}/ no longer has: ${listed(paths)}. ${advice}`;
 }
 
-function lastCopiesWarning(paths: readonly string[], { destination, source }: Run): string | null {
-  if (paths.length === 0) return null;
-  const reason =
-    'They stay because the group has them at another path or in a snapshot, and no other computer has them.';
-  return `${destination.root} has the last copies of files that ${source}/ no longer has: ${listed(paths)}. ${reason}`;
+function neededWarning(paths: readonly string[], reason: NoProofReason, { destination, source }: Search): string {
+  const files = `${reason === 'last_copy' ? 'the last copies of ' : ''}files that ${source}/ no longer has`;
+  const why = `They stay because the group has them at another path or in a snapshot, and ${NO_PROOF[reason]}.`;
+  return `${destination.root} has ${files}: ${listed(paths)}. ${why}`;
 }
 
-function unverifiedWarning({ destination: { root, unverified }, source }: Run): string | null {
+function unverifiedWarning({ destination: { root, unverified }, source }: Search): string | null {
   if (unverified.length === 0) return null;
   const advice = 'Remove them. If they are yours, move them away for one run.';
   return `${root} has files that may be left from another version of ${source}/: ${listed(unverified)}. ${advice}`;
@@ -113,16 +126,7 @@ function filesAmong(leftovers: readonly Leftover[]): string[] {
 
 /** Deletes through the installer, which reads each file again. @returns the leftovers that stay. */
 async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promise<Leftover[]> {
-  const files = new Map<Leftover, Inspected>();
-  for (const leftover of leftovers) {
-    const read = leftover.isDirectory ? null : await readIfDeletable(leftover, run);
-    if (read) files.set(leftover, read);
-  }
-  // A content that was moved within the directory has its new copy by now.
-  const wantedHashes = new Set([...run.wanted.values()].map((signature) => signature.split(' ')[1]));
-  const unwanted = [...files.values()].filter(({ content }) => content && !wantedHashes.has(content.hash));
-  const lastCopies = await findLastCopies(unwanted, run);
-
+  const { files, byContent } = await readDeletable(leftovers, run);
   run.lock.check();
   makeDirectory(join(run.directory.path, run.staging), { mode: 0o700 });
   const removals = new Map<string, Removal<Found>[]>();
@@ -130,26 +134,55 @@ async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promis
   const changes = new LocalChanges(run.directory.path, { ...run, force: false, refusesInFolder: false });
   using installer = new Installer({ ...run, removals, changes });
 
-  const staying: Leftover[] = [];
-  for (const leftover of leftovers) {
-    // A directory is read only now, after its files were deleted.
-    const read = leftover.isDirectory ? await readIfDeletable(leftover, run) : files.get(leftover);
-    if (read?.content && lastCopies.has(read.content.hash)) {
-      staying.push({ ...leftover, isLastCopy: true });
-      continue;
+  const deleted = new Set<Leftover>();
+  const remove = async (leftover: Leftover, read: Inspected | null | undefined): Promise<void> => {
+    if (!read) return;
+    removals.set(leftover.path, [{ entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false }]);
+    if (await installer.vacate(leftover.path)) deleted.add(leftover);
+  };
+  try {
+    const kept = await evictContents([...byContent.keys()], run, async (hash) => {
+      for (const leftover of byContent.get(hash)!) await remove(leftover, files.get(leftover));
+    });
+    for (const leftover of leftovers) {
+      // A directory is read only now, after its files were deleted.
+      const read = leftover.isDirectory ? await readIfDeletable(leftover, run) : files.get(leftover);
+      if (!read?.content || !byContent.has(read.content.hash)) await remove(leftover, read);
     }
-    if (read)
-      removals.set(leftover.path, [
-        { entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false },
-      ]);
-    if (!read || !(await installer.vacate(leftover.path))) staying.push(leftover);
+    return withReasons(
+      leftovers.filter((leftover) => !deleted.has(leftover)),
+      files,
+      kept,
+    );
+  } finally {
+    // Others must no longer count on the copies of removed files.
+    run.shares.versions.check(0).catch(() => {});
   }
-  // Others must no longer count on the copies of removed files.
-  run.shares.versions.check(0).catch(() => {});
-  return staying;
 }
 
-async function readIfDeletable({ path, diskPath, isDirectory }: Leftover, run: Run): Promise<Inspected | null> {
+/** Reads the leftovers that the user has not changed. `byContent` has those whose content would leave the directory. */
+async function readDeletable(
+  leftovers: readonly Leftover[],
+  search: Search,
+): Promise<{ files: Map<Leftover, Inspected>; byContent: Map<string, Leftover[]> }> {
+  // A content that was moved within the directory has its new copy by now.
+  const wantedHashes = hashesAmong(search.wanted);
+  const files = new Map<Leftover, Inspected>();
+  const byContent = new Map<string, Leftover[]>();
+  for (const leftover of leftovers) {
+    const read = leftover.isDirectory ? null : await readIfDeletable(leftover, search);
+    if (read) files.set(leftover, read);
+    if (read?.content && !wantedHashes.has(read.content.hash))
+      getOrInsert(byContent, read.content.hash, () => []).push(leftover);
+  }
+  return { files, byContent };
+}
+
+function withReasons(staying: readonly Leftover[], files: ReadonlyMap<Leftover, Inspected>, kept: Kept): Leftover[] {
+  return staying.map((leftover) => ({ ...leftover, noProof: kept.get(files.get(leftover)?.content?.hash ?? '') }));
+}
+
+async function readIfDeletable({ path, diskPath, isDirectory }: Leftover, run: Search): Promise<Inspected | null> {
   const { destination, groupId } = run;
   const written = destination.recorded.get(path);
   if (!written || destination.adopted.has(path)) return null;
@@ -178,12 +211,12 @@ function entriesOf(directory: string): Dirent[] | null {
 
 /** Walks the directories that the group has or had. It follows no symlink. */
 class LeftoverSearch {
-  readonly #run: Run;
+  readonly #run: Search;
   readonly #found: Leftover[] = [];
   #byFolded: Map<string, string> | null = null;
   #history: Promise<GroupHistory | null> | null = null;
 
-  constructor(run: Run) {
+  constructor(run: Search) {
     this.#run = run;
   }
 

@@ -18,6 +18,7 @@ export class LocalCopies {
   /** Searches inside bundles, for this user only and never for peers. */
   readonly inBundles: BundleSearch;
   readonly #holders: readonly Holder[];
+  readonly #withheld = new Set<{ readonly groupId: string; readonly hashes: ReadonlySet<string> }>();
 
   constructor(holders: readonly Holder[]) {
     this.#holders = holders;
@@ -104,15 +105,31 @@ export class LocalCopies {
     if (hasSilentCopy && count === 0 && purpose === 'peer') throw unavailableNow();
   }
 
-  /** Probes the network mounts that `confirm` would read, so that it cannot block on a silent one. */
-  async probe(groupId: string): Promise<void> {
+  /** Reports for each claim whether a holder has the copy now, as fresh proof for another daemon. */
+  async confirm(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]> {
+    // Decided before any disk is read: a file that is read during its eviction may be gone when the response leaves.
+    const withheld = [...this.#withheld].filter((eviction) => eviction.groupId === groupId);
+    const open = claims.filter(({ hash }) => !withheld.some(({ hashes }) => hashes.has(hash)));
+
+    // The holders' checks are synchronous, and must not block on a silent network mount.
     await Promise.all(this.#holders.map((holder) => holder.probe?.(groupId)));
+    const answers = this.#holders.map((holder) => holder.confirm?.(groupId, open));
+    const confirmed = new Set(open.filter((_, index) => answers.some((answer) => answer?.[index] === true)));
+
+    for (const holder of this.#holders) {
+      const rest = open.filter((claim) => claim.isForDownload && !confirmed.has(claim));
+      const hashes = rest.map(({ hash }) => hash);
+      const verified = hashes.length > 0 ? await holder.verify?.(groupId, hashes) : [];
+      for (const [index, claim] of rest.entries()) if (verified?.[index]) confirmed.add(claim);
+    }
+    return claims.map((claim) => confirmed.has(claim));
   }
 
-  /** Reports for each claim whether a holder has the copy now, as fresh proof for another daemon. */
-  confirm(groupId: string, claims: readonly CopyClaim[]): boolean[] {
-    const answers = this.#holders.map((holder) => holder.confirm?.(groupId, claims));
-    return claims.map((_, index) => answers.some((answer) => answer?.[index] === true));
+  /** Confirms none of these contents until the result is disposed of, because a download is deleting its copies. */
+  withhold(groupId: string, hashes: readonly string[]): Disposable {
+    const eviction = { groupId, hashes: new Set(hashes) };
+    this.#withheld.add(eviction);
+    return { [Symbol.dispose]: () => this.#withheld.delete(eviction) };
   }
 }
 

@@ -47,6 +47,8 @@ export interface CopyClaim {
   readonly hash: string;
   /** The daemon must have the content at this path, or in its archive. null: anywhere. */
   readonly path: string | null;
+  /** The requester deletes a download, so a watch, a single share or another download counts too. */
+  readonly isForDownload?: boolean | undefined;
 }
 
 /** A local source of content by hash: the single shares, the folders, or a gateway's spool. */
@@ -65,4 +67,6 @@ export interface Holder {
    * only a holder that has undertaken to keep the group's files has this method.
    */
   confirm?(groupId: string, claims: readonly CopyClaim[]): boolean[];
+  /** As `confirm`, for a holder without that undertaking. Only another daemon's download relies on it. */
+  verify?(groupId: string, hashes: readonly string[]): Promise<boolean[]>;
 }

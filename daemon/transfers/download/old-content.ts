@@ -5,8 +5,7 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { decodeManifest, type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
-import type { ServableShare } from '../../storage/database/share-table.ts';
-import { Basis } from '../fetch/delta/basis.ts';
+import { Basis, type BasisFile } from '../fetch/delta/basis.ts';
 
 const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */
@@ -18,7 +17,7 @@ const COARSE_TIME_MS = 2_000;
  * Reports whether the file or directory still has the content of the share. False also if it cannot be read, or on
  * cancellation.
  */
-export async function hasRecordedContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
+export async function hasRecordedContent(share: BasisFile, isCancelled: () => boolean): Promise<boolean> {
   const old = await Basis.open(share);
   if (!old) return false;
   const read = async (into: Buffer, position: number) => !isCancelled() && (await old.read(into, position));

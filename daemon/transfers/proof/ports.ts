@@ -13,15 +13,27 @@ export function proofPortsOf(
   transfers: ProofTransfers,
   groupId: string,
   signal: AbortSignal,
+  { isForDownload = false } = {},
 ): ProofPorts {
+  const since = isForDownload ? PROTOCOL_SINCE.downloadEvictions : PROTOCOL_SINCE.freshProof;
   return {
     nowMs: Date.now,
     async locate(hashes) {
-      if ((client.connection?.version ?? PROTOCOL_SINCE.freshProof) < PROTOCOL_SINCE.freshProof) return null;
-      const params = { group_id: groupId, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
+      if ((client.connection?.version ?? since) < since) return null;
+      const params = {
+        group_id: groupId,
+        hashes: hashes.map((hash) => Buffer.from(hash, 'hex')),
+        ...(isForDownload && { for_download: true }),
+      };
       const located = client.read('locate_holders', params, { signal, timeoutMs: LOCATE_MS_MAX });
       return await located.catch(nullOn('PROTOCOL_VERSION'));
     },
-    confirm: (holder, copies) => transfers.requestProof(groupId, holder, copies, signal),
+    confirm: (holder, copies) =>
+      transfers.requestProof(
+        groupId,
+        holder,
+        copies.map((claim) => ({ ...claim, isForDownload })),
+        signal,
+      ),
   };
 }

@@ -107,6 +107,7 @@ class ProofSession implements ConnectionOwner {
       type: 'confirm',
       piece: 0,
       copies: copies.map(({ hash, path }) => [Buffer.from(hash, 'hex'), path]),
+      isForDownload: copies.every(({ isForDownload }) => isForDownload),
     });
     const confirmed = await answer;
     if (confirmed.length !== copies.length)

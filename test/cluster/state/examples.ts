@@ -37,6 +37,11 @@ const PAYLOADS: Payloads = {
   remove_version: { ...F, manifest_hash },
   keep_group: G,
   unkeep_group: G,
+  evict_downloads: {
+    group_id: F.group_id,
+    evict: [{ hash: manifest_hash, by: [0] }],
+    proof: { asked_at: 7, confirmers: ['c'.repeat(64)] },
+  },
   give_up_copy: { ...F, manifest_hash, others: 2 },
   change_password: { password_version: 2, password: passwordOf('newer') },
   leave_group: G,

@@ -12,6 +12,7 @@ const TRANSFERS = 'daemon/transfers/guards';
 const DATA_PLANE = 'daemon/data-plane-guards';
 const ADMISSION = 'daemon/network/peer/auth/admission';
 const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
+const LAST_COPIES = 'daemon/folder/subtree/last-copies';
 const LOGINS = 'cluster/node/server/logins';
 
 export const MUTANTS: readonly GuardMutant[] = [
@@ -289,5 +290,63 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'this.#deps.table.hasCopyAfter(known, next.manifestHash)',
     replace: 'false',
     test: [TRANSFERS, 'overwrites is no longer counted'],
+  },
+
+  // Deletions by downloads.
+  {
+    name: '--delete ignores a refused eviction',
+    file: 'daemon/folder/subtree/last-copies.ts',
+    find: 'refused.has(index) || isExpired',
+    replace: 'isExpired',
+    test: [LAST_COPIES, 'only one deletes'],
+  },
+  {
+    name: 'the log accepts an eviction without proof',
+    file: 'cluster/state/tree/holding.ts',
+    find: 'if (named.size < requiredCount) return false;',
+    replace: '',
+    test: [LAST_COPIES, 'restored just before'],
+  },
+  {
+    name: "a download's eviction leaves its confirmations valid",
+    file: 'cluster/state/rules/files/download-evictions.ts',
+    find: 'daemon.evictedAt = tx.index;',
+    replace: '',
+    test: [LAST_COPIES, 'only one deletes'],
+  },
+  {
+    name: 'a download confirms a copy that it is deleting',
+    file: 'daemon/storage/local-content/copies.ts',
+    find: 'this.#withheld.add(eviction);',
+    replace: '',
+    test: [LAST_COPIES, 'between its eviction and its deletion'],
+  },
+  {
+    name: 'a single share is confirmed by its size and time',
+    file: 'daemon/transfers/download/verify-shares.ts',
+    find: 'await hasRecordedContent(file, () => false)',
+    replace: 'true',
+    test: [LAST_COPIES, 'other bytes under the same size'],
+  },
+  {
+    name: 'a single share is confirmed from its record',
+    file: 'daemon/transfers/download/verify-shares.ts',
+    find: 'await this.#isSound(copy).catch(() => false)',
+    replace: 'copy',
+    test: [LAST_COPIES, 'counted copy is gone'],
+  },
+  {
+    name: 'a single share confirms for a folder',
+    file: 'daemon/storage/local-content/copies.ts',
+    find: 'claim.isForDownload && ',
+    replace: '',
+    test: [LAST_COPIES, 'nothing for a folder'],
+  },
+  {
+    name: '--delete relies on trackers that order no evictions',
+    file: 'daemon/folder/subtree/last-copies.ts',
+    find: 'by.length > 0 ? index : []',
+    replace: '[]',
+    test: [LAST_COPIES, 'order no evictions'],
   },
 ];

@@ -97,8 +97,10 @@ export class Holdings {
   /** Gives fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
   confirm(copies: readonly CopyClaim[]): boolean[] {
     const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#workspace;
-    // The user may delete the files of a watch or an inactive folder without notifying the group.
-    if (!record.isActive || record.mode === 'send') return [];
+    // The user may delete the files of a watch or an inactive folder without notifying the group, so no folder relies
+    // on them.
+    const isReceiving = record.isActive && record.mode !== 'send';
+    if (!isReceiving && !copies.every(({ isForDownload }) => isForDownload)) return [];
     try {
       disk.release();
       const isProven = !hasMarker || marker.compare(db.progress.generation) === 'same';

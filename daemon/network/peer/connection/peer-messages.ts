@@ -7,7 +7,12 @@ import type { PieceMessage } from '../../../pieces/messages.ts';
 /** A message outside the piece protocol: for proofs, deltas (codec/content/chunk-signatures.ts) or batches. */
 export type ExtensionMessage =
   // See codec/tracker/proof.ts. The request number takes the place of the piece index.
-  | { readonly type: 'confirm'; readonly piece: number; readonly copies: [hash: Uint8Array, path: string | null][] }
+  | {
+      readonly type: 'confirm';
+      readonly piece: number;
+      readonly copies: [hash: Uint8Array, path: string | null][];
+      readonly isForDownload?: boolean | undefined;
+    }
   | { readonly type: 'confirmed'; readonly piece: number; readonly answers: boolean[] }
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
@@ -86,8 +91,8 @@ export function toExtensionMessage(type: ExtensionMessage['type'], payload: Buff
   }
   // Copied, because the payload is valid only during this call.
   if (type === 'confirm') {
-    const [piece, copies] = decodePeerFrame(type, Buffer.from(payload));
-    return { type, piece, copies };
+    const [piece, copies, isForDownload] = decodePeerFrame(type, Buffer.from(payload));
+    return { type, piece, copies, isForDownload };
   }
   if (type === 'batch') {
     const [piece, ticket, hashes, wanted, follows] = decodePeerFrame(type, Buffer.from(payload));

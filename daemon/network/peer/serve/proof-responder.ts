@@ -28,13 +28,13 @@ export class ProofResponder {
   respond(
     connection: PeerConnection,
     groupId: string,
-    { piece, copies }: Extract<ExtensionMessage, { type: 'confirm' }>,
+    { piece, copies, isForDownload }: Extract<ExtensionMessage, { type: 'confirm' }>,
   ): void {
     if (this.#busy.has(connection)) return connection.fail(new MtError('PROTOCOL', 'confirm: expected one at a time'));
     this.#busy.add(connection);
     this.#check(
       groupId,
-      copies.map(([hash, path]) => ({ hash: hexOf(hash), path })),
+      copies.map(([hash, path]) => ({ hash: hexOf(hash), path, isForDownload })),
     ).then(
       (answers) => {
         this.#busy.delete(connection);
@@ -47,8 +47,7 @@ export class ProofResponder {
   async #check(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]> {
     const answers: boolean[] = [];
     for (let start = 0; start < claims.length; start += SLICE_COPIES) {
-      await this.#copies.probe(groupId);
-      answers.push(...this.#copies.confirm(groupId, claims.slice(start, start + SLICE_COPIES)));
+      answers.push(...(await this.#copies.confirm(groupId, claims.slice(start, start + SLICE_COPIES))));
       await nextTurn();
     }
     return answers;

@@ -11,6 +11,7 @@ import type { DownloadPorts } from '../../../../daemon/folder/subtree/ports.ts';
 import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { DestinationTable } from '../../../../daemon/storage/database/destination-table.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
+import { LocalCopies } from '../../../../daemon/storage/local-content/copies.ts';
 import { safety } from '../../../harness/safety.ts';
 
 const test = suite('leftovers');
@@ -41,7 +42,8 @@ test('--delete leaves edited, added, adopted and awaited files, and whatever is 
     groupId: 'lab',
     signal,
     folderRoots: [],
-    client: { connection: null, read: async () => ({ retired_at: [], pinned: [] }) },
+    client: { read: async () => ({ retired_at: [], pinned: [] }), command: async () => ({ kept: [] }) },
+    copies: new LocalCopies([]),
     trees: { records: new DestinationTable(db) },
     shares: { versions: { check: async () => [] } },
   } as unknown as DownloadPorts;

@@ -44,7 +44,7 @@ test(
       assert.ok(copies.has({ groupId: GROUP, manifestHash }, 'peer'));
       assert.not(copies.has({ groupId: 'other', manifestHash }, 'own'));
       const claims = [fileName, null].map((path) => ({ hash: hexOf(manifestHash), path }));
-      assert.equal(copies.confirm(GROUP, claims), [false, false]);
+      assert.equal(await copies.confirm(GROUP, claims), [false, false]);
     }
   }),
 );
@@ -76,7 +76,7 @@ test(
         await opened?.file.close();
       }
       const claims = ['file', null].map((path) => ({ hash, path }));
-      assert.equal(copies.confirm(GROUP, claims), [false, false]);
+      assert.equal(await copies.confirm(GROUP, claims), [false, false]);
     } finally {
       await spool.close();
       close();

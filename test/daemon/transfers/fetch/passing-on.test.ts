@@ -81,7 +81,7 @@ test('a file that is only passed on is no copy, and gives no proof', async ({ an
   assert.ok(sent(first) >= FILE_BYTES);
   const { copies } = first.fetching.ports;
   safety.is(copies.has({ groupId: GROUP, manifestHash: Buffer.from(items[0]!.hash, 'hex') }, 'peer'), false);
-  safety.equal(copies.confirm(GROUP, [{ hash: items[0]!.hash, path: null }]), [false]);
+  safety.equal(await copies.confirm(GROUP, [{ hash: items[0]!.hash, path: null }]), [false]);
 });
 
 const FILE = { groupId: GROUP, fileName: 'f0' };
