@@ -90,6 +90,13 @@ test('fails a file that hangs, and kills its whole process group', async () => {
   assert.not.ok(isAlive(child), `process ${child} should be dead`);
 });
 
+test('a file whose failed case leaves a server listening ends before its limit, with all its suites', async () => {
+  const { output, lastLine } = await gate('failing-open');
+  assert.is(lastLine, '1 passed, 1 failed', output);
+  assert.match(output, 'before the server is closed');
+  assert.not.match(output, 'still running');
+});
+
 test('fails when nothing matches', async () => {
   const { code, lastLine } = await gate('good', ['--only', 'no such file']);
   assert.is(lastLine, '0 passed, 1 failed');

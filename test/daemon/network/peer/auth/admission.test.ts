@@ -1,6 +1,7 @@
 // Who gets in, and who does not: tickets that are none, of others, of yesterday; peers that lie about content. Nobody
 // without a right gets a byte, and honest transfers go on.
 import { createPrivateKey, generateKeyPairSync, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { createSecureContext, createServer, type Server, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -208,13 +209,12 @@ test('frames before the hello, of the other side, or broken end the connection w
     const received: Buffer[] = [];
     socket.on('data', (chunk) => received.push(chunk));
     socket.on('error', () => {});
-    const closed = new Promise((resolve) => socket.once('close', resolve));
-    await new Promise((resolve) => socket.once('secureConnect', resolve));
+    await once(socket, 'secureConnect');
     for (const frame of frames) {
       socket.write(frame);
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
-    await closed;
+    await until(`the connection is closed after ${what}`, () => socket.closed).finally(() => socket.destroy());
     assert.ok(Buffer.concat(received).length < 2_000, what);
   }
 });
@@ -244,7 +244,7 @@ class Liar {
     });
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#server.close();
   }
 
@@ -288,7 +288,7 @@ class Liar {
 
 test('a peer that sends false pieces is banned for the file, and the pieces come from elsewhere', async (context) => {
   const { world, alice, content } = context;
-  const liar = new Liar(await makeDaemonIdentity(Date.now()), content);
+  using liar = new Liar(await makeDaemonIdentity(Date.now()), content);
   const bob = await world.daemon('bob');
   alice.plane.limits({ up: 200_000, down: null });
   world.outsider('file', { user: 'mallory', identity: liar.identity, address: await liar.listen() });
@@ -299,7 +299,6 @@ test('a peer that sends false pieces is banned for the file, and the pieces come
   await until('the ban is in the log', () =>
     bob.log.some((line) => line.includes('"corrupt"') && line.includes('mallory')),
   );
-  liar.close();
 });
 
 test.run();
