@@ -5,7 +5,7 @@ import { parseDomain } from '../../codec/control/acme.ts';
 import { GATEWAY_OPTIONS } from '../../codec/control/gateway-options.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
-import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
+import { resolveTypedDirectory, resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { parseRate, parseUndoDays } from '../../codec/text/typed-size.ts';
 import { UNDO_DAYS_MIN } from '../../codec/undo-period.ts';
 import type { ServerOptions } from './documents.ts';
@@ -17,9 +17,13 @@ import { STORE_OFF } from './store.ts';
 const { 'tracker-info': _trackers, 'cluster-key': _key, ...GATEWAYS } = GATEWAY_OPTIONS;
 
 export const SERVER_OPTIONS = {
-  backup: { kind: 'path', value: 'DIR', description: 'Make a backup there daily, and after each change of access' },
+  backup: {
+    kind: 'directory',
+    value: 'DIR',
+    description: 'Make a backup there daily, and after each change of access',
+  },
   store: {
-    kind: 'path',
+    kind: 'directory',
     value: 'DIR|off',
     description: 'Where the team groups are stored (default: in the state directory of a new server)',
   },
@@ -60,6 +64,8 @@ export function typedOptions(flags: Readonly<Record<string, unknown>>): ServerOp
     if (name === 'store' && value.trim().toLowerCase() === STORE_OFF) return [[name, STORE_OFF]];
     if (name === 'socket' || SERVER_OPTIONS[name].kind === 'path')
       return [[name, resolveTypedPath(value, process.env)]];
+    if (SERVER_OPTIONS[name].kind === 'directory')
+      return [[name, resolveTypedDirectory(`--${name}`, value, process.env)]];
     if (name === 'relay-rate') parseRate('--relay-rate', value);
     if (name === 'undo-days') return [[name, String(parseUndoDays(value))]];
     if (name === 'domain') return [[name, parseDomain('--domain', value)]];

@@ -21,7 +21,7 @@ import { clusterKeyPath, defaultDataDir } from './paths.ts';
 const OPTIONS = {
   'tracker-info': { kind: 'path', positional: true },
   'tracker-number': { kind: 'text', positional: true },
-  'data-dir': { kind: 'path' },
+  'data-dir': { kind: 'directory' },
   listen: { kind: 'text' },
   'cluster-key': { kind: 'path', env: 'MT_CLUSTER_KEY' },
   'log-level': { kind: 'text' },

@@ -42,7 +42,7 @@ export const GATEWAY_OPTIONS = {
     description: 'Serve plain HTTP, and only to the proxies of --trust-proxy; needs an https:// --url',
   },
   packages: {
-    kind: 'path',
+    kind: 'directory',
     value: 'DIR',
     description: 'Offer the installers in this directory at /get/; npm run package builds them',
   },
@@ -53,7 +53,7 @@ export const GATEWAY_OPTIONS = {
   },
   'cluster-key': { kind: 'path', value: 'FILE', description: 'Used once, to record the address at the trackers' },
   'data-dir': {
-    kind: 'path',
+    kind: 'directory',
     value: 'DIR',
     description: 'Its keys, cache and uploads (default: mini-torrent/gateway in the XDG state directory)',
   },

@@ -4,14 +4,14 @@
 import { dirname } from 'node:path';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
-import { resolveTypedPath } from '../system/base/typed-path.ts';
+import { resolveTypedDirectory, resolveTypedPath } from '../system/base/typed-path.ts';
 import { environmentName, readConfigFile, requireUnescapedPath } from './config-file.ts';
 
 /**
  * The option's type. A relative `path` is resolved against the working directory or, in a configuration file, against
- * that file's directory. A `switch` is true or false.
+ * that file's directory. A `directory` is a path that may not be a remote address. A `switch` is true or false.
  */
-export type OptionKind = 'text' | 'path' | 'switch';
+export type OptionKind = 'text' | 'path' | 'directory' | 'switch';
 
 export interface OptionSpec {
   readonly kind: OptionKind;
@@ -88,8 +88,10 @@ export function loadSettings<T extends OptionTable>(request: SettingsRequest<T>)
   const file = readConfigFile(program, flags.config as string | undefined, env, Object.keys(table));
   const settings = new Map<string, Setting>();
   for (const [name, { kind, env: olderName }] of Object.entries(table)) {
-    const read = (text: string, where: string, folder = ''): string =>
-      kind === 'path' ? resolveTypedPath(text, env, folder) : ofKind(kind, text.trim(), where);
+    const read = (text: string, where: string, folder = ''): string => {
+      if (kind === 'directory') return resolveTypedDirectory(where, text, env, folder);
+      return kind === 'path' ? resolveTypedPath(text, env, folder) : ofKind(kind, text.trim(), where);
+    };
     const flag = flags[name];
     const variable = environmentName(program, name);
     const inEnvironment = env[variable] || (olderName && env[olderName]) || undefined;
@@ -99,7 +101,7 @@ export function loadSettings<T extends OptionTable>(request: SettingsRequest<T>)
     else if (last[name] !== undefined) settings.set(name, { text: last[name], from: 'last start' });
     else if (inFile !== undefined) {
       const where = `${name} in ${file!.path}`;
-      if (kind === 'path') requireUnescapedPath(inFile, where);
+      if (kind === 'path' || kind === 'directory') requireUnescapedPath(inFile, where);
       settings.set(name, { text: read(inFile, where, dirname(file!.path)), from: 'file' });
     }
   }

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { MtError } from '../../errors.ts';
 import { orNull } from '../../or-null.ts';
 import { stripBom } from '../../text/typed-text.ts';
 import { warnOnStderr } from '../../text/warning.ts';
@@ -11,6 +12,11 @@ import { SYSTEM } from './kind.ts';
 
 /** Matches a path's first component if it may stand for the home directory. */
 const HOME = /^(?:~([\w.-]*)|\$HOME|\$\{HOME\}|%USERPROFILE%|\$env:USERPROFILE)(?=$|[/\\])/;
+
+/** Matches `s3:…`, `smb://…`, `user@nas:…` and `\\nas\share`. On Windows, a drive and a share are absolute paths. */
+const ADDRESS = /^(?:[^/\\]+:|\\\\)/;
+/** Matches the host in `//nas/share` and `s3.example.org/bucket`, which may also be a directory's name. */
+const HOST = SYSTEM === 'windows' ? /^[\w-]+(?:\.[\w-]+)+(?=\/)/ : /^(?:\/\/[^/]+|[\w-]+(?:\.[\w-]+)+)(?=\/)/;
 
 /** Paths that were warned of: a program may resolve the same one many times. */
 const warned = new Set<string>();
@@ -29,6 +35,30 @@ export function resolveTypedPath(typed: string, env: NodeJS.ProcessEnv, folder =
   if (!warned.has(literal)) warnOnStderr(`Using ${literal} because it exists. To use ${meant}, move it there.`);
   warned.add(literal);
   return literal;
+}
+
+/**
+ * Resolves the value of an option that takes a directory, and refuses a remote address, which would become a local
+ * directory of that name. Releases up to 0.10.0 created such directories, so one that exists stays in use.
+ * @param option names the value in messages. The value itself is not quoted, since it may contain a password.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function resolveTypedDirectory(option: string, typed: string, env: NodeJS.ProcessEnv, folder = ''): string {
+  const path = resolveTypedPath(typed, env, folder);
+  const text = expandPath(typed, env);
+  const host = HOST.exec(text)?.[0];
+  const isAddress = host ? !existsSync(resolve(folder, host)) : ADDRESS.test(text) && !isAbsolute(text);
+  if (!isAddress) return path;
+  if (!existsSync(path)) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${option} takes a directory on this computer, not a remote address`,
+      'Mount the storage, and give its mount point. For a local directory of that name, give its full path.',
+    );
+  }
+  if (!warned.has(path)) warnOnStderr(`${option} looks like a remote address, but names a directory on this computer.`);
+  warned.add(path);
+  return path;
 }
 
 /**

@@ -82,7 +82,7 @@ Example: mt peerd 127.0.0.1:18000 tracker_info.txt`;
 const OPTIONS = {
   address: { kind: 'text', positional: true },
   'tracker-info': { kind: 'path', positional: true },
-  'data-dir': { kind: 'path' },
+  'data-dir': { kind: 'directory' },
   socket: { kind: 'path', env: 'MT_SOCKET' },
   announce: { kind: 'text' },
   'map-port': { kind: 'switch' },

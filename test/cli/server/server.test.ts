@@ -2,7 +2,7 @@
 // the network, and what it says.
 import { closeSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { listPorts } from '../../../cli/doctor/ports.ts';
@@ -13,7 +13,7 @@ import { logFile, serverDir } from '../../../cli/server/files.ts';
 import { openLog } from '../../../cli/server/log.ts';
 import { explainStartFailure, readyText } from '../../../cli/server/messages.ts';
 import { hasAddressChanged, isPublic, lacksNetwork } from '../../../cli/server/network.ts';
-import { mergeOptions, typedOptions } from '../../../cli/server/options.ts';
+import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../../cli/server/options.ts';
 import { storeWarnings } from '../../../cli/server/store-warnings.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { LOG_BYTES_MAX, rotateLog } from '../../../codec/system/files/log-rotation.ts';
@@ -36,6 +36,29 @@ test('options are stored in one form, or refused by name', () => {
   assert.throws(() => typedOptions({ backup: ' ' }), /--backup is empty/);
   for (const text of ['5353x', '0.0.0.0:0'])
     assert.throws(() => typedOptions({ 'tracker-listen': text }), /--tracker-listen takes/);
+});
+
+test('every directory option refuses a remote address, and accepts a local path that resembles one', () => {
+  const names = Object.entries(SERVER_OPTIONS)
+    .filter(([, option]) => 'value' in option && option.value.startsWith('DIR'))
+    .map(([name]) => name);
+  const addresses = [
+    's3:https://s3.example.org/bucket',
+    'smb://nas/share',
+    'ann@nas:groups',
+    '[2001:db8::1]:/export',
+    'file://nas/share',
+    's3.example.org/bucket',
+    '//no-such-nas/share',
+    '\\\\nas\\share',
+  ];
+  assert.ok(names.includes('store'));
+  for (const name of names) {
+    for (const address of addresses)
+      assert.throws(() => typedOptions({ [name]: address }), new RegExp(`--${name} takes a directory`), address);
+    for (const path of ['groups', 'groups.2027', './s3:groups', '/mnt/12:00', `/${tmpdir()}/new`])
+      assert.equal(typedOptions({ [name]: path }), { [name]: resolve(path) });
+  }
 });
 
 test('a new backup prunes only unfinished backups and the oldest of the same server and kind', () => {

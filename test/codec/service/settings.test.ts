@@ -138,4 +138,18 @@ test('a Windows path between double quotes is refused, whether or not TOML knows
   assert.match(load({ config: file("dir = 'D:\\team'") }).get('dir')!, 'D:\\team');
 });
 
+test('a directory that looks like a remote address is refused, unless an earlier release has created it', () => {
+  const address = 's3:https://s3.example.org/bucket';
+  const table = { store: { kind: 'directory' } } as const;
+  const read = (value: string) =>
+    loadSettings({ program: 'mt-thing', table, flags: { config: file(`store = "${value}"`) }, env }).get('store');
+  refuses('INVALID_ARGUMENT', /not a remote address/, () => read(address));
+
+  mkdirSync(join(folder, address), { recursive: true });
+  mkdirSync(join(folder, 'disk.2'));
+  assert.is(read(address), join(folder, address));
+  assert.is(read('disk.2/new'), join(folder, 'disk.2', 'new'));
+  refuses('INVALID_ARGUMENT', /not a remote address/, () => read(`${address}-2`));
+});
+
 test.run();
