@@ -1,6 +1,7 @@
 // Finds the words that may come next on a line: commands, flags, and the groups, files and users that the daemon knows.
 // `mt shell` and the completions of bash, zsh and fish use it.
 
+import type { Interfaces } from '@oclif/core';
 import type { DownloadRow, ShareRow } from '../../codec/control/control-api.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { escapeBidi } from '../../codec/text/bidi.ts';
@@ -38,6 +39,8 @@ const PATHS: ReadonlySet<string> = new Set([
   'file',
   'recovery_file',
 ]);
+/** Matches the placeholder of a flag that takes a path. */
+const PATH_VALUE = /^(DIR|FILE|PATH)\b/;
 const NONE: Candidates = { words: [], paths: false };
 
 /**
@@ -55,7 +58,15 @@ export async function candidatesFor(
   const typed = commandNamed(before[0]!);
   if (!typed) return NONE;
   const { name, command, argv } = await resolveLine(typed, before.slice(1), { usesDefault: false });
-  if (current.startsWith('-') && !before.includes('--')) return startingWith(current, await flagsOf(name));
+  if (!before.includes('--')) {
+    const isFlag = current.startsWith('-');
+    if (isFlag && !current.includes('=')) return startingWith(current, await flagsOf(name));
+    // The word may be a flag's value, as in `--backup DIR` or `--backup=DIR`.
+    const flagWord = isFlag ? current.split('=')[0]! : before.at(-1)!;
+    const flag = flagWord.startsWith('--') ? (await definitionsOf(name))[flagWord.slice(2)] : undefined;
+    if (flag?.type === 'option') return { words: [], paths: PATH_VALUE.test(String(flag.helpValue)) };
+    if (isFlag) return NONE;
+  }
   if (command.actions.length > 0) return argv.length === 0 ? startingWith(current, command.actions) : NONE;
   const given = positionals(argv, command);
   const argument = Object.keys(visible(command.args))[given.length];
@@ -76,12 +87,15 @@ async function helpTopics([word, ...more]: readonly string[]): Promise<readonly 
 
 /** Returns a command's flags. A parent has those of all its actions, since they may precede the action. */
 export async function flagsOf(name: string): Promise<string[]> {
-  const flags = {
+  return [...Object.keys(await definitionsOf(name)), 'help'].map((flag) => `--${flag}`);
+}
+
+async function definitionsOf(name: string): Promise<Interfaces.FlagInput> {
+  return {
     ...visible((await loadCommand(name)).flags),
     ...(await flagsOfActions(name)),
     ...BaseCommand.baseFlags,
   };
-  return [...Object.keys(flags), 'help'].map((flag) => `--${flag}`);
 }
 
 /** The words that are neither flags nor the values of flags. */

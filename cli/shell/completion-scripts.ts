@@ -60,7 +60,7 @@ ${described}
   )
   if ((CURRENT == 2)); then
     _describe command commands
-  elif [[ $words[CURRENT] == -* ]] && ((\${words[(i)--]} >= CURRENT)); then
+  elif [[ $words[CURRENT] == -* && $words[CURRENT] != *=* ]] && ((\${words[(i)--]} >= CURRENT)); then
     case "$words[2] $words[3]" in
 ${await flagCases()}
     esac
@@ -68,13 +68,15 @@ ${await flagCases()}
   else
     found=("\${(@f)$(mt completion candidates -- "\${(@Q)words[2,CURRENT-1]}" "\${PREFIX%%[\\\\\\'\\"]*}" 2>/dev/null)}")
     if [[ $found[1] == :paths ]]; then
+      compset -P 1 '--*='
       _files
     else
       compadd -- $found
     fi
   fi
 }
-compdef _mt mt
+# As a file in $fpath, this script is the body of _mt at the first Tab.
+if [[ $funcstack[1] == _mt ]]; then _mt "$@"; else compdef _mt mt; fi
 `;
 }
 

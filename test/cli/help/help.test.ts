@@ -154,6 +154,14 @@ test('a first word that begins like no group is completed as a path, where the g
   assert.equal(await candidatesFor(['remove_file'], 'pl', lists), { words: [], paths: false });
 });
 
+test("a flag's value is completed as a path only if the flag takes one", async () => {
+  const lists = { groups: async () => ['lab'] };
+  assert.equal(await candidatesFor(['server', 'start', '--store'], '', lists), { words: [], paths: true });
+  assert.equal(await candidatesFor(['server', '--backup'], '/m', lists), { words: [], paths: true });
+  assert.equal(await candidatesFor(['server', 'start', '--domain'], '', lists), { words: [], paths: false });
+  assert.equal(await candidatesFor(['list_files', '--json'], '', lists), { words: ['lab'], paths: false });
+});
+
 const SHELLS = ['bash', 'zsh', 'fish'];
 
 test('every shell gets a script; another is USAGE', async () => {

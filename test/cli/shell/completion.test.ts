@@ -42,6 +42,8 @@ test.before(async () => {
   for (const shell of ['bash', 'zsh', 'fish']) {
     writeFileSync(join(folder, `mt.${shell}`), (await mt(['completion', shell])).stdout);
   }
+  mkdirSync(join(folder, 'functions'));
+  symlinkSync(join(folder, 'mt.zsh'), join(folder, 'functions', '_mt'));
 });
 test.after(async () => {
   await server.stop();
@@ -113,10 +115,14 @@ testOrSkip(test, 'fish completes commands, flags, groups, files and local paths'
   assert.equal(await complete('mt upload_file docs/re'), ['docs/report.pdf']);
 });
 
-/** A shell at a terminal of its own, which shows what Tab made of a line. */
-async function completes(shell: string, typed: string, completed: string): Promise<void> {
-  const rc = 'PS1="%% "; unsetopt beep; autoload -U compinit; compinit -u -d zcompdump; . ./mt.zsh\n';
-  writeFileSync(join(folder, '.zshrc'), rc);
+/**
+ * Types a line and Tab into a shell at a terminal of its own, and waits for the completed line.
+ * @param isPackaged loads zsh's script from `$fpath`, as the Debian package does, and presses Tab only once.
+ */
+async function completes(shell: string, typed: string, completed: string, { isPackaged = false } = {}): Promise<void> {
+  const compinit = 'autoload -U compinit; compinit -u -D';
+  const load = isPackaged ? `fpath=($PWD/functions $fpath); ${compinit}` : `${compinit}; . ./mt.zsh`;
+  writeFileSync(join(folder, '.zshrc'), `PS1="%% "; unsetopt beep; ${load}\n`);
   writeFileSync(join(folder, '.bashrc'), 'PS1="% "; . ./mt.bash\n');
   const child = spawn('script', ['-qefc', `exec ${shell} -i`, '/dev/null'], {
     env: { ...env, ZDOTDIR: folder, TERM: 'dumb', COLUMNS: '200' },
@@ -130,7 +136,7 @@ async function completes(shell: string, typed: string, completed: string): Promi
   try {
     await until('the shell asks', () => shown.includes('% '));
     child.stdin.write(`${typed}\t`);
-    pressAgain = setInterval(() => child.stdin.write('\t'), 3_000);
+    if (!isPackaged) pressAgain = setInterval(() => child.stdin.write('\t'), 3_000);
     await until(`${typed} becomes ${completed}`, () => shown.replaceAll(/[^ -~]/g, '').includes(completed)).catch(
       (error: Error) => {
         throw new Error(`${error.message}: ${JSON.stringify(shown)}`);
@@ -158,6 +164,17 @@ testOrSkip(
     await completes('zsh', 'mt get laboratory my\\ n', 'mt get laboratory my\\ notes\\ \\$1.txt');
     await completes('zsh', 'mt upload_file docs/re', 'mt upload_file docs/report.pdf');
   },
+);
+
+for (const [name, shell] of Object.entries({ bash: 'bash --rcfile .bashrc', zsh: 'zsh' })) {
+  testOrSkip(test, `${name} completes the path that a flag takes`, missing(name) ?? missing('script'), async () => {
+    for (const flag of ['--backup ', '--config='])
+      await completes(shell, `mt server start ${flag}docs/re`, `mt server start ${flag}docs/report.pdf`);
+  });
+}
+
+testOrSkip(test, 'zsh completes at the first Tab with a packaged script', missing('zsh') ?? missing('script'), () =>
+  completes('zsh', 'mt list_gr', 'mt list_groups ', { isPackaged: true }),
 );
 
 test.run();
