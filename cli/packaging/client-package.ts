@@ -11,6 +11,8 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const CLIENT = 'dist/client';
 /** The packages whose code is in the client's bundles. */
 export const CLIENT_BUNDLED = ['cbor-x', 'valibot'];
+/** The releases of Node that have `crypto.hash`. */
+export const CLIENT_NODE_RANGE = '^20.12 || >=21.7';
 export const CLIENT_PACKAGE_NAME = `mini-torrent-client-${manifest.version}.tgz`;
 
 const CLIENT_MANIFEST = {
@@ -19,8 +21,7 @@ const CLIENT_MANIFEST = {
   description: "A typed client for this computer's mini-torrent daemon",
   license: manifest.license,
   type: 'module',
-  // The first with `Symbol.dispose`.
-  engines: { node: '>=20.5' },
+  engines: { node: CLIENT_NODE_RANGE },
   exports: { '.': manifest.exports['./client'], './package.json': './package.json' },
   // For tools that do not read `exports`, such as TypeScript 5 with `"module": "commonjs"`.
   main: `./${CLIENT}/index.cjs`,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../cli/client/library.ts';
-import { CLIENT_BUNDLED } from '../../../cli/packaging/client-package.ts';
+import { CLIENT_BUNDLED, CLIENT_NODE_RANGE } from '../../../cli/packaging/client-package.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { resultOf } from '../../harness/mt.ts';
 import { PROJECT } from '../../harness/program.ts';
@@ -98,6 +98,28 @@ for (const file of ['index.js', 'index.cjs']) {
     const bundled = readFileSync(bundle, 'utf8').match(/(?<=^\/\/ .*node_modules\/)[^/]+/gm);
     assert.equal([...new Set(bundled)].sort(), CLIENT_BUNDLED);
   });
+}
+
+test("the oldest Node that the client's package admits has every function that the client imports", () => {
+  const [major, minor] = CLIENT_NODE_RANGE.match(/\d+/g)!.map(Number) as [number, number];
+  const bundle = readFileSync(join(PROJECT, 'dist', 'client', 'index.js'), 'utf8');
+  const functions = [...bundle.matchAll(/^import \{ (.+) \} from "node:(.+)";$/gm)].flatMap(([, names, module]) =>
+    names!.split(', ').map((name) => sinceOf(module!, name.split(' ')[0]!)),
+  );
+  assert.ok(functions.some(({ releases }) => releases.length > 0));
+  const isOldEnough = ([itsMajor, itsMinor]: number[]) =>
+    itsMajor! < major || (itsMajor === major && itsMinor! <= minor);
+  assert.equal(
+    functions.filter(({ releases }) => releases.length > 0 && !releases.some(isOldEnough)),
+    [],
+  );
+});
+
+/** Returns the releases of Node that introduced a function, as [major, minor], if its type declaration names them. */
+function sinceOf(module: string, name: string): { name: string; releases: number[][] } {
+  const types = readFileSync(join(PROJECT, 'node_modules', '@types', 'node', `${module}.d.ts`), 'utf8');
+  const since = new RegExp(`@since (.+)\\n(?: +\\*.*\\n)+ +(?:export )?function ${name}[(<]`).exec(types)?.[1] ?? '';
+  return { name, releases: [...since.matchAll(/v(\d+)\.(\d+)/g)].map((match) => match.slice(1).map(Number)) };
 }
 
 test.run();
