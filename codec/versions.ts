@@ -220,4 +220,6 @@ export const PROTOCOL_SINCE = {
   narrowReads: 11,
   /** `evict_downloads`, and `for_download` of `locate_holders`. */
   downloadEvictions: 12,
+  /** A download's `dry_run`. An earlier daemon would drop it, and download. */
+  downloadPreviews: 12,
 } as const;

@@ -1,6 +1,7 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { PlannedStep } from '../../codec/control/download-fields.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
@@ -50,6 +51,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       description: 'Keep the directory out up to date, in a script:',
       command: 'mt download_file lab set/ out -T --update --delete',
     },
+    {
+      description: 'See first what that would do:',
+      command: 'mt download_file lab set/ out -T --update --delete --dry-run',
+    },
     { description: 'In the background:', command: 'mt download_file lab node.tar --detach' },
   ];
   static override aliases = ['get'];
@@ -71,6 +76,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     delete: Flags.boolean({
       description: "Remove a directory's downloaded, unchanged files that the group no longer has there",
     }),
+    'dry-run': Flags.boolean({ description: 'List what would be written, deleted or refused, and change nothing' }),
     detach: Flags.boolean({ description: 'Start the download and return at once' }),
     version: Flags.string({ description: 'An earlier version, if somebody still has it', helpValue: 'NUMBER' }),
     peer: Flags.string({ description: 'Fetch only from this member', helpValue: 'USER_ID' }),
@@ -118,6 +124,8 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     )?.path;
     const isInFolder = root !== undefined && pathBelow([root], destination) !== null;
     if (isInFolder && !isNamed && version === null) {
+      if (flags['dry-run'])
+        throw new MtError('USAGE', 'Inside a synced folder, --dry-run needs a destination', 'Name one.');
       if (peer !== null) this.warning('A folder fetches from every member who has the file, so --peer has no effect.');
       const answer = await downloadInPlace(this.rpc.bind(this), {
         group_id,
@@ -145,6 +153,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       requireProtocol(await this.client(), PROTOCOL_SINCE.leftovers, '--delete');
       common.delete = true;
     }
+    if (flags['dry-run']) {
+      requireProtocol(await this.client(), PROTOCOL_SINCE.downloadPreviews, '--dry-run');
+      common.dry_run = true;
+    }
 
     // Try the path as a subdirectory first. If there is none, it may be a directory that was shared as one item.
     const request: Params<ControlApi, 'download_subdirectory'> = { ...common, path };
@@ -161,11 +173,13 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
       }
       for (const warning of warningsOf(result)) this.warning(warning, { isUrgent: isUrgent(result) });
-      this.done(events.withWarning(result), describeDownload(result) + describeDeleted(result));
+      const text = describeSteps(result) ?? describeDownload(result) + describeDeleted(result);
+      this.done(events.withWarning(result), text);
     } catch (error) {
       bar.stop();
       if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) throw oldDaemonError();
       if (!isMtError(error, 'INTERRUPTED')) throw error;
+      if (flags['dry-run']) throw error;
       throw events.endsWithCommand ? stoppedError() : stillRunningError(group_id, path);
     }
   }
@@ -191,7 +205,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     if (up_to_date) sentence = `${place} is up to date (${contents}).`;
     if (state !== 'complete')
       sentence = 'The downloads run in the background. Watch them with: mt show_downloads --watch';
-    this.done(events.withWarning(answer.fetched), sentence + describeDeleted(answer.fetched));
+    this.done(
+      events.withWarning(answer.fetched),
+      describeSteps(answer.fetched) ?? sentence + describeDeleted(answer.fetched),
+    );
     return 'fetched';
   }
 }
@@ -204,6 +221,24 @@ function describeDownload(result: Result<ControlApi, 'download_file'>): string {
   const sha1 = `SHA-1 ${shortHash(result.sha1)}`;
   if (result.up_to_date) return `${destination} is up to date (${formatSize(result.size)}, ${sha1}).`;
   return `Fetched ${destination} (${formatSize(result.size)}${savedOf(result)}, ${sha1}).`;
+}
+
+/** Lists a dry run's steps, one per line. @returns null for a real download. */
+function describeSteps({
+  destination,
+  steps,
+}: {
+  destination: string;
+  steps?: PlannedStep[] | undefined;
+}): string | null {
+  if (!steps) return null;
+  const place = escapeForTerminal(destination);
+  if (steps.length === 0) return `${place} is up to date. Nothing would change.`;
+
+  const lines = steps.map(({ action, path }) => `${action.replace('_', ' ').padEnd(11)}${escapeForTerminal(path)}`);
+  const isRefused = steps.some(({ action }) => action === 'refuse');
+  const outcome = isRefused ? ' Without it, the command would fail.' : '';
+  return [...lines, `Nothing was changed at ${place}, because of --dry-run.${outcome}`].join('\n');
 }
 
 function describeDeleted({ deleted }: { deleted?: number | undefined }): string {

@@ -20,7 +20,16 @@ export const placementFields = {
   no_target_directory: v.optional(v.boolean()),
   /** Removes a directory's unchanged files that the group no longer has there. Since protocol 11. */
   delete: v.optional(v.boolean()),
+  /** Changes nothing, and returns `steps`. Since protocol 12. */
+  dry_run: v.optional(v.boolean()),
 };
+
+const plannedStepSchema = v.strictObject({
+  action: v.picklist(['write', 'replace', 'rename', 'delete', 'set_aside', 'refuse', 'stay']),
+  /** Relative to a directory's copy, with a closing slash for a new directory. A single file's is absolute. */
+  path: v.string(),
+});
+export type PlannedStep = v.InferOutput<typeof plannedStepSchema>;
 
 export const treeOutcomeFields = {
   /** Nothing had to be written or deleted, and there are no leftovers. */
@@ -40,4 +49,6 @@ export const directoryOutcomeFields = {
   leftovers_count: v.optional(countSchema),
   /** The number of files that `delete` has removed. */
   deleted: v.optional(countSchema),
+  /** Only after `dry_run`: what the download would do. */
+  steps: v.optional(v.array(plannedStepSchema)),
 };

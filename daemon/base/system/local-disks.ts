@@ -1,5 +1,7 @@
 // Distinguishes local file systems from network ones. The kernel reports every change only on a local file system.
+import { statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
+import { orNull } from '../../../codec/or-null.ts';
 import { isOnSystemVolume } from '../../../codec/system/files/disks.ts';
 
 /**
@@ -12,6 +14,14 @@ const OWN: ReadonlySet<number> = new Set([
 
 /** The statfs(2) types of FAT, exFAT, FUSE, CIFS, SMB2 and VirtualBox's shared folders. */
 const RENUMBERING: ReadonlySet<number> = new Set([0x4d44, 0x2011bab0, 0x65735546, 0xff534d42, 0xfe534d42, 0x786f4256]);
+
+/** The statfs(2) types of tmpfs and ramfs. They write no page back, so a write through a memory map may set no time. */
+const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
+
+/** Reports whether a file on this path's file system can change while its mtime and ctime stay. */
+export function hidesMappedWrites(path: string): boolean {
+  return IN_MEMORY.has(orNull(() => statfsSync(path).type) ?? 0);
+}
 
 /** Reports whether the path is on a local file system. Returns false if that is unknown. */
 export async function isOnLocalFileSystem(path: string): Promise<boolean> {

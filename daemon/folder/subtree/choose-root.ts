@@ -18,7 +18,7 @@ import { signaturesOf, statOrNull } from './inspect.ts';
 import { wasVersion } from './known-versions.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
-import { applyNewModes, makeDirectory, type NamedEntry } from './write-subtree.ts';
+import { applyNewModes, destinationExistsError, makeDirectory, type NamedEntry } from './write-subtree.ts';
 
 export type SubdirectoryRequest = Params<ControlApi, 'download_subdirectory'>;
 
@@ -27,13 +27,14 @@ interface Search extends DownloadPorts {
   readonly entries: readonly NamedEntry[];
 }
 
-/** Chooses the copy, and creates it if it is new. @returns its path without symlinks. */
+/** Chooses the copy, and creates it if it is new, except in a dry run. @returns its path without symlinks. */
 export async function chooseRoot(search: Search): Promise<{ root: string; warning: string | null }> {
   const { request } = search;
   const typed = request.destination;
   if (!orNull(() => statSync(typed))?.isDirectory()) {
     const path = join(realpathSync.native(dirname(typed)), basename(typed));
     if (request.no_target_directory || !/[/\\]$/.test(typed)) return { root: makeCopy(path, request), warning: null };
+    if (request.dry_run) return { root: join(makeCopy(path, request), basename(request.path)), warning: null };
     if (makeDirectory(path)) applyNewModes(path, newModesIn(path, request.umask));
   }
   const outer = (await requireDirectory(typed)).path;
@@ -113,7 +114,9 @@ async function holdsOnlyVersions({ scanner }: Destination, search: Search): Prom
 
 /** Creates a new copy and marks it without an await, so that no other run takes it for a directory to nest in. */
 function makeCopy(path: string, request: SubdirectoryRequest): string {
-  if (makeDirectory(path)) {
+  if (request.dry_run) {
+    if (statOrNull(path)?.isDirectory() === false) throw destinationExistsError(path);
+  } else if (makeDirectory(path)) {
     makeDirectory(join(path, stagingName(request)), { mode: 0o700 });
     applyNewModes(path, newModesIn(path, request.umask));
   }

@@ -89,6 +89,11 @@ export class Destination {
     return this.#features;
   }
 
+  /** As `features`, without the probe that writes to the directory. */
+  knownFeatures(): DiskFeatures | null {
+    return this.#features ?? this.written?.features ?? null;
+  }
+
   /** Scans the directory, and plans the download. Only entries that the record does not explain cost a query. */
   async plan(options: PlanOptions): Promise<Plan<Found>> {
     const { wanted, update } = options;

@@ -27,6 +27,8 @@ import { findKnownVersions } from './known-versions.ts';
 import { readHistory, settleLeftovers } from './leftovers.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
+import { previewTree } from './preview.ts';
+import { respell } from './respell.ts';
 import { type Found, TreeScanner } from './scan-tree.ts';
 import type { Turn } from './tree-downloads.ts';
 import { TreeProgress } from './tree-progress.ts';
@@ -35,6 +37,7 @@ import {
   joinWarnings,
   leftOutWarning,
   makeDirectory,
+  type Refusal,
   resetModes,
   type SubtreeEntry,
   screenEntries,
@@ -53,6 +56,9 @@ interface Run extends DownloadPorts, Pick<Turn, 'offers'> {
   readonly destination: Destination;
   readonly changes: LocalChanges;
   readonly progress: TreeProgress;
+}
+
+interface LockedRun extends Run {
   readonly lock: DirectoryLock;
 }
 
@@ -60,6 +66,16 @@ interface Bundle {
   readonly manifest: Uint8Array;
   readonly tree: Uint8Array;
   readonly members: readonly SubtreeEntry[];
+}
+
+interface Planned {
+  readonly bundle: Bundle;
+  /** The directory itself, if it is that bundle, so that nothing was fetched. */
+  readonly unstaged: HashedCopy | null;
+  readonly entries: readonly SubtreeEntry[];
+  readonly refusals: readonly Refusal[];
+  readonly wanted: ReadonlyMap<string, Signature>;
+  readonly plan: Plan<Found>;
 }
 
 /** The files that are as wanted, by path in the bundle, each with its spelling on the disk. */
@@ -98,21 +114,14 @@ async function fill(
   using progress = new TreeProgress(file.size, report);
 
   const work = async (turn: Turn): Promise<DownloadResult> => {
+    const begin = async (): Promise<Run> => {
+      const destination = await Destination.open({ path: root, kind: 'subdirectory', source }, call);
+      return { ...call, ...turn, request, file, source, directory, staging, destination, changes, progress };
+    };
+    if (request.dry_run) return await preview(await begin());
+
     using lock = await turn.lock();
-    const destination = await Destination.open({ path: root, kind: 'subdirectory', source }, call);
-    return await synchronize({
-      ...call,
-      ...turn,
-      request,
-      file,
-      source,
-      directory,
-      staging,
-      destination,
-      changes,
-      progress,
-      lock,
-    }).catch(async (error: unknown) => {
+    return await synchronize({ ...(await begin()), lock }).catch(async (error: unknown) => {
       if (call.isCancelled() && lock.isHeld) {
         await call.transfers.discardStaging(join(directory.path, staging), new Set());
         await rm(directory.at(staging), { recursive: true, force: true });
@@ -125,28 +134,71 @@ async function fill(
   });
 }
 
-async function synchronize(run: Run): Promise<DownloadResult> {
-  const { request, file, destination, directory, changes, progress } = run;
+/**
+ * Finds the bundle's members, and plans their installation.
+ * @param fetch stages the bundle. The trackers know no member's content.
+ */
+async function planBundle(run: Run, fetch: (local: HashedCopy | null) => Promise<Bundle>): Promise<Planned> {
+  const { file, destination, progress } = run;
   const local = await readLocal(run);
   const isExplained = destination.written !== null || (await adoptVersion(local, run));
   const isLocal = local?.hash === hexOf(file.manifest_hash);
   const bundle = isLocal
     ? { ...local, tree: local.tree!, members: await readMembers(local.tree!, destination.scanner) }
-    : await stage(local, run);
+    : await fetch(local);
   progress.complete({ path: STAGED, size: file.size });
 
   const { allowed: entries, refusals } = screenEntries(bundle.members);
   const wanted = signaturesOf(entries);
-  const plan = await destination.plan({
-    wanted,
-    update: request.update ?? false,
-    skipsExtras: true,
-    comparesModes: false,
-  });
-  // Nothing is staged to replace a file that has changed since it was read, or a database with a log.
-  if (isLocal && plan.missing.length > 0) await stage(local, run);
-  const bundlePaths = [...wanted.keys()];
+  const plan = await planMembers(wanted, run);
   if (!isExplained && !isLocal) destination.unverified = await findUnverified(wanted, run);
+  return { bundle, unstaged: isLocal ? local : null, entries, refusals, wanted, plan };
+}
+
+function planMembers(wanted: ReadonlyMap<string, Signature>, { destination, request }: Run): Promise<Plan<Found>> {
+  return destination.plan({ wanted, update: request.update ?? false, skipsExtras: true, comparesModes: false });
+}
+
+/** Plans as `synchronize` does. A bundle that the directory lacks is staged in the data directory meanwhile. */
+async function preview(run: Run): Promise<DownloadResult> {
+  const { request, file, directory, groupId } = run;
+  const scratch = join(run.dataDir, stagingName({ group_id: groupId, path: directory.path }));
+  const fetch = async (local: HashedCopy | null): Promise<Bundle> => {
+    try {
+      return await fetchBundle(local, scratch, run);
+    } finally {
+      await run.transfers.discardStaging(scratch, new Set());
+      await rm(scratch, { recursive: true, force: true });
+      const named = { groupId, fileName: request.file_name };
+      await run.shares.retractPartials([{ file: named, manifestHash: file.manifest_hash }]);
+    }
+  };
+  const { bundle, refusals, wanted, plan } = await planBundle(run, fetch);
+
+  const search = { ...run, wanted, deletes: request.delete === true, awaited: new Set<string>() };
+  const { steps, fields, warning } = await previewTree(plan, run.changes, search);
+  return {
+    ...resultOf(bundle, run),
+    ...fields,
+    up_to_date: steps.length === 0,
+    warning: joinWarnings(leftOutWarning(run.source, refusals), warning),
+    steps,
+  };
+}
+
+function resultOf({ manifest }: Bundle, { groupId, request, file, directory, progress }: Run): DownloadResult {
+  const copy = { manifest, groupId, fileName: request.file_name, path: directory.path };
+  return { ...upToDateResult(copy, request.version ?? file.version ?? 1), bytes_fetched: progress.bytesFetched };
+}
+
+async function synchronize(run: LockedRun): Promise<DownloadResult> {
+  const { request, file, destination, directory, changes } = run;
+  const planned = await planBundle(run, (local) => stage(local, run));
+  const { bundle, unstaged, entries, refusals, wanted } = planned;
+  const plan = respell(planned.plan, run) ? await planMembers(wanted, run) : planned.plan;
+  // Nothing is staged to replace a file that has changed since it was read, or a database with a log.
+  if (unstaged && plan.missing.length > 0) await stage(unstaged, run);
+  const bundlePaths = [...wanted.keys()];
   destination.allow(wanted);
   destination.save({ bundlePaths }, { isDurable: true });
   using installer = new Installer({ ...run, wanted, removals: plan.removals });
@@ -167,13 +219,11 @@ async function synchronize(run: Run): Promise<DownloadResult> {
     leftOutWarning(run.source, refusals) ?? (await share(bundle, installed, run)),
     leftovers.warning,
   );
-  const copy = { ...bundle, groupId: run.groupId, fileName: request.file_name, path: directory.path };
   return {
-    ...upToDateResult(copy, request.version ?? file.version ?? 1),
+    ...resultOf(bundle, run),
     ...changes.report(),
     ...leftovers.fields,
-    up_to_date: plan.missing.length === 0 && leftovers.isClean,
-    bytes_fetched: progress.bytesFetched,
+    up_to_date: plan === planned.plan && plan.missing.length === 0 && leftovers.isClean,
     warning,
   };
 }
@@ -216,12 +266,16 @@ async function findUnverified(wanted: ReadonlyMap<string, Signature>, run: Run):
   return isOnlyVersion ? [] : others.map(({ diskPath }) => diskPath);
 }
 
-/** Fetches the bundle into the staging directory, reusing what the destination has. */
-async function stage(local: HashedCopy | null, run: Run): Promise<Bundle> {
-  const { groupId, request, file, directory, progress, signal } = run;
+function stage(local: HashedCopy | null, run: LockedRun): Promise<Bundle> {
   run.lock.check();
-  makeDirectory(join(directory.path, run.staging), { mode: 0o700 });
-  const destination = join(directory.path, run.staging, STAGED);
+  return fetchBundle(local, join(run.directory.path, run.staging), run);
+}
+
+/** Fetches the bundle into a staging directory, reusing what the destination has. */
+async function fetchBundle(local: HashedCopy | null, staging: string, run: Run): Promise<Bundle> {
+  const { groupId, request, file, progress, signal } = run;
+  makeDirectory(staging, { mode: 0o700 });
+  const destination = join(staging, STAGED);
   if (local) run.offers.own.set(local.hash, local);
 
   let bundle: Bundle | undefined;
@@ -250,7 +304,7 @@ async function install(
   entries: readonly SubtreeEntry[],
   plan: Plan<Found>,
   installer: Installer,
-  run: Run,
+  run: LockedRun,
 ): Promise<Installed> {
   const { directory, destination } = run;
   const modes = newModesIn(directory.path, run.request.umask);

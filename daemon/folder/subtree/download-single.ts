@@ -18,7 +18,7 @@ import type { ServableShare } from '../../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { editedCopyError, lastNameOf } from '../../transfers/download/destination.ts';
-import { upToDateResult } from '../../transfers/download/up-to-date.ts';
+import { previewResult, upToDateResult } from '../../transfers/download/up-to-date.ts';
 import { hashIn } from '../core/download-plan.ts';
 import { runningDownloads } from './choose-root.ts';
 import { excluding, holdsNothing } from './compare-snapshot.ts';
@@ -42,8 +42,9 @@ export async function downloadSingle(typed: DownloadRequest, call: Call): Promis
   const request = (await namesEarlierCopy(typed, call)) ? { ...typed, no_target_directory: true } : typed;
   const path = orNull(() => targetOf(request));
   const old = path === null ? [] : await copiesAt(path, request, call);
-  const result = await downloadTo(path, request, call);
-  if (result.up_to_date || old.length === 0) return result;
+  const result = await (request.dry_run ? previewAt(path, request, call) : downloadTo(path, request, call));
+  const isRefused = result.steps?.some(({ action }) => action === 'refuse');
+  if (result.up_to_date || isRefused || old.length === 0) return result;
 
   // The download has succeeded, even if the trackers no longer answer.
   const replaced = reportReplaced((await findReplaced(old, request, call).catch(nullOn())) ?? []);
@@ -66,6 +67,19 @@ async function findReplaced(old: readonly Replaced[], request: DownloadRequest, 
   const last = await findLastCopies(old, call);
   const wanted = last.length > 0 && hexOf((await locateWanted(request, call)).manifest_hash);
   return last.filter(({ hash }) => hash !== wanted);
+}
+
+/** Makes the decisions of a download, which `dry_run` ends before its first change. A refusal becomes a step. */
+async function previewAt(path: string | null, request: DownloadRequest, call: Call): Promise<DownloadResult> {
+  try {
+    return { steps: [], ...(await downloadTo(path, request, call)) };
+  } catch (error) {
+    if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED') || path === null) throw error;
+    const { manifest } = await call.client.read('get_manifest', selectorOf(request), call.wait);
+    const copy = { groupId: call.groupId, fileName: request.file_name, path, manifest };
+    const version = request.version ?? (await locateWanted(request, call)).version ?? 1;
+    return { ...previewResult(copy, version, [{ action: 'refuse', path }]), warning: `${error.message}.` };
+  }
 }
 
 async function downloadTo(path: string | null, request: DownloadRequest, call: Call): Promise<DownloadResult> {
@@ -198,10 +212,12 @@ async function updateIfUnchanged(request: DownloadRequest, call: Call): Promise<
       (call.shares.find(file, wanted.manifest_hash) || call.pathOfCopy(file_name) === path)
     )
       return null;
+    const result = upToDateResult({ ...content, ...file }, version ?? wanted.version ?? 1);
+    if (request.dry_run) return result;
     call.trees.records.putFile({ ...content, ...file, manifestHash: wanted.manifest_hash });
     const added = version === null && shareFor(file_name, wanted.manifest_hash, content, call);
     const warning = added ? await call.shares.addDownloaded(added) : null;
-    return { ...upToDateResult({ ...content, ...file }, version ?? wanted.version ?? 1), warning };
+    return { ...result, warning };
   }
 
   // A last copy is not replaced by an earlier version. An unrelated file of the same name needs --update, because the

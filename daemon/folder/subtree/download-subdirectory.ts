@@ -15,11 +15,12 @@ import { allSettled } from '../../base/system/concurrently.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { hidesMappedWrites } from '../../base/system/local-disks.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
 import { isUntouched } from '../../transfers/download/newer-version.ts';
 import { isWrittenBefore } from '../../transfers/download/old-content.ts';
-import { isSameSignature, type Plan, type Signature } from '../core/download-plan.ts';
+import { hashesAmong, isSameSignature, type Plan, type Signature } from '../core/download-plan.ts';
 import { TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import { chooseRoot, runningDownloads, type SubdirectoryRequest, stagingName } from './choose-root.ts';
 import { Destination } from './destination.ts';
@@ -32,6 +33,8 @@ import { settleLeftovers } from './leftovers.ts';
 import { LocalChanges } from './local-changes.ts';
 import { downloadEach, isObstructed } from './ordinary-downloads.ts';
 import type { DownloadPorts } from './ports.ts';
+import { type Preview, previewNewTree, previewTree } from './preview.ts';
+import { respell } from './respell.ts';
 import type { Found } from './scan-tree.ts';
 import { StagedFiles } from './staged-files.ts';
 import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
@@ -51,7 +54,7 @@ import {
 } from './write-subtree.ts';
 
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
-type Outcome = Pick<Fetched, 'state' | 'warning' | 'up_to_date'>;
+type Outcome = Pick<Fetched, 'state' | 'warning' | 'up_to_date' | 'steps'>;
 
 interface Start extends DownloadPorts, Turn {
   readonly request: SubdirectoryRequest;
@@ -78,15 +81,20 @@ export async function downloadSubdirectory(
   const { root, warning } = await chooseRoot({ ...ports, request, entries });
   ports.onDestination(root);
 
-  await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
   const size = totalSize(entries);
   using progress = new TreeProgress(size, ports.onProgress);
-  const changes = new LocalChanges(directory.path, { ...ports, force, refusesInFolder: false });
-  const outcome = await ports.trees.run({ ...ports, directory, progress }, (turn) =>
-    synchronize(entries, { ...ports, ...turn, request, directory, changes, progress }).catch((error: unknown) => {
-      throw changes.explain(error);
-    }),
-  );
+  const changes = new LocalChanges(root, { ...ports, force, refusesInFolder: false });
+  const work = async (): Promise<Outcome> => {
+    if (request.dry_run && !statOrNull(root)) return outcomeOf(previewNewTree(signaturesOf(entries)));
+    await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
+    return await ports.trees.run({ ...ports, directory, progress }, (turn) => {
+      const start = { ...ports, ...turn, request, directory, changes, progress };
+      return request.dry_run ? preview(entries, start) : synchronize(entries, start);
+    });
+  };
+  const outcome = await work().catch((error: unknown) => {
+    throw changes.explain(error);
+  });
 
   return {
     group_id,
@@ -105,14 +113,12 @@ export async function downloadSubdirectory(
 async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Outcome> {
   const { request, directory, changes } = start;
   using lock = await start.lock();
-  const destination = await Destination.open(
-    { path: directory.path, kind: 'subdirectory', source: request.path },
-    start,
-  );
+  const destination = await openDestination(start);
   const { entries, warning } = storableEntries(all, destination.features());
   const wanted = signaturesOf(entries);
-  await destination.adoptBundle();
-  const plan = await planSubdirectory(destination, wanted, start);
+  const first = await planSubdirectory(destination, wanted, start);
+  const isRespelled = respell(first, { directory, destination, lock });
+  const plan = isRespelled ? await planSubdirectory(destination, wanted, start) : first;
   const { removals } = plan;
   const lastCopies = await findLastCopiesIn(plan, wanted, start);
   for (const [removal] of removals.values()) {
@@ -166,8 +172,45 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
     ...replaced.fields,
     state: run.state,
     warning: joinWarnings(warning, run.warning, replaced.warning, leftovers.warning),
-    up_to_date: missing.length === 0 && leftovers.isClean,
+    up_to_date: !isRespelled && missing.length === 0 && leftovers.isClean,
   };
+}
+
+/** Plans as `synchronize` does, without the lock, which would write to the directory. */
+async function preview(all: readonly NamedEntry[], start: Start): Promise<Outcome> {
+  const { request, changes } = start;
+  const destination = await openDestination(start);
+  const { entries, warning } = storableEntries(all, destination.knownFeatures());
+  const wanted = signaturesOf(entries);
+  const plan = await planSubdirectory(destination, wanted, start);
+  const replaced = reportReplaced(await findLastCopiesIn(plan, wanted, start));
+
+  const awaited = hashesAmong(new Map(request.detach ? plan.missing.map((path) => [path, wanted.get(path)!]) : []));
+  const deletes = request.delete === true;
+  const planned = await previewTree(plan, changes, {
+    ...start,
+    destination,
+    wanted,
+    source: request.path,
+    deletes,
+    awaited,
+  });
+  return {
+    ...outcomeOf(planned),
+    ...replaced.fields,
+    warning: joinWarnings(warning, replaced.warning, planned.warning),
+  };
+}
+
+function outcomeOf({ steps, fields, warning }: Preview): Outcome {
+  return { ...fields, state: 'complete', warning, up_to_date: steps.length === 0, steps };
+}
+
+async function openDestination(start: Start): Promise<Destination> {
+  const key = { path: start.directory.path, kind: 'subdirectory', source: start.request.path } as const;
+  const destination = await Destination.open(key, start);
+  await destination.adoptBundle();
+  return destination;
 }
 
 async function planSubdirectory(
@@ -177,11 +220,12 @@ async function planSubdirectory(
 ): Promise<Plan<Found>> {
   const update = request.update ?? false;
   const fetchesAgain = request.force && !update;
+  const trustsTimes = !fetchesAgain && !hidesMappedWrites(destination.root);
 
   // A share of the wanted version is not read again, if a stat shows that nothing has touched it.
   const trusted = async (path: string, stats: BigIntStats): Promise<Signature | null> => {
     const record = shares.record({ groupId, fileName: fileNameOfPath(`${request.path}/${path}`) });
-    if (fetchesAgain || record?.path !== join(destination.root, path) || record.corrupt) return null;
+    if (!trustsTimes || record?.path !== join(destination.root, path) || record.corrupt) return null;
     const signature = `${kindOf(stats)} ${hexOf(record.manifestHash)}`;
     if (!isSameSignature(signature, wanted.get(path))) return null;
     if (record.tree) return (await isUntouched(record)) ? signature : null;

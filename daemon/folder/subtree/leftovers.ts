@@ -18,7 +18,7 @@ import type { DirectoryLock } from './directory-lock.ts';
 import { type Inspected, ignoredAs, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
 import { wasVersion } from './known-versions.ts';
-import { evictContents, type Kept } from './last-copies.ts';
+import { evictContents, findUnproven, type Kept } from './last-copies.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
@@ -31,7 +31,7 @@ const NO_PROOF: Readonly<Record<NoProofReason, string>> = {
   older_trackers: 'the trackers are too old to let another computer confirm a copy',
 };
 
-interface Search extends DownloadPorts {
+export interface LeftoverSearchOptions extends DownloadPorts {
   readonly destination: Destination;
   readonly wanted: ReadonlyMap<string, Signature>;
   /** The directory's path in the group. */
@@ -41,7 +41,7 @@ interface Search extends DownloadPorts {
   readonly awaited: ReadonlySet<string>;
 }
 
-interface Run extends Search {
+interface Run extends LeftoverSearchOptions {
   readonly directory: DirectoryHandle;
   readonly staging: string;
   readonly lock: DirectoryLock;
@@ -75,6 +75,41 @@ export async function settleLeftovers(run: Run): Promise<LeftoverReport> {
     destination.adopted.delete(path);
   }
 
+  return reportOf(found, staying, run);
+}
+
+/** Finds the files that `settleLeftovers` would delete, and those that would stay. It changes nothing on the disk. */
+export async function previewLeftovers(
+  search: LeftoverSearchOptions,
+): Promise<LeftoverReport & { deleted: string[]; staying: string[] }> {
+  const found = await new LeftoverSearch(search).find();
+  const { files, byContent } = await readDeletable(search.deletes ? found : [], search);
+  const kept = await findUnproven([...byContent.keys()], search);
+  const isDeleted = (leftover: Leftover): boolean =>
+    files.has(leftover) && !kept.has(files.get(leftover)!.content?.hash ?? '');
+
+  const staying = withReasons(
+    found.filter((leftover) => !isDeleted(leftover)),
+    files,
+    kept,
+  );
+  const { fields, ...report } = reportOf(found, staying, search);
+  return {
+    ...report,
+    fields: search.deletes ? { ...fields, deleted: 0 } : fields,
+    deleted: filesAmong(found.filter(isDeleted)),
+    staying: [...filesAmong(staying), ...search.destination.unverified],
+  };
+}
+
+/** Describes the leftovers that stay, and drops the unverified files that are explained or gone. */
+function reportOf(
+  found: readonly Leftover[],
+  staying: readonly Leftover[],
+  run: LeftoverSearchOptions,
+): LeftoverReport {
+  const { destination, wanted, deletes } = run;
+  const occupied = new Set(staying.map(({ path }) => path));
   destination.unverified = destination.unverified.filter((diskPath) => {
     const path = diskPath.normalize();
     return !wanted.has(path) && !occupied.has(path) && orNull(() => statOrNull(join(destination.root, diskPath)));
@@ -100,7 +135,10 @@ export function readHistory(ports: DownloadPorts): Promise<GroupHistory | null> 
   return readPast(ports).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'FORBIDDEN'));
 }
 
-function staleWarning(paths: readonly string[], { destination, source, deletes }: Search): string | null {
+function staleWarning(
+  paths: readonly string[],
+  { destination, source, deletes }: LeftoverSearchOptions,
+): string | null {
   if (paths.length === 0) return null;
   const advice = deletes
     ? 'They stay because they were changed, were not written by this daemon, or a running download needs them.'
@@ -108,13 +146,17 @@ function staleWarning(paths: readonly string[], { destination, source, deletes }
   return `${destination.root} has files that ${source}/ no longer has: ${listed(paths)}. ${advice}`;
 }
 
-function neededWarning(paths: readonly string[], reason: NoProofReason, { destination, source }: Search): string {
+function neededWarning(
+  paths: readonly string[],
+  reason: NoProofReason,
+  { destination, source }: LeftoverSearchOptions,
+): string {
   const files = `${reason === 'last_copy' ? 'the last copies of ' : ''}files that ${source}/ no longer has`;
   const why = `They stay because the group has them at another path or in a snapshot, and ${NO_PROOF[reason]}.`;
   return `${destination.root} has ${files}: ${listed(paths)}. ${why}`;
 }
 
-function unverifiedWarning({ destination: { root, unverified }, source }: Search): string | null {
+function unverifiedWarning({ destination: { root, unverified }, source }: LeftoverSearchOptions): string | null {
   if (unverified.length === 0) return null;
   const advice = 'Remove them. If they are yours, move them away for one run.';
   return `${root} has files that may be left from another version of ${source}/: ${listed(unverified)}. ${advice}`;
@@ -163,7 +205,7 @@ async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promis
 /** Reads the leftovers that the user has not changed. `byContent` has those whose content would leave the directory. */
 async function readDeletable(
   leftovers: readonly Leftover[],
-  search: Search,
+  search: LeftoverSearchOptions,
 ): Promise<{ files: Map<Leftover, Inspected>; byContent: Map<string, Leftover[]> }> {
   // A content that was moved within the directory has its new copy by now.
   const wantedHashes = hashesAmong(search.wanted);
@@ -182,7 +224,10 @@ function withReasons(staying: readonly Leftover[], files: ReadonlyMap<Leftover, 
   return staying.map((leftover) => ({ ...leftover, noProof: kept.get(files.get(leftover)?.content?.hash ?? '') }));
 }
 
-async function readIfDeletable({ path, diskPath, isDirectory }: Leftover, run: Search): Promise<Inspected | null> {
+async function readIfDeletable(
+  { path, diskPath, isDirectory }: Leftover,
+  run: LeftoverSearchOptions,
+): Promise<Inspected | null> {
   const { destination, groupId } = run;
   const written = destination.recorded.get(path);
   if (!written || destination.adopted.has(path)) return null;
@@ -211,12 +256,12 @@ function entriesOf(directory: string): Dirent[] | null {
 
 /** Walks the directories that the group has or had. It follows no symlink. */
 class LeftoverSearch {
-  readonly #run: Search;
+  readonly #run: LeftoverSearchOptions;
   readonly #found: Leftover[] = [];
   #byFolded: Map<string, string> | null = null;
   #history: Promise<GroupHistory | null> | null = null;
 
-  constructor(run: Search) {
+  constructor(run: LeftoverSearchOptions) {
     this.#run = run;
   }
 

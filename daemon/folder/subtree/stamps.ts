@@ -9,6 +9,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { hidesMappedWrites } from '../../base/system/local-disks.ts';
 import { isWrittenBefore } from '../../transfers/download/old-content.ts';
 import type { Signature } from '../core/download-plan.ts';
 import { kindOf, statOrNull } from './inspect.ts';
@@ -21,14 +22,15 @@ const STAMP_LENGTH = 16;
 export class Stamps {
   readonly #root: string;
   readonly #recorded: ReadonlySet<string>;
-  /** The wanted contents' hashes, by path. */
+  /** The wanted contents' hashes, by path. Empty on a disk whose stamps prove nothing, so that none is taken. */
   readonly #hashes: ReadonlyMap<string, string>;
   readonly #taken = new Map<string, string | null>();
 
   constructor(root: string, entries: readonly SubtreeEntry[], recorded: readonly string[] = []) {
     this.#root = root;
     this.#recorded = new Set(recorded);
-    this.#hashes = new Map(entries.flatMap(({ path, hash }) => (hash ? [[path, hexOf(hash)]] : [])));
+    const stamped = hidesMappedWrites(root) ? [] : entries;
+    this.#hashes = new Map(stamped.flatMap(({ path, hash }) => (hash ? [[path, hexOf(hash)]] : [])));
   }
 
   get all(): string[] {

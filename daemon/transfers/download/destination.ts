@@ -20,7 +20,7 @@ export interface Destination {
   readonly path: string;
 }
 
-type Named = Pick<DownloadRequest, 'destination' | 'no_target_directory' | 'umask'>;
+type Named = Pick<DownloadRequest, 'destination' | 'no_target_directory' | 'umask' | 'dry_run'>;
 
 /** A local copy of an earlier version, and whether it was edited since. */
 export interface EarlierCopy {
@@ -37,12 +37,13 @@ export interface EarlierCopy {
  * @throws MtError PATH_NOT_FOUND, DESTINATION_EXISTS, PERMISSION, INVALID_ARGUMENT
  */
 export async function resolveDestination(
-  { destination: typed, no_target_directory: isExact, umask }: Named,
+  { destination: typed, no_target_directory: isExact, umask, dry_run }: Named,
   fileName: string,
   force: boolean,
   earlier: EarlierCopy | 'examined' | null = null,
 ): Promise<Destination> {
-  if (/[/\\]$/.test(typed) && !isExact) await makeDirectory(typed, umask);
+  const isDirectoryMeant = /[/\\]$/.test(typed) && !isExact;
+  if (isDirectoryMeant && !dry_run) await makeDirectory(typed, umask);
   const found = await statOrNull(typed, stat);
   // If the typed path names the earlier copy of a directory, it is the destination itself, not its parent.
   const isNamed =
@@ -58,7 +59,9 @@ export async function resolveDestination(
       force,
       earlier === 'examined' ? { path: destination.path, isEdited: false } : earlier,
     );
-    return destination;
+    // A dry run has checked that the directory can be made.
+    const isInNewDirectory = dry_run && isDirectoryMeant && !found;
+    return isInNewDirectory ? { ...destination, path: join(destination.path, lastNameOf(fileName)) } : destination;
   } catch (error) {
     await directory.close();
     throw error;

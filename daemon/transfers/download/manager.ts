@@ -41,10 +41,10 @@ import {
 import { Download } from './download.ts';
 import { isReplaced } from './newer-version.ts';
 import type { DownloadOutcome } from './outcome.ts';
-import { destinationBusyError, downloadResultOf, requireVersion, storedError } from './results.ts';
+import { destinationBusyError, downloadResultOf, requireVersion, stepsAt, storedError } from './results.ts';
 import { Scheduler } from './scheduling.ts';
 import type { Transfers } from './small-downloads.ts';
-import { answerIfUpToDate } from './up-to-date.ts';
+import { answerIfUpToDate, previewResult } from './up-to-date.ts';
 
 const PROGRESS_MS = 200;
 /** After this long without a source, the caller gets an error. The download continues. */
@@ -68,6 +68,7 @@ interface Beginning {
   readonly destination: Destination;
   readonly existing: Download | undefined;
   readonly earlier: EarlierCopy | null;
+  readonly standing: VersionStatus;
   readonly located: LocatedFile;
   readonly manifest: Uint8Array;
 }
@@ -108,8 +109,10 @@ export class DownloadManager implements Managed {
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     const unchanged = request.update && (await answerIfUpToDate(this.#context, request, options.signal));
     if (unchanged) return unchanged;
-    const isBulk = options.isBulk ?? false;
-    const { download, isJoined } = await this.#startOnce({ ...request, placement: options.placement, isBulk });
+    const placed = { ...request, placement: options.placement, isBulk: options.isBulk ?? false };
+    if (request.dry_run) return await this.#preview(placed);
+
+    const { download, isJoined } = await this.#startOnce(placed);
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);
     const answer = await this.#follow(download, options);
@@ -259,11 +262,50 @@ export class DownloadManager implements Managed {
   }
 
   async #start(key: string, userId: string, request: Request): Promise<Started> {
+    const verdict = await this.#check(key, request);
+    if (verdict instanceof Download) {
+      if (request.placement) verdict.setPlacement(request.placement);
+      verdict.resume(request.force || verdict.record.force);
+      return { download: verdict, isJoined: true };
+    }
+    try {
+      const file = { groupId: request.group_id, fileName: request.file_name, userId, ...verdict.standing };
+      return { download: await this.#begin(file, request, verdict), isJoined: false };
+    } finally {
+      await verdict.destination.directory.close();
+    }
+  }
+
+  /** Returns what `#start` would do. */
+  async #preview(request: Request): Promise<DownloadResult> {
+    const userId = this.#context.ports.identity.userId();
+    if (userId === null) throw notLoggedIn();
+    const file = { groupId: request.group_id, fileName: request.file_name };
+    const verdict = await this.#check(userFileKey(userId, file), request);
+    if (verdict instanceof Download) {
+      const { destination: path, manifest, version } = verdict.record;
+      return previewResult({ ...file, path, manifest }, version, await stepsAt(path, { setsAside: false }));
+    }
+
+    const { destination, earlier, located, manifest } = verdict;
+    await destination.directory.close();
+    const { path } = destination;
+    const isEditedBundle =
+      earlier?.path === path && earlier.isEdited && decodeManifest(manifest).treeSize !== undefined;
+    const steps = await stepsAt(path, { setsAside: isEditedBundle || request.placement?.setsAside === true });
+    return previewResult({ ...file, path, manifest }, request.version ?? located.file.version ?? 1, steps);
+  }
+
+  /**
+   * Makes every check of a request that writes nothing.
+   * @returns the download to join; or what a new one needs, whose directory the caller closes.
+   */
+  async #check(key: string, request: Request): Promise<Download | Beginning> {
     const file = { groupId: request.group_id, fileName: request.file_name };
     const existing = this.#downloads.get(key);
     const { ports } = this.#context;
     const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
-    if (existing?.isActive && !isOther) return { download: await this.#join(existing, request), isJoined: true };
+    if (existing?.isActive && !isOther) return await this.#requireJoinable(existing, request);
 
     const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
     if (isHere && !request.placement) await this.#refuseShared(file, request);
@@ -276,26 +318,22 @@ export class DownloadManager implements Managed {
     try {
       if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
       const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
-      const download = await this.#begin({ ...file, userId, ...standing }, request, {
-        destination,
-        existing,
-        earlier,
-        ...found,
-      });
-      return { download, isJoined: false };
-    } finally {
+      const isBundle = decodeManifest(found.manifest).treeSize !== undefined;
+      if (isBundle && destination.path !== earlier?.path && !request.placement)
+        await requireFreeDestination(destination.path);
+      return { destination, existing, earlier, standing, ...found };
+    } catch (error) {
       await destination.directory.close();
+      throw error;
     }
   }
 
   async #begin(
     file: FileRef & VersionStatus & { userId: string },
     request: Request,
-    { destination, existing, earlier, located, manifest }: Beginning,
+    { destination, existing, located, manifest }: Beginning,
   ): Promise<Download> {
     const content = decodeManifest(manifest);
-    if (content.treeSize !== undefined && destination.path !== earlier?.path && !request.placement)
-      await requireFreeDestination(destination.path);
     await requireSupportedNames(destination.directory, destination.path, [
       destination.name,
       ...this.#namesBeside(destination.path),
@@ -359,8 +397,8 @@ export class DownloadManager implements Managed {
     return [...this.#downloads.values()].filter(({ isActive }) => isActive);
   }
 
-  /** Joins a running download of the same version to the same destination. */
-  async #join(existing: Download, request: Request): Promise<Download> {
+  /** Returns a running download if it brings the requested version to the requested destination. */
+  async #requireJoinable(existing: Download, request: Request): Promise<Download> {
     const { record } = existing;
     if (!(await fetchesRequested(this.#context.ports, record, request))) {
       throw new MtError(
@@ -376,8 +414,6 @@ export class DownloadManager implements Managed {
         withCommand('Wait until it is complete, or cancel it with ', 'mt cancel_download', '.'),
       );
     }
-    if (request.placement) existing.setPlacement(request.placement);
-    existing.resume(request.force || existing.record.force);
     return existing;
   }
 

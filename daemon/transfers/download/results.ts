@@ -1,5 +1,7 @@
 // Builds the results and errors that callers of a download receive.
+import type { PlannedStep } from '../../../codec/control/download-fields.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import { exists } from '../../base/system/exists.ts';
 import type { DownloadResult } from '../../network/flow/ports.ts';
 import type { Download } from './download.ts';
 
@@ -23,6 +25,13 @@ export function downloadResultOf({ record, manifest }: Download, warning: string
     state: record.phase === 'finishing' ? 'downloading' : record.phase,
     warning,
   };
+}
+
+/** Returns a dry run's steps for a file or bundle that is written as a whole. */
+export async function stepsAt(path: string, { setsAside }: { setsAside: boolean }): Promise<PlannedStep[]> {
+  if (!(await exists(path))) return [{ action: 'write', path }];
+  const actions = setsAside ? (['set_aside', 'write'] as const) : (['replace'] as const);
+  return actions.map((action) => ({ action, path }));
 }
 
 /** Rebuilds the error of a failed download from its record. */

@@ -1,7 +1,9 @@
 // `mt download_file --update`: recognises a destination that needs no download.
 
 import { decodeManifest } from '../../../codec/content/manifest.ts';
+import type { PlannedStep } from '../../../codec/control/download-fields.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { hidesMappedWrites } from '../../base/system/local-disks.ts';
 import type { DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { chooseVersion } from './choose-version.ts';
@@ -10,6 +12,8 @@ import { editedCopyError, resolvesToDestination } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
 import { ctimeOf, hasRecordedContent, isWrittenBefore } from './old-content.ts';
 import { hasOwnLog } from './placement.ts';
+
+type DescribedCopy = Pick<ServableShare, 'groupId' | 'fileName' | 'path' | 'manifest'>;
 
 /**
  * Returns a finished download's result if the destination is an unedited copy of the wanted version.
@@ -33,20 +37,22 @@ export async function answerIfUpToDate(
   const written = destinations.ofFile(copy);
   const isRecorded = written?.signature === `file ${hexOf(copy.manifestHash)}`;
   const isVerified = isRecorded && ctimeNs !== null && isWrittenBefore(ctimeNs, written.writtenAtMs);
-  if (!isVerified) {
+  if (!isVerified || hidesMappedWrites(copy.path)) {
     const isEqual = await hasRecordedContent(copy, () => signal.aborted);
     signal.throwIfAborted();
     if (!isEqual && request.force) return null;
     if (!isEqual) throw editedCopyError(copy.path, { isDirectory: Boolean(copy.tree) });
-    if (ctimeNs === (await ctimeOf(copy.path))) destinations.putFile(copy);
+    if (!request.dry_run && ctimeNs === (await ctimeOf(copy.path))) destinations.putFile(copy);
   }
   return upToDateResult(copy, request.version ?? wanted.located.file.version ?? 1);
 }
 
-export function upToDateResult(
-  copy: Pick<ServableShare, 'groupId' | 'fileName' | 'path' | 'manifest'>,
-  version: number,
-): DownloadResult {
+/** Returns the result of a dry run that has something to do. */
+export function previewResult(copy: DescribedCopy, version: number, steps: PlannedStep[]): DownloadResult {
+  return { ...upToDateResult(copy, version), up_to_date: false, steps };
+}
+
+export function upToDateResult(copy: DescribedCopy, version: number): DownloadResult {
   const { size, sha1 } = decodeManifest(copy.manifest);
   return {
     group_id: copy.groupId,

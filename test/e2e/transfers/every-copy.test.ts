@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
-import { Folder, runSideBySide, startFrom } from '../../harness/folders.ts';
+import { Folder, runSideBySide, type Scene, startFrom } from '../../harness/folders.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
@@ -283,4 +283,28 @@ runSideBySide('every copy', [
       safety.equal((await fill(cache, '--delete')).leftovers, ['cats/1', 'edited', 'own']);
     },
   },
+  ...(['sync', 'watch'] as const).map((mode) => ({
+    name: `--delete removes a moved file only while the publisher's ${mode} confirms it, and warns despite --quiet`,
+    async run(scene: Scene) {
+      const [a, b] = await scene.join();
+      a.write({ 'set/first': 'first', 'set/second': 'second', 'set/stays': 'stays' });
+      if (mode === 'sync') await a.sync();
+      else await a.member.ok('watch', a.root, a.group);
+      await a.ok('wait');
+      await fill(b);
+      a.rename('set/first', 'first');
+      await a.ok('wait');
+      const words = ['download_file', b.group, 'set/', b.root, '-T', '--update', '--delete'];
+      assert.match((await b.member.mt(...words, '--dry-run')).stdout, /^delete +first\nNothing was changed/);
+      assert.is((await fill(b, '--delete')).deleted, 1);
+
+      a.rename('set/second', 'second');
+      await a.ok('wait');
+      fs.renameSync(a.root, `${a.root}-dead`);
+      const { code, stderr } = await b.member.mt(...words, '--quiet');
+      safety.is(b.read('second'), 'second');
+      assert.is(code, 0);
+      assert.match(stderr, /no longer has: second\./);
+    },
+  })),
 ]);

@@ -3,10 +3,12 @@
 
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { hidesMappedWrites } from '../../../daemon/base/system/local-disks.ts';
 import { contentOf, Folder } from '../../harness/folders.ts';
 import { resultOf } from '../../harness/mt.ts';
 import { safety } from '../../harness/safety.ts';
@@ -124,7 +126,7 @@ scenario('a running download serves its finished files, and is no seeder afterwa
   assert.equal(await seedersOf(a, 'first'), ['ann']);
 });
 
-if (onlyOnLinux('/proc') === null)
+if (onlyOnLinux('/proc') === null && !hidesMappedWrites(tmpdir()))
   scenario('an up-to-date --update reads only touched files, and --check reads all', async (a, b) => {
     const readMib = () =>
       Number(/^rchar: (\d+)/.exec(fs.readFileSync(`/proc/${b.member.program.pid}/io`, 'utf8'))![1]) / MIB;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
+import { hidesMappedWrites } from '../../../../daemon/base/system/local-disks.ts';
 import { excluding } from '../../../../daemon/folder/subtree/compare-snapshot.ts';
 import {
   checkSnapshot,
@@ -16,10 +17,12 @@ import { TreeDownloads } from '../../../../daemon/folder/subtree/tree-downloads.
 import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { DestinationTable } from '../../../../daemon/storage/database/destination-table.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
+import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('stamps of a snapshot');
 const dir = realpathSync(mkdtempSync(join(tmpdir(), 'mt-stamps-')));
+const unstamped = hidesMappedWrites(dir) ? 'the temporary directory is on tmpfs' : null;
 test.after(() => rmSync(dir, { recursive: true }));
 
 function entryOf(path: string, text: string, kind: SnapshotEntry['kind'] = 'file'): SnapshotEntry {
@@ -34,7 +37,7 @@ async function write(path: string, text: string): Promise<void> {
   await until('the clock has advanced', () => Date.now() > statSync(path).ctimeMs + 20, { everyMs: 5 });
 }
 
-test('a stamp holds for one content, until an edit that keeps size and mtime', async () => {
+testOrSkip(test, 'a stamp holds for one content, until an edit that keeps size and mtime', unstamped, async () => {
   mkdirSync(join(dir, 'album'));
   const cases = [
     { path: 'plain', kind: 'file', file: 'plain' },
@@ -54,7 +57,15 @@ test('a stamp holds for one content, until an edit that keeps size and mtime', a
   }
 });
 
+testOrSkip(test, 'a file on tmpfs gets no stamp', onlyOnLinux('/dev/shm'), async () => {
+  await write(join(dir, 'plain'), 'two');
+  const stamps = new Stamps('/dev/shm', [entryOf('plain', 'two')]);
+  await stamps.take('plain', statSync(join(dir, 'plain'), { bigint: true }));
+  assert.equal(stamps.all, []);
+});
+
 test('a file gets no stamp while a write could leave its coarse ctime as it is', async () => {
+  writeFileSync(join(dir, 'plain'), 'two');
   const stats = statSync(join(dir, 'plain'), { bigint: true });
   stats.ctimeNs = BigInt(Math.floor(Date.now() / 1_000)) * 1_000_000_000n;
   const stamps = new Stamps(dir, [entryOf('plain', 'two')]);
@@ -62,7 +73,7 @@ test('a file gets no stamp while a write could leave its coarse ctime as it is',
   assert.equal(stamps.all, []);
 });
 
-test('--update trusts a stamp, while --check reads the file and withdraws the stamp of a corrupt one', async () => {
+testOrSkip(test, '--update trusts a stamp, and --check withdraws that of a corrupt file', unstamped, async () => {
   const directory = join(dir, 'data');
   const file = join(directory, 'file');
   mkdirSync(directory);
