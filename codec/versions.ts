@@ -147,6 +147,8 @@ export const RULES_SINCE = {
   suspensionCauses: 10,
   /** `evict_downloads`. */
   downloadEvictions: 11,
+  /** `report_copies`, and away copies. */
+  copyReports: 11,
 } as const;
 
 /**
@@ -222,4 +224,6 @@ export const PROTOCOL_SINCE = {
   downloadEvictions: 12,
   /** A download's `dry_run`. An earlier daemon would drop it, and download. */
   downloadPreviews: 12,
+  /** `report_copies` and `list_own_copies`. */
+  copyReports: 12,
 } as const;

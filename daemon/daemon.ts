@@ -104,6 +104,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     const shares = new Shares({
       db,
       table: new ShareTable(db),
+      client,
       outbox,
       log,
       onStopped: (file, but) => {
@@ -111,6 +112,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
         session.beatSoon();
       },
     });
+    closers.push(() => shares.reports.close());
     const lostVersions = new LostVersions({ client, shares, settings, log });
     const pool = new HashPool();
     closers.push(() => pool.close());

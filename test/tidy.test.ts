@@ -29,7 +29,7 @@ const LAYERS: Record<string, string> = {
   'daemon/storage/disk': 'tree .',
   'daemon/network/peer': 'connection auth nat swarm . serve',
   'daemon/transfers/fetch': '. ranges delta swarm staged batch',
-  'daemon/transfers/shares': '. integrity',
+  'daemon/transfers/shares': 'reports . integrity',
   'daemon/folder': 'core ports rules disk engine locks service scrub subtree rewind browse selective-sync top-folder',
   'daemon/folder/engine': 'database base private workspace bundles scan siblings archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',

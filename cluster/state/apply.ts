@@ -25,6 +25,7 @@ import { clusterRules } from './rules/cluster/cluster.ts';
 import { operatorRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
 import { commitRules } from './rules/files/commit.ts';
+import { copyReportRules } from './rules/files/copy-reports.ts';
 import { downloadEvictionRules } from './rules/files/download-evictions.ts';
 import { fileRules } from './rules/files/files.ts';
 import { keeperRules } from './rules/files/keeping.ts';
@@ -60,6 +61,7 @@ const RULES: Rules = {
   ...computerRules,
   ...theftRules,
   ...fileRules,
+  ...copyReportRules,
   ...commitRules,
   ...revertRules,
   ...snapshotRules,

@@ -172,9 +172,19 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.daemon,
-    ['text', 'text', 'count', 'text', 'count', 'text', 'count'],
-    (resolver, [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '', evictedAt = 0]) =>
-      Object.assign(resolver.daemon(user, fingerprint), { shareCount, name, seenAt, version, evictedAt }),
+    ['text', 'text', 'count', 'text', 'count', 'text', 'count', 'flag'],
+    (
+      resolver,
+      [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '', evictedAt = 0, reportsCopies = false],
+    ) =>
+      Object.assign(resolver.daemon(user, fingerprint), {
+        shareCount,
+        name,
+        seenAt,
+        version,
+        evictedAt,
+        reportsCopies,
+      }),
     3,
   ),
   loader(

@@ -4,6 +4,7 @@ import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenS
 import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
 import { columnsSchema } from '../wire/columns.ts';
 import { browseReads } from './browse-rpc.ts';
+import { recordedCopySchema } from './copy-reports.ts';
 import { fileFields, groupFields } from './logged-commands.ts';
 import { historySinceSchema } from './tree-rpc.ts';
 
@@ -132,6 +133,8 @@ export const copyReads = {
   ),
   /** The caller's shares of which no other daemon has a complete copy. */
   list_only_here: listing({}, { files: v.array(v.strictObject(fileFields)) }),
+  /** The versions for which the caller is recorded as a holder, in no useful order. */
+  list_own_copies: listing(groupFields, { copies: v.array(recordedCopySchema) }),
   /** A summary for `mt status`: files that exist only on this daemon, and pending join requests. */
   overview: {
     params: v.strictObject({ session: tokenSchema }),

@@ -25,6 +25,7 @@ import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 import { archivingEntries, archivingReportSchema } from './archiving-api.ts';
+import { copiesSchema, reportEntries, reportResultSchema } from './copy-reports.ts';
 import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
@@ -42,9 +43,6 @@ import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
 import { groupStoreStatusSchema, storeCopiesEntries } from './store-api.ts';
 import { downloadEvictionEntries, ignoreChangeEntries } from './tree-rpc.ts';
-
-/** The most files in one `record_shares`. A tracker answers nobody while it applies them. */
-export const RECORDED_SHARES_MAX = 250;
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
@@ -249,15 +247,11 @@ const daemonCommands = {
   record_share: command(contentFields),
   /** As `record_share` for each file. `refused` has the indexes of those for which it would fail. */
   record_shares: command(
-    {
-      ...groupFields,
-      files: v.pipe(
-        v.array(v.strictObject({ file_name: fileNameSchema, manifest_hash: sha256Schema })),
-        v.maxLength(RECORDED_SHARES_MAX),
-      ),
-    },
+    { ...groupFields, files: copiesSchema },
     { since: RULES_SINCE.bulkShares, result: v.strictObject({ refused: v.array(countSchema) }) },
   ),
+  /** Replaces `record_share`, `record_shares` and `drop_copy` for complete copies. See copy-reports.ts. */
+  report_copies: command(reportEntries, { since: RULES_SINCE.copyReports, result: reportResultSchema }),
   /** Removes this daemon's share of a file, with its earlier versions. */
   stop_share: command(fileFields),
   /** Removes this daemon's share of one content of a file, and keeps its other versions. */

@@ -24,6 +24,7 @@ import type { SettingsTable, StoredSession } from '../storage/database/settings-
 import type { Sha1StateCache } from '../storage/disk/sha1-state-cache.ts';
 import type { DaemonReader } from '../transfers/reader/daemon-reader.ts';
 import { type AnnouncerDeps, announceShares, forgetRemovedShares } from '../transfers/shares/announcer.ts';
+import { compareRecordIfDue } from '../transfers/shares/record-comparison.ts';
 import type { Shares } from '../transfers/shares/registry.ts';
 import { announceName } from './computer-name.ts';
 import { type Clone, type HeartbeatDeps, Heartbeats } from './heartbeats.ts';
@@ -36,6 +37,8 @@ const FOLLOW_RETRY_MS = 1_000;
  * failover.
  */
 const COMPARE_MS_MAX = 30_000;
+/** How often a session checks whether the trackers' record of its copies is due for a comparison. */
+const RECORD_CHECK_MS = 10 * 60_000;
 /** How long a shutdown waits to notify the trackers. Otherwise the lease expires, as after a kill. */
 const GOODBYE_MS_MAX = 1_000;
 
@@ -86,6 +89,9 @@ export class Session {
   /** The other cluster that has refused the stored session; undefined if none has. */
   #refusedBy: string | null | undefined;
   #clone: Clone | null = null;
+  /** Whether `#groupEpochs` has all of the user's groups. */
+  #knowsGroups = false;
+  #isComparingRecord = false;
 
   constructor(deps: SessionDeps) {
     this.#deps = deps;
@@ -164,6 +170,7 @@ export class Session {
    */
   async logout(timeoutMs?: number): Promise<void> {
     const { db, settings, outbox, log } = this.#deps;
+    if (this.#presenceEpoch !== null) await this.#deps.shares.reports.beforeOffline();
     // A session that another cluster refused is still valid in its own cluster.
     const session = this.#current ?? settings.get('session');
     if (!session) throw notLoggedIn();
@@ -190,7 +197,8 @@ export class Session {
 
   /** Reports the daemon as offline to the trackers. The session stays valid. */
   async close(): Promise<void> {
-    const { client, log } = this.#deps;
+    const { client, shares, log } = this.#deps;
+    if (this.#presenceEpoch !== null && client.tracker !== null) await shares.reports.beforeOffline();
     this.#run.abort();
     const epoch = this.#presenceEpoch;
     this.#presenceEpoch = null;
@@ -232,6 +240,7 @@ export class Session {
     this.#refusedBy = undefined;
     this.#setClone(null);
     this.#groupEpochs.clear();
+    this.#knowsGroups = false;
     this.#deps.client.setSession(session.token);
     this.#deps.shares.session = session;
     this.#tolerateDiskFull(() => this.#deps.outbox.onSession(session));
@@ -241,6 +250,8 @@ export class Session {
     const { signal } = this.#run;
     this.#guard(session, this.#stayOnline(session, epoch, signal), signal);
     this.#guard(session, this.#follow(signal), signal);
+    const timer = setInterval(() => void this.#compareRecord(signal), RECORD_CHECK_MS).unref();
+    signal.addEventListener('abort', () => clearInterval(timer));
   }
 
   #leave(): void {
@@ -390,8 +401,18 @@ export class Session {
     this.#comparing = setTimeout(() => {
       this.#comparing = null;
       if (signal.aborted) return;
-      this.#inBackground(forgetRemovedShares(this.#deps, signal), 'shares could not be compared with the trackers');
+      const compared = forgetRemovedShares(this.#deps, signal).then(() => this.#compareRecord(signal));
+      this.#inBackground(compared, 'shares could not be compared with the trackers');
     }, delayMs).unref();
+  }
+
+  /** Corrects the trackers' record of single copies, if that is due. A clone's record is not this daemon's. */
+  async #compareRecord(signal: AbortSignal): Promise<void> {
+    const isReady = this.#knowsGroups && this.#deps.shares.versions.isCompared && this.#clone === null;
+    if (!isReady || this.#isComparingRecord || signal.aborted) return;
+    this.#isComparingRecord = true;
+    await compareRecordIfDue(this.#deps, [...this.#groupEpochs.keys()], signal);
+    this.#isComparingRecord = false;
   }
 
   /** Runs background work that a full disk may abort. The next login or gap in the event stream repeats it. */
@@ -441,6 +462,7 @@ export class Session {
       this.#groupEpochs.set(group_id, epoch);
       dataPlane.onEpoch(group_id, epoch, event.reset);
     }
+    this.#knowsGroups ||= event.reset;
     if (event.reset) dataPlane.onGap();
     for (const { user_id, fingerprint, group_id } of event.revoked) {
       dataPlane.onRevoked({ userId: user_id, fingerprint, groupId: group_id });

@@ -272,7 +272,6 @@ function portsOf(
       copyOf: () => null,
       copiesAt: () => [],
       newerVersion: () => null,
-      prepare: () => {},
       reportChanged: () => {},
       addDownloaded: async () => null,
       isSharedAgain: () => false,

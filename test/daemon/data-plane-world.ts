@@ -179,7 +179,6 @@ export class DataPlaneWorld {
         return [...daemon.shares.values()].filter((share) => share.path === path);
       },
       newerVersion: () => null,
-      prepare: () => {},
       reportChanged: ({ fileName }) => void daemon.shares.delete(fileName),
       addDownloaded: async (share) => {
         if (this.noteError) throw this.noteError;

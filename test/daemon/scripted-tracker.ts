@@ -92,6 +92,8 @@ function withDefaults(handlers: Partial<Handlers<TrackerApi>>, requests: Request
   const all: Record<string, unknown> = {
     register_client: () => ({ client_id: (++clients).toString(16).padStart(32, '0') }),
     tracker_status: () => ({ trackers: [], leader: null }),
+    // As under log rules 10, so that a script may count the commands that name one file.
+    report_copies: () => Promise.reject(new MtError('PROTOCOL_VERSION', 'This needs newer trackers')),
     ...handlers,
   };
   return Object.fromEntries(

@@ -28,6 +28,7 @@ export function withShares(body: (parts: TestShares) => Promise<void>): () => Pr
     try {
       await body(parts);
     } finally {
+      await parts.shares.reports.close();
       parts.db.close();
       rmSync(home, { recursive: true });
     }
@@ -36,8 +37,9 @@ export function withShares(body: (parts: TestShares) => Promise<void>): () => Pr
 
 function open(home: string): TestShares {
   const db = openDaemonDatabase(join(home, 'store.sqlite'));
-  const outbox = { add: () => ({}), kick: () => {}, wait: async () => ({}) } as never;
-  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped: () => {} });
+  const outbox = { add: () => ({}), kick: () => {}, wait: async () => ({}), pendingNames: () => new Set() } as never;
+  const client = { command: async () => ({ unknown: [], removed: [], over_limit: [] }) } as never;
+  const shares = new Shares({ db, table: new ShareTable(db), client, outbox, log, onStopped: () => {} });
   shares.session = { userId: 'bob', token: 'b'.repeat(32) };
   const put = (path: string, fileName: string, text: string) => {
     mkdirSync(dirname(path), { recursive: true });

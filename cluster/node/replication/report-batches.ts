@@ -101,7 +101,8 @@ export class ReportBatches {
   }
 
   #closeBefore({ type, payload }: Command): void {
-    if (INDEPENDENT.has(type)) return;
+    const onlyHolds = type === 'report_copies' && payload.away.length + payload.release.length === 0;
+    if (INDEPENDENT.has(type) || onlyHolds) return;
     const named = 'group_id' in payload ? payload.group_id : null;
     for (const groupId of named ? [named] : this.#open.keys()) this.#close(groupId);
   }

@@ -18,6 +18,7 @@ const GUEST_READS = [
   'heartbeat', 'goodbye', 'dial_back', 'watch_session', 'watch_tree', 'watch_file',
   'list_groups', 'list_own_groups', 'list_own_requests', 'list_members', 'list_colleagues', 'find_display_name',
   'list_computers', 'list_devices', 'list_only_copies', 'list_last_copies', 'list_only_here', 'overview',
+  'list_own_copies',
   'list_files', 'browse', 'find_entry', 'list_directory', 'follow_path', 'directory_totals', 'list_locks',
   'changes', 'check_past', 'list_past', 'check_contents', 'check_folder', 'check_purged', 'list_spooled',
   'history', 'list_activity', 'list_recent', 'list_versions', 'list_deleted', 'list_removed',

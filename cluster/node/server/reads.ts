@@ -20,6 +20,7 @@ import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
 import { findChangedHolder, locateFile, resolveVersion } from '../../state/queries/locating.ts';
 import type { LossViewer } from '../../state/queries/losses.ts';
+import { listOwnCopies } from '../../state/queries/own-copies.ts';
 import { findDisplayName, listColleagues, listOwnGroups, previewGuest } from '../../state/queries/people-queries.ts';
 import {
   allPiecesServable,
@@ -205,6 +206,7 @@ const handlers = {
   list_versions: counting(listVersions),
   list_contents: inRequestedLayout('contents', contents),
   list_only_here: counting(listOnlyHere),
+  list_own_copies: reading(listOwnCopies),
   overview: counting(overview),
   count_copies: counting(countCopies),
   history: reading(history),

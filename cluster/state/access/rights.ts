@@ -72,6 +72,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   begin_download:               [yes,         yes,         yes,         yes,         yes],
   record_share:                 [yes,         yes,         yes,         yes,         yes],
   record_shares:                [yes,         yes,         yes,         yes,         yes],
+  report_copies:                [yes,         yes,         yes,         yes,         yes],
   stop_share:                   [yes,         yes,         yes,         yes,         yes],
   drop_copy:                    [yes,         yes,         yes,         yes,         yes],
   evict_downloads:              [yes,         yes,         yes,         yes,         yes],

@@ -11,6 +11,7 @@ import { ContentIndex, IN_CONTENT_INDEX, type IndexedVersion, prefixOf, rankOf }
 import type { Directory } from './directories.ts';
 import { ENTRIES, ENTRY_KINDS, type Entry, type EntryRow, entryOfRow, type File, rowOf } from './entry.ts';
 import type { Daemon, Group } from './records.ts';
+import type { ShareState } from './sharers.ts';
 import type { State } from './state.ts';
 import type { TallyKind } from './tallies.ts';
 
@@ -240,13 +241,13 @@ export class Entries {
     if ('sharers' in change) for (const { daemon } of sharers.values()) this.#state.dropIdle(daemon);
   }
 
-  /** Makes the daemon a partial or complete sharer of the version, or removes its share if `complete` is null. */
-  setShare(file: File, daemon: Daemon, complete: boolean | null): void {
+  /** Makes the daemon a sharer of the version, or removes its share if `state` is null. */
+  setShare(file: File, daemon: Daemon, state: ShareState | null): void {
     const before = file.sharers;
-    file.sharers = this.#state.sharerSets.changed(file.group, before, daemon, complete);
+    file.sharers = this.#state.sharerSets.changed(file.group, before, daemon, state);
     this.#state.countShares(daemon, file.sharers.size - before.size, file.retired === 0);
     this.#unwritten.add(file);
-    if (complete === null) this.#state.dropIdle(daemon);
+    if (state === null) this.#state.dropIdle(daemon);
   }
 
   delete(entry: Entry): void {

@@ -184,6 +184,11 @@ export class Entry implements Attributes {
   get completeCount(): number {
     return this.sharers.completeCount;
   }
+
+  /** Whether some daemon has a complete or an away copy. Without one, the version is lost. */
+  get hasHolder(): boolean {
+    return this.sharers.hasHolder;
+  }
 }
 
 /** One version of a file. The publisher is whoever shared version 1, until change_publisher reassigns all versions. */

@@ -449,6 +449,8 @@ export class Daemon extends StateRecord implements DaemonKey {
   version = '';
   /** The log index of its latest `evict_downloads`, in any group. Since rules 11. */
   evictedAt = 0;
+  /** Since rules 11: it has sent `report_copies`, so no rule guesses which copy it has overwritten. */
+  reportsCopies = false;
 
   constructor(user: User, fingerprint: string) {
     super();
@@ -458,12 +460,14 @@ export class Daemon extends StateRecord implements DaemonKey {
 
   /** Whether no row needs to be stored. The records that refer to the daemon recreate it on load. */
   override get isBlank(): boolean {
-    return this.shareCount + this.seenAt + this.evictedAt === 0 && this.name === '' && this.version === '';
+    const isNamed = this.name !== '' || this.version !== '';
+    return this.shareCount + this.seenAt + this.evictedAt === 0 && !isNamed && !this.reportsCopies;
   }
 
   row(): Row {
     const row = [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
-    if (this.evictedAt > 0) return [...row, this.name, this.seenAt, this.version, this.evictedAt];
+    if (this.evictedAt > 0 || this.reportsCopies)
+      return [...row, this.name, this.seenAt, this.version, this.evictedAt, this.reportsCopies];
     if (this.version !== '') return [...row, this.name, this.seenAt, this.version];
     return this.name === '' && this.seenAt === 0 ? row : [...row, this.name, this.seenAt];
   }

@@ -17,7 +17,10 @@ const SETS = {
     /** Derived from the group and the first members. */
     id: 'count',
     tree: 'count',
-    /** `user/fingerprint/complete` for each sharer, then `user` for each retired holder, joined by spaces. */
+    /**
+     * `user/fingerprint/state` for each sharer, then `user` for each retired holder, joined by spaces. The state is 0
+     * (partial), 1 (complete) or 2 (away).
+     */
     members: 'text',
     /** The user who left with the set's last complete copy, until its versions are processed (leaving.ts); else ''. */
     left_by: 'text',
@@ -35,8 +38,26 @@ const UNSTORED = -1;
 /** A daemon that has, or is downloading, a version of a file. */
 export interface Sharer {
   readonly daemon: Daemon;
-  /** False while the daemon downloads the file. */
+  /** False while the daemon downloads the file, or its copy is away. */
   readonly complete: boolean;
+  /** Since rules 11: the daemon had all of it, and cannot read it now. It is no source, and counts as no copy. */
+  readonly away?: true;
+}
+
+/** What a daemon has of a version: all of it (true), a part (false), or a copy that it cannot read now. */
+export type ShareState = boolean | 'away';
+
+/** Reports whether a sharer has a complete or an away copy. A file and its versions stay known while one has. */
+export function isHolder(sharer: Sharer | undefined): boolean {
+  return sharer !== undefined && (sharer.complete || sharer.away === true);
+}
+
+export function stateOf({ complete, away }: Sharer): ShareState {
+  return away ? 'away' : complete;
+}
+
+function sharerOf(daemon: Daemon, state: ShareState): Sharer {
+  return state === 'away' ? { daemon, complete: false, away: true } : { daemon, complete: state };
 }
 
 /** An immutable set of sharers, ordered by user, then fingerprint. */
@@ -64,6 +85,11 @@ export class SharerSet {
 
   get size(): number {
     return this.#items.length;
+  }
+
+  /** Whether some daemon has a complete or an away copy. */
+  get hasHolder(): boolean {
+    return this.completeCount > 0 || this.#items.some(isHolder);
   }
 
   get(key: DaemonKey): Sharer | undefined {
@@ -101,7 +127,7 @@ export class SharerSets {
   readonly #cached = new Map<number, SharerSet>();
   #cachedSharers = 0;
   /** The last result of `changed`: a commit makes the same change to thousands of files. */
-  #last: { from: SharerSet; group: Group; daemon: Daemon; complete: boolean | null; to: SharerSet } | null = null;
+  #last: { from: SharerSet; group: Group; daemon: Daemon; state: ShareState | null; to: SharerSet } | null = null;
   /** The sets that may have lost their last version in this command, with their groups' numbers. */
   #released = new Map<number, number>();
   /** The results of `stored` in this command. */
@@ -117,25 +143,24 @@ export class SharerSets {
     return this.#cached.get(id) ?? this.#cache(this.#parse(this.#require(id)));
   }
 
-  /** Returns the set with this daemon added or changed, or removed if `complete` is null. */
-  changed(group: Group, from: SharerSet, daemon: Daemon, complete: boolean | null): SharerSet {
+  /** Returns the set with this daemon added or changed, or removed if `state` is null. */
+  changed(group: Group, from: SharerSet, daemon: Daemon, state: ShareState | null): SharerSet {
     const last = this.#last;
-    if (last?.from === from && last.group === group && last.daemon === daemon && last.complete === complete)
-      return last.to;
+    if (last?.from === from && last.group === group && last.daemon === daemon && last.state === state) return last.to;
     const items = [...from.values()];
     const at = from.indexFor(daemon);
     const [was] = items.splice(
       at,
       Number(items[at]?.daemon === daemon),
-      ...(complete === null ? [] : [{ daemon, complete }]),
+      ...(state === null ? [] : [sharerOf(daemon, state)]),
     );
-    const completeCount = from.completeCount - Number(was?.complete === true) + Number(complete === true);
-    const retiredHolders = from.retiredHolders.filter((id) => !complete || id !== daemon.user.id);
+    const completeCount = from.completeCount - Number(was?.complete === true) + Number(state === true);
+    const retiredHolders = from.retiredHolders.filter((id) => state !== true || id !== daemon.user.id);
     const to =
       this.#state.version < RULES_SINCE.batchedReports
         ? this.of(group, items)
         : new SharerSet(UNSTORED, items, retiredHolders, completeCount);
-    this.#last = { from, group, daemon, complete, to };
+    this.#last = { from, group, daemon, state, to };
     return to;
   }
 
@@ -166,8 +191,8 @@ export class SharerSets {
   remove(set: SharerSet, daemons: readonly Daemon[], leaver: User | null): void {
     const rest = set.values().filter(({ daemon }) => !daemons.includes(daemon));
     const retiredHolders = set.retiredHolders.filter((id) => id !== leaver?.id);
-    const hadCopy = set.completeCount > 0 || retiredHolders.length < set.retiredHolders.length;
-    const isLost = leaver !== null && hadCopy && !rest.some(({ complete }) => complete);
+    const hadCopy = set.hasHolder || retiredHolders.length < set.retiredHolders.length;
+    const isLost = leaver !== null && hadCopy && !rest.some(isHolder);
     this.#rewrite(set.id, { members: textOf(rest, retiredHolders), ...(isLost && { left_by: leaver.id }) });
   }
 
@@ -243,16 +268,22 @@ export class SharerSets {
     const items: Sharer[] = [];
     const retiredHolders: string[] = [];
     for (const member of members === '' ? [] : members.split(' ')) {
-      const [user, fingerprint, complete] = member.split('/');
-      if (fingerprint === undefined) retiredHolders.push(member);
-      else items.push({ daemon: this.#state.users.get(user!)!.daemons.get(fingerprint)!, complete: complete === '1' });
+      const [user, fingerprint, state] = member.split('/');
+      if (fingerprint === undefined) {
+        retiredHolders.push(member);
+        continue;
+      }
+      const daemon = this.#state.users.get(user!)!.daemons.get(fingerprint)!;
+      items.push(sharerOf(daemon, state === '2' ? 'away' : state === '1'));
     }
     return new SharerSet(id, items, retiredHolders);
   }
 }
 
 function textOf(items: readonly Sharer[], retiredHolders: readonly string[]): string {
-  const sharers = items.map(({ daemon, complete }) => `${daemon.user.id}/${daemon.fingerprint}/${Number(complete)}`);
+  const sharers = items.map(
+    ({ daemon, complete, away }) => `${daemon.user.id}/${daemon.fingerprint}/${away ? 2 : Number(complete)}`,
+  );
   return sharers.concat(retiredHolders).join(' ');
 }
 

@@ -1,7 +1,7 @@
 // Whether a version can be fetched now, later or never.
 import type { Availability } from '../../../codec/tracker/path-rpc.ts';
 import type { File } from '../model/entry.ts';
-import type { Sharer, SharerSet } from '../model/sharers.ts';
+import { isHolder, type Sharer, type SharerSet } from '../model/sharers.ts';
 import { remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 /** A function that returns whether a version can be fetched now, later or never. */
@@ -21,6 +21,6 @@ export function makeAvailabilityOf(servablePiecesOf: ServablePiecesOf): Availabi
       onlineOf.get(sharers) ?? sharers.values().filter(({ complete, daemon }) => complete && daemon.session?.online);
     onlineOf.set(sharers, online);
     if (online.some((sharer) => remainingPiecesOf(file, sharer, servablePiecesOf) !== 0)) return 'online';
-    return online.length < sharers.completeCount ? 'offline' : 'gone';
+    return sharers.values().some((sharer) => isHolder(sharer) && !sharer.daemon.session?.online) ? 'offline' : 'gone';
   };
 }

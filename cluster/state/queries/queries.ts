@@ -293,9 +293,10 @@ export function peerInfo(file: File, share: Sharer, servablePiecesOf = allPieces
  */
 export function remainingPiecesOf(
   file: File,
-  { complete, daemon }: Sharer,
+  { complete, away, daemon }: Sharer,
   servablePiecesOf: ServablePiecesOf,
 ): number | null {
+  if (away) return 0;
   return complete && daemon.session ? servablePiecesOf(daemon.session.id, file.group.id, file.name) : null;
 }
 

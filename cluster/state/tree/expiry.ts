@@ -114,7 +114,7 @@ function sweepsVersions(state: State, group: Group, until: number, hasBegun: boo
   state.settle();
   const heldCount = state.tallies
     .of({ id: group.number })
-    .filter(({ kind, sharers }) => kind === 'version' && state.sharerSets.get(sharers).completeCount > 0)
+    .filter(({ kind, sharers }) => kind === 'version' && state.sharerSets.get(sharers).hasHolder)
     .reduce((sum, { count }) => sum + count, 0);
   const days = Math.round(heldCount / Math.max(JOB_ROWS_PER_COMMAND, group.counts.spans));
   return days <= 1 || Math.floor(state.elapsed / DAY_MS) % Math.min(days, SWEEP_DAYS_MAX) === 0;
@@ -228,7 +228,7 @@ function forgetVersions({ state, group, job, isForQuota }: Expiry): void {
   const files = state.entries.select('versions', OLD_VERSIONS, group.number, ...after, job.until, limit) as File[];
   for (const file of files) {
     job.setPosition([file.retired, file.dir.id, file.leaf]);
-    const wasHeld = file.completeCount > 0;
+    const wasHeld = file.hasHolder;
     if (!wasHeld || isForQuota) forgetVersion(state, file);
     // A version without a copy could not be restored anyway, so its deletion does not shorten the history.
     if (wasHeld && file.isDeleted) raiseForgottenAt(state, group, file.retiredAt);

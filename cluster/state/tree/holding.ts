@@ -46,7 +46,9 @@ export function addCompleteShare(tx: Transaction, file: File, daemon: Daemon): v
   if (share?.complete) return;
   const about = { ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
   tx.state.entries.setShare(file, daemon, true);
-  tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
+  tx.emit(
+    share && !share.away ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true },
+  );
 }
 
 /**
@@ -104,7 +106,13 @@ export function inheritFrom(tx: Transaction, file: File, source: File): void {
  */
 export function releaseContent(tx: Transaction, group: Group, daemon: Daemon, hash: string, fallsBack = false): File[] {
   const files = versionsOrStartJob(tx.state, group, daemon, hash, { kind: 'release', fallsBack });
-  return files.filter((file) => removeHolder(tx, file, daemon));
+  return files.filter((file) => isHeldByFolder(file, daemon) && removeHolder(tx, file, daemon));
+}
+
+/** Reports whether a folder's release concerns the daemon's share. An away copy is outside its folders. */
+export function isHeldByFolder({ sharers }: File, daemon: Daemon): boolean {
+  const share = sharers.get(daemon);
+  return share !== undefined && !share.away;
 }
 
 /** Removes the daemon's share of a version, and returns whether that was the last copy of a current version. */
@@ -119,14 +127,12 @@ export function removeHolder(tx: Transaction, file: File, daemon: Daemon): boole
   });
   tx.state.entries.setShare(file, daemon, null);
   if (file.retired > 0) forgetLost(tx.state, file);
-  return file.retired === 0 && share.complete && file.completeCount === 0;
+  return file.retired === 0 && share.complete && !file.hasHolder;
 }
 
 /** Returns the current versions with this content that no daemon has. */
 export function unheldWith(state: State, group: Group, hash: string): File[] {
-  return [...filesWith(state, group, hash)].filter(
-    ({ retired, completeCount }) => retired === 0 && completeCount === 0,
-  );
+  return [...filesWith(state, group, hash)].filter(({ retired, hasHolder }) => retired === 0 && !hasHolder);
 }
 
 /** Returns the other daemons with a complete copy of a content, except guests', each with a version that it has. */

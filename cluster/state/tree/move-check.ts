@@ -139,7 +139,7 @@ export class MoveCheck {
     for (const { kind, sharers: id, count } of tallies) {
       const sharers = state.sharerSets.get(id);
       if (kind === 'file' && !this.#isServed(sharers)) return UNSERVED;
-      const isStranded = sharers.completeCount > 0 && !isInFolder({ sharers, group });
+      const isStranded = sharers.hasHolder && !isInFolder({ sharers, group });
       if (kind === 'version' && isStranded && group.counts.pinnedSpans > 0) return PINNED;
       // Versions with a holder that does not follow the move are handled one by one, so their number is limited.
       if (!sharers.values().every((sharer) => followsMove(sharer, group))) this.#singleCount += count;
@@ -161,13 +161,13 @@ export class MoveCheck {
     }
     if (file === null) return null;
     const wouldBeLost = (version: File): boolean =>
-      version.completeCount > 0 && !isInFolder(version) && state.spans.isPinned(group, version.content.manifestHash);
+      version.hasHolder && !isInFolder(version) && state.spans.isPinned(group, version.content.manifestHash);
     if (group.counts.pinnedSpans > 0 && versionsAt(state, file).earlier.some(wouldBeLost)) return PINNED;
     return this.#isServed(file.sharers) ? null : UNSERVED;
   }
 
   #isServed(sharers: SharerSet): boolean {
-    if (sharers.completeCount === 0) return true;
+    if (!sharers.hasHolder) return true;
     return sharers
       .values()
       .some(({ daemon, complete }) => complete && (daemon === this.#daemon || hasFolder(daemon, this.#group)));

@@ -39,7 +39,7 @@ function leastMissed(state: State, versions: readonly File[]): File {
   if (state.version >= RULES_SINCE.trees) {
     const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
     const choose = state.version >= RULES_SINCE.spreadVersions ? firstToThinEvenly : firstToThin;
-    return old.find(({ completeCount }) => completeCount === 0) ?? choose(old, lifetimeOf, state.now)!;
+    return old.find(({ hasHolder }) => !hasHolder) ?? choose(old, lifetimeOf, state.now)!;
   }
   const heldLifetimeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
     completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;

@@ -13,6 +13,7 @@ import type { EntryChange, Place } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { Entry, NO_STAMP } from '../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../model/records.ts';
+import { isHolder, stateOf } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { isNeededBySnapshot } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
@@ -229,19 +230,21 @@ export function eventFileFields({ group, name, hidden }: Pick<File, 'group' | 'n
 function gatherCopies(state: State, earlier: readonly File[], next: File): void {
   for (const file of earlier) {
     if (file === next || file.content.manifestHash !== next.content.manifestHash) continue;
-    for (const { daemon, complete } of file.sharers.values()) {
+    for (const share of file.sharers.values()) {
+      const { daemon } = share;
       // In this order the daemon is never idle, and so never forgotten.
-      if (!next.sharers.get(daemon)?.complete) state.entries.setShare(next, daemon, complete);
+      if (share.complete || !isHolder(next.sharers.get(daemon))) state.entries.setShare(next, daemon, stateOf(share));
       state.entries.setShare(file, daemon, null);
     }
   }
 }
 
 /**
- * Removes the daemon's share of its latest earlier version, which the new version has replaced on its disk. If it keeps
- * that copy elsewhere, it reports it again. Shares of older versions stay, for restores.
+ * Guesses for a daemon of a release up to 0.10.0, which does not report what it overwrites: removes its share of its
+ * latest earlier version. If it keeps that copy elsewhere, it reports it again. Shares of older versions stay.
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
+  if (daemon.reportsCopies) return;
   for (const earlier of ownEarlierVersions(state, file).reverse()) {
     const share = earlier.sharers.get(daemon);
     if (share !== undefined) state.entries.setShare(earlier, daemon, null);
@@ -257,7 +260,7 @@ export function endEarlierShares(state: State, file: File, daemon: Daemon): void
 
 /** Removes a file from the listing. Its versions stay restorable while somebody has one. */
 export function retire(state: State, file: File): void {
-  for (const { daemon, complete } of file.sharers.values()) if (!complete) state.entries.setShare(file, daemon, null);
+  for (const share of file.sharers.values()) if (!isHolder(share)) state.entries.setShare(file, share.daemon, null);
   const { earlier, removed } = versionsAt(state, file);
   retireFile(state, file, { removed: true });
   const last = removed.at(-1);
@@ -272,11 +275,11 @@ export function retire(state: State, file: File): void {
   forgetLost(state, file);
 }
 
-/** Deletes a removed file's versions once none has a copy or is pinned. */
+/** Deletes a removed file's versions once none has a holder or is pinned. */
 export function forgetLost(state: State, file: File): void {
-  if (file.completeCount > 0 && file.removed) return;
+  if (file.hasHolder && file.removed) return;
   const { removed } = versionsAt(state, file);
-  if (removed.some(({ completeCount }) => completeCount > 0)) return;
+  if (removed.some(({ hasHolder }) => hasHolder)) return;
   if (removed.some(({ content }) => state.spans.isPinned(file.group, content.manifestHash))) return;
   for (const version of removed) state.entries.delete(version);
 }

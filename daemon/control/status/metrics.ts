@@ -59,7 +59,7 @@ export function describeDaemon(metrics: Metrics, context: ControlContext): void 
     'mt_peer_queue_depth',
     'Commands that wait for the trackers (outbox), and files being published (uploads)',
     () => ({
-      outbox: outbox.size,
+      outbox: outbox.size + context.shares.reports.pendingCount,
       uploads: uploads.underWay,
     }),
   );
@@ -117,7 +117,11 @@ function describeBacklogs({ gauge }: Metrics, context: ControlContext): void {
 }
 
 function describeShares({ gauge, gaugeBy }: Metrics, { scrubber, shares }: ControlContext): void {
-  gauge('mt_peer_shares_lost', 'Shared files that are missing, changed or damaged', () => shares.shortfalls().length);
+  gauge(
+    'mt_peer_shares_lost',
+    'Shared files that are missing, changed or damaged',
+    () => shares.files.shortfalls(shares.records(), (record) => !shares.folders.has(record)).length,
+  );
   gauge('mt_peer_scrub_bytes_total', 'Content that the scrub has verified', () => scrubber.counters().bytes_checked);
   gaugeBy(
     'what',

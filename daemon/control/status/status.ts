@@ -64,7 +64,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
           connected: tracker !== null,
           ...(tracker?.address.tunnel && { tunnelled: true as const }),
           leader,
-          outbox: outbox.size,
+          outbox: outbox.size + context.shares.reports.pendingCount,
           error: client.connectionError?.toWire() ?? null,
         },
         requests: overview.requests,

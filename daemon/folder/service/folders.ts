@@ -81,6 +81,8 @@ export class Folders implements FolderPort {
   #index = { folders: this.#folders, byGroup: new Map<string, Folder[]>() };
   #unstarted: Unstarted | null = null;
   #isSuperseded = false;
+  /** The number of logins and logouts that have yet to start or stop the folders. */
+  #changingUser = 0;
 
   constructor(deps: FoldersDeps) {
     this.#deps = deps;
@@ -153,6 +155,15 @@ export class Folders implements FolderPort {
     return folders.some(({ view }) => view.holdings.counts(hexOf(manifestHash)));
   }
 
+  hasAny(groupId: string): boolean {
+    return this.of(groupId).length > 0 || this.#closedIn(groupId);
+  }
+
+  isReconciled(groupId: string): boolean {
+    const isReady = ({ signal, view }: Folder): boolean => !signal.aborted && view.holdings.mayRelease();
+    return this.#changingUser === 0 && !this.#closedIn(groupId) && this.of(groupId).every(isReady);
+  }
+
   has(file: FileRef): boolean {
     return this.files.intact(file) !== undefined;
   }
@@ -187,9 +198,11 @@ export class Folders implements FolderPort {
     // Nothing of the previous user may be committed or served under the next session, however long a command still
     // runs.
     if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
-    this.#userChange = this.#tasks.push(change).catch((error: unknown) => {
-      this.#deps.log.error({ err: error }, 'the folders could not be started');
-    });
+    this.#changingUser++;
+    this.#userChange = this.#tasks
+      .push(change)
+      .catch((error: unknown) => this.#deps.log.error({ err: error }, 'the folders could not be started'))
+      .finally(() => this.#changingUser--);
   }
 
   /** Makes folders reread their feed, after the session's notifications have restarted or the user has left a group. */
@@ -319,6 +332,11 @@ export class Folders implements FolderPort {
       disk.release();
       watcher.close();
     }
+  }
+
+  /** Reports whether the group has a folder that could not be started. */
+  #closedIn(groupId: string): boolean {
+    return this.#unstarted !== null && this.records.some((record) => record.groupId === groupId);
   }
 
   #requireRunning(): void {

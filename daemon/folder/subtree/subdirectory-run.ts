@@ -39,6 +39,6 @@ export function complete(entry: NamedEntry, { destination, progress }: Subdirect
 }
 
 export async function share(files: readonly ServableShare[], run: SubdirectoryRun): Promise<void> {
-  const warning = await shareDownloaded(run, run.groupId, files);
+  const warning = await shareDownloaded(run.shares, files);
   run.warning ??= warning;
 }

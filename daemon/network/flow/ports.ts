@@ -243,10 +243,8 @@ export interface SharePort {
   newerVersion(file: FileRef): number | null;
   /** Marks a share as missing or changed, and stops serving it. */
   reportChanged(file: FileRef, state: 'missing' | 'changed', manifestHash?: Uint8Array): void;
-  /** Prepares the tracker state that finishing a download will need. */
-  prepare(): void;
   /**
-   * Turns a finished download into a share: stored first, then recorded at the trackers (through the outbox if they
+   * Turns a finished download into a share: stored first, then reported to the trackers (later, if they
    * have no quorum). An earlier version does not displace the share of that name. A removed file becomes no share, but
    * can be restored from this copy.
    * @returns null, or a warning if the trackers do not know of it yet.

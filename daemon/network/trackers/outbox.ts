@@ -1,6 +1,6 @@
 // A transactional outbox for commands that must survive a crash. Each waits in SQLite, with its own request id, until
-// the trackers accept it. Delivery is oldest first, so share, stop and share again arrive in order; new shares and
-// finished downloads of different files are sent concurrently. A command's owner receives the response inside the
+// the trackers accept it. Delivery is oldest first, so share, stop and share again arrive in order; new shares of
+// different files are sent concurrently. A command's owner receives the response inside the
 // transaction that deletes it.
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -114,11 +114,6 @@ export class Outbox {
   start(owner: OutboxOwner): void {
     this.#owner = owner;
     this.kick();
-  }
-
-  /** Prepares the delivery of a command that is about to be added. */
-  prepare(): void {
-    this.#clientId({ timeoutMs: COMMAND_MS_DEFAULT, signal: this.#closing.signal }).catch(() => {});
   }
 
   /**

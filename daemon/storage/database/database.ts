@@ -13,7 +13,7 @@ import { shrinkWhenIdle } from '../../../codec/system/process/idle-memory.ts';
 export type Sqlite = Database.Database;
 
 /** The schema version after schema.sql and all migrations. */
-const SCHEMA_VERSION = 17;
+const SCHEMA_VERSION = 18;
 /** The value that SQLite reports for PRAGMA synchronous = FULL. */
 const SYNCHRONOUS_FULL = 2;
 
@@ -189,6 +189,20 @@ const MIGRATIONS: readonly string[] = [
    CREATE TRIGGER share_ended AFTER DELETE ON shares BEGIN ${dropUnusedSpares('OLD')} END;
    CREATE TRIGGER share_replaced AFTER INSERT ON shares BEGIN ${dropUnusedSpares('NEW')} END;
    CREATE TRIGGER earlier_copy_ended AFTER DELETE ON earlier_copies BEGIN ${dropUnusedSpares('OLD')} END;`,
+  // Reports of single copies. An earlier copy without a share may have been withdrawn by `stop_share`, so it counts as
+  // withdrawn unless the trackers turn out to record it.
+  `CREATE TABLE copy_reports (
+     user_id       TEXT NOT NULL,    -- who shares it
+     group_id      TEXT NOT NULL,    -- in which group
+     file_name     TEXT NOT NULL,    -- under which name
+     manifest_hash BLOB NOT NULL,    -- SHA-256: which version
+     is_due        INTEGER NOT NULL, -- 1: it has changed since its last report
+     is_away       INTEGER NOT NULL, -- 1: it was last reported as unreadable
+     exclusion     TEXT,             -- refused or withdrawn: why it is not reported as held; null: it is
+     PRIMARY KEY (user_id, group_id, file_name, manifest_hash)
+   ) STRICT, WITHOUT ROWID;
+   INSERT INTO copy_reports SELECT user_id, group_id, file_name, manifest_hash, 0, 0, 'withdrawn' FROM earlier_copies
+     WHERE NOT unanswered AND (user_id, group_id, file_name) NOT IN (SELECT user_id, group_id, file_name FROM shares);`,
 ];
 
 /** Returns the body of version 17's triggers. */

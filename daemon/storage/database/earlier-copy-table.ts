@@ -39,6 +39,7 @@ export class EarlierCopyTable {
   readonly #all: Statement<[], Row>;
   readonly #manifest: Statement<Key, { manifest: Buffer }>;
   readonly #delete: Statement<Key>;
+  readonly #hashesOf: Statement<[string, string, string], Buffer>;
 
   constructor(db: Sqlite) {
     this.#db = db;
@@ -48,6 +49,11 @@ export class EarlierCopyTable {
     this.#all = db.prepare(`SELECT ${COLUMNS} FROM earlier_copies ORDER BY added_at`);
     this.#manifest = db.prepare(`SELECT manifest FROM earlier_copies WHERE ${BY_KEY}`);
     this.#delete = db.prepare(`DELETE FROM earlier_copies WHERE ${BY_KEY}`);
+    this.#hashesOf = db
+      .prepare<[string, string, string], Buffer>(
+        'SELECT manifest_hash FROM earlier_copies WHERE user_id = ? AND group_id = ? AND file_name = ?',
+      )
+      .pluck();
   }
 
   all(): EarlierCopy[] {
@@ -80,6 +86,11 @@ export class EarlierCopyTable {
 
   manifest(copy: EarlierCopy): Uint8Array | null {
     return this.#manifest.get(...keyOf(copy))?.manifest ?? null;
+  }
+
+  /** Returns the contents of the copies under one name. */
+  hashesOf(userId: string, { groupId, fileName }: FileRef): Uint8Array[] {
+    return this.#hashesOf.all(userId, groupId, fileName);
   }
 
   delete(copy: EarlierCopy): void {

@@ -2,7 +2,10 @@
 import type { Statement } from 'better-sqlite3';
 import type { Sqlite } from './database.ts';
 
-/** A tracker command that the daemon queues durably until it is accepted. */
+/**
+ * A tracker command that the daemon queues durably until it is accepted. `drop_copy` ends a download's partial share.
+ * Only releases up to 0.10.0 have queued `record_share`.
+ */
 export type OutboxMethod = 'share_file' | 'record_share' | 'stop_share' | 'drop_copy' | 'logout';
 
 export interface NewOutboxRow {

@@ -53,6 +53,8 @@ export const SETTINGS = {
   cluster_named: v.array(fingerprintSchema),
   /** The cluster that the shares were last reconciled with. A restore from a backup changes the id. */
   cluster_id: tokenSchema,
+  /** For each user: the cluster whose record of single copies was last compared, and when that is due again. */
+  copies_compared: v.array(v.strictObject({ userId: idSchema, cluster: tokenSchema, dueAtMs: countSchema })),
   /** The cluster's membership, as last reported by a tracker. */
   members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
   /**

@@ -90,7 +90,6 @@ export class ShareTable {
   readonly #announce: Statement<[string, string, string, string]>;
   readonly #change: Statement<unknown[]>;
   readonly #namesOf: Statement<unknown[], { file_name: string }>;
-  readonly #laterCopy: Statement<unknown[]>;
 
   constructor(db: Sqlite) {
     this.#db = db;
@@ -109,10 +108,6 @@ export class ShareTable {
     const named = (table: string) =>
       `SELECT file_name FROM ${table} WHERE user_id = ? AND group_id = ? AND manifest_hash = ?`;
     this.#namesOf = db.prepare(`${named('shares')} UNION ALL ${named('earlier_copies')} LIMIT ${NAMES_MAX}`);
-    this.#laterCopy = db.prepare(
-      `SELECT 1 FROM earlier_copies
-       WHERE ${BY_KEY} AND manifest_hash != ? AND added_at > (SELECT added_at FROM shares WHERE ${BY_KEY})`,
-    );
   }
 
   /** Yields all shares. The records are compact, since there may be 100,000. */
@@ -141,11 +136,8 @@ export class ShareTable {
     }
   }
 
-  /**
-   * Inserts the share, or replaces one with the same name.
-   * @param addedAtMs only `hasCopyAfter` reads it. 0 puts the share before every copy.
-   */
-  put(record: ShareRecord, manifest: Uint8Array, addedAtMs: number): void {
+  /** Inserts the share, or replaces one with the same name. */
+  put(record: ShareRecord, manifest: Uint8Array): void {
     this.#insert.run(
       record.userId,
       record.groupId,
@@ -163,7 +155,7 @@ export class ShareTable {
       record.tree,
       record.groupMadeAt ?? null,
       manifest,
-      addedAtMs,
+      Date.now(),
     );
   }
 
@@ -188,12 +180,6 @@ export class ShareTable {
   namesOf(userId: string, groupId: string, manifestHash: Uint8Array): string[] {
     const content = [userId, groupId, manifestHash];
     return this.#namesOf.all(...content, ...content).map(({ file_name }) => file_name);
-  }
-
-  /** Reports whether a copy of the file, with another content than `except`, was added after its share. */
-  hasCopyAfter({ userId, groupId, fileName }: ShareRecord, except: Uint8Array): boolean {
-    const key = [userId, groupId, fileName];
-    return this.#laterCopy.get(...key, except, ...key) !== undefined;
   }
 
   markAnnounced(userId: string, file: FileRef, session: string): void {

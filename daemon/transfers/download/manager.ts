@@ -370,7 +370,6 @@ export class DownloadManager implements Managed {
     await rm(this.#context.mapPath(record), { force: true });
     // A logout may have come meanwhile.
     if (this.#context.ports.identity.userId() === record.userId) download.start(request);
-    this.#context.ports.shares.prepare();
     return download;
   }
 

@@ -17,7 +17,6 @@ export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
     ],
     newerVersion: (file) => shares.newerVersion(file),
     reportChanged: (file, state, hash) => shares.reportChanged(file, state, hash),
-    prepare: () => shares.prepare(),
     addDownloaded: (share, standing) => shares.addDownloaded(share, standing),
     isSharedAgain: (content) => shares.isSharedAgain(content),
     reportCancelled: (file, hash) => shares.reportCancelled(file, hash),

@@ -5,21 +5,18 @@ import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
-import { RECORDED_SHARES_MAX } from '../../../codec/tracker/logged-commands.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { isRetryable } from '../../network/trackers/errors.ts';
 import { wasGroupRecreated } from '../../network/trackers/group-identity.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
 import { hasVersion } from '../../network/trackers/tracker-port.ts';
 import type { EarlierCopy } from '../../storage/database/earlier-copy-table.ts';
 import type { StoredSession } from '../../storage/database/settings-table.ts';
 import type { ShareRecord } from '../../storage/database/share-table.ts';
-import { recordShares } from './bulk-shares.ts';
 import type { LostVersions } from './lost-versions.ts';
 import type { Shares } from './registry.ts';
 
-/** Concurrent commands for single shares: enough for thousands in seconds, without loading the trackers. */
+/** Concurrent commands for new shares: enough for thousands in seconds, without loading the trackers. */
 const CONCURRENCY = 16;
 const RETRY_MS = 2_000;
 /** Shares compared with a listing in one turn. */
@@ -38,58 +35,26 @@ export interface AnnouncerDeps {
 export async function announceShares(deps: AnnouncerDeps, session: StoredSession, signal: AbortSignal): Promise<void> {
   const { shares } = deps;
   await deps.lostVersions?.publish(signal);
-  // The periodic check covers them from then on.
+  // The periodic check covers them from then on, and a missing one is announced when it returns.
   for (const record of unannounced(shares)) await shares.checkFile(record);
-  while (!signal.aborted) {
-    const left = unannounced(shares);
-    if (left.length === 0) return;
-    const waiting = left.filter((record) => !shares.files.problemOf(record));
-    const singles = await announceInBatches(deps, session, waiting, signal);
-    const queue = fastq.promise((record: ShareRecord) => announce(deps, session, record, signal), CONCURRENCY);
-    const done = await Promise.all((singles ?? []).map((record) => queue.push(record)));
-    if (singles && done.every(Boolean) && waiting.length === left.length) return;
-    await sleep(RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
-  }
+  if (signal.aborted) return;
+  const marks = shares.reports.announce(unannounced(shares).filter(({ published }) => published));
+  // An earlier session may have left reports too.
+  shares.reports.kick();
+  await Promise.all([shares.reports.wait(marks, signal), publishPending(deps, session, signal)]);
 }
 
-/**
- * Announces the published shares with one log entry for hundreds of them.
- * @returns the shares that need a command of their own, whose error then decides on each; null if the trackers are
- * unavailable.
- */
-async function announceInBatches(
-  deps: AnnouncerDeps,
-  session: StoredSession,
-  records: readonly ShareRecord[],
-  signal: AbortSignal,
-): Promise<ShareRecord[] | null> {
-  const { shares, log } = deps;
-  // A share may end while earlier batches are sent, and must not be announced after its `stop_share`.
-  const isCurrent = (record: ShareRecord): boolean => {
-    const current = shares.record(record);
-    return current !== null && sameBytes(current.manifestHash, record.manifestHash);
-  };
-  const singles = records.filter(({ published }) => !published);
-  const published = records.filter((record) => record.published);
-
-  for (const [groupId, ofGroup] of Map.groupBy(published, (record) => record.groupId)) {
-    while (ofGroup.length > 0) {
-      const batch = ofGroup.splice(0, RECORDED_SHARES_MAX).filter(isCurrent);
-      try {
-        singles.push(...(batch.length > 1 ? await recordShares(deps, session, batch, { signal }) : batch));
-      } catch (error) {
-        const { code, message } = toMtError(error);
-        if (signal.aborted || code === 'NOT_LOGGED_IN') return [];
-        log.info({ group: groupId, code, message }, 'a batch of shares was not announced');
-        if (isRetryable(error)) return null;
-        if (code === 'NO_SUCH_GROUP' || code === 'NOT_MEMBER') shares.dropGroup(groupId);
-        // For example, trackers before log rules 8 know no batches.
-        else for (const record of [...batch, ...ofGroup]) singles.push(record);
-        break;
-      }
-    }
+/** Publishes the new shares that an earlier session could not. */
+async function publishPending(deps: AnnouncerDeps, session: StoredSession, signal: AbortSignal): Promise<void> {
+  const { shares } = deps;
+  while (!signal.aborted) {
+    const left = unannounced(shares).filter(({ published }) => !published);
+    const readable = left.filter((record) => !shares.files.problemOf(record));
+    const queue = fastq.promise((record: ShareRecord) => publish(deps, session, record, signal), CONCURRENCY);
+    const done = await Promise.all(readable.map((record) => queue.push(record)));
+    if (done.every(Boolean) && readable.length === left.length) return;
+    await sleep(RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
   }
-  return singles.filter(isCurrent);
 }
 
 /**
@@ -190,35 +155,28 @@ function isContent({ size, sha1 }: Manifest, listed: Listed): boolean {
 }
 
 /**
- * Announces one share, or drops it if its file or group is gone.
+ * Publishes one new share, or drops it if its file or group is gone.
  * @returns whether the share needs no further announcement.
  */
-async function announce(
+async function publish(
   { client, shares, log }: AnnouncerDeps,
   session: StoredSession,
   record: ShareRecord,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (signal.aborted) return true;
+  // It must not be published after its `stop_share`.
+  if (signal.aborted || !shares.shareOf(record)) return true;
   const ofFile = { group_id: record.groupId, file_name: record.fileName };
   const settings = { session: session.token, signal };
 
   try {
-    if (record.published) {
-      const manifest_hash = record.manifestHash as Uint8Array<ArrayBuffer>;
-      await client.command('record_share', { ...ofFile, manifest_hash }, settings);
-    } else {
-      const manifest = shares.manifestOf(record);
-      if (manifest && (await wasGroupRecreated(client, record, settings))) {
-        log.warn(
-          { group: record.groupId, file: record.fileName },
-          'a file was meant for an earlier group of that name',
-        );
-        shares.release(record);
-        return true;
-      }
-      if (manifest) await client.command('share_file', { ...ofFile, manifest }, settings);
+    const manifest = shares.manifestOf(record);
+    if (manifest && (await wasGroupRecreated(client, record, settings))) {
+      log.warn({ group: record.groupId, file: record.fileName }, 'a file was meant for an earlier group of that name');
+      shares.release(record);
+      return true;
     }
+    if (manifest) await client.command('share_file', { ...ofFile, manifest }, settings);
     shares.markAnnounced(record, session.token);
     return true;
   } catch (error) {

@@ -1,7 +1,7 @@
 // Errors about shares that do not exist, or that the trackers do not know about yet.
 
 import { withCause } from '../../../codec/causes/causes.ts';
-import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
+import { isMtError, MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 
 /** The errors that mean that the file, or this user, is no longer in the group. */
@@ -25,10 +25,11 @@ export function unreportedStopError(caught: unknown): MtError {
   );
 }
 
-/** Returns the warning for a finished download that the trackers did not record. @param isShare it will be retried. */
-export function unrecordedDownloadWarning(isShare: boolean, caught: unknown): string {
-  const why = caught instanceof MtError ? caught.message : 'the trackers did not answer';
-  return isShare
+/** Returns the warning for a finished download that the trackers did not record. */
+export function unrecordedDownloadWarning(error: MtError): string {
+  const why = error.message;
+  const isRetried = !isMtError(error, ...FILE_IS_GONE, 'FORBIDDEN');
+  return isRetried
     ? `The file is complete. The trackers do not know yet that others can fetch it from you (${why}); the daemon will tell them.`
     : `The file is complete, but others cannot fetch it from you: ${why}.`;
 }

@@ -49,6 +49,11 @@ export class ShareFiles {
     return found === 'intact' ? null : found;
   }
 
+  /** The number of shares that are missing or changed. */
+  get problemCount(): number {
+    return this.#problems.size;
+  }
+
   /** Returns the result of the last check. */
   problemOf(record: ShareRecord): FileProblem | null {
     // A fast path: this is called for 100,000 shares at once, and there is rarely a problem.
@@ -130,12 +135,15 @@ export class ShareFiles {
   }
 
   /** Returns the shares that cannot be served whole, up to the limit of one heartbeat. */
-  shortfalls(records: readonly ShareRecord[]): { group_id: string; file_name: string; pieces: number }[] {
+  shortfalls(
+    records: readonly ShareRecord[],
+    isWanted: (record: ShareRecord) => boolean,
+  ): { group_id: string; file_name: string; pieces: number }[] {
     const rows = [];
     // Nearly all of up to 100,000 shares are intact, so filter by name first. A name contains no slash.
     const suspects = new Set([...this.#problems.keys()].map((key) => key.slice(key.lastIndexOf('/') + 1)));
     for (const record of suspects.size === 0 ? damagedAmong(records) : records) {
-      if (!record.corrupt && !suspects.has(record.fileName)) continue;
+      if ((!record.corrupt && !suspects.has(record.fileName)) || !isWanted(record)) continue;
       const goneAtMs = this.#goneAtMs.get(userFileKey(record.userId, record)) ?? 0;
       if (goneAtMs > 0 && performance.now() - goneAtMs < REPORT_DELAY_MS) continue;
       const pieces = this.servablePieceCount(record);

@@ -8,6 +8,10 @@ export interface FolderPort {
   owns(groupId: string, path: string): boolean;
   /** Reports whether a folder of the group has this content, under any name. */
   holds(groupId: string, manifestHash: Uint8Array): boolean;
+  /** Reports whether the user has a folder of the group, even one that is not open. */
+  hasAny(groupId: string): boolean;
+  /** Reports whether each folder of the group is open, and knows what it has. */
+  isReconciled(groupId: string): boolean;
   /** Reports whether a folder has an unchanged version of this file. */
   has(file: FileRef): boolean;
   /** Called when a share is served from this path. If the path is in a folder, that folder takes the share over. */
@@ -20,6 +24,8 @@ export interface FolderPort {
 export const NO_FOLDERS: FolderPort = {
   owns: () => false,
   holds: () => false,
+  hasAny: () => false,
+  isReconciled: () => true,
   has: () => false,
   onShared: () => {},
   onLost: () => {},

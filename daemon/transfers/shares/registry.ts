@@ -8,7 +8,9 @@ import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { untilDiskAnswers } from '../../base/system/network-disks.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { SharePort, VersionStatus } from '../../network/flow/ports.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../../network/trackers/outbox.ts';
+import type { NamedContent } from '../../storage/database/copy-report-table.ts';
 import { type Sqlite, withoutFsync } from '../../storage/database/database.ts';
 import { type EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-copy-table.ts';
 import type { OutboxRow } from '../../storage/database/outbox-table.ts';
@@ -25,6 +27,9 @@ import { FILE_IS_GONE, notSharedHere, unrecordedDownloadWarning, unreportedStopE
 import { type FileCheck, type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
 import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, verifiedScrubState } from './records.ts';
+import type { Mark } from './reports/marks.ts';
+import { CopyReporter } from './reports/reporter.ts';
+import { singleCopiesOf } from './single-copies.ts';
 import { findIntactSpare } from './spares.ts';
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
@@ -34,6 +39,7 @@ export const RECORD_MS_MAX = 5_000;
 export interface SharesDeps {
   readonly db: Sqlite;
   readonly table: ShareTable;
+  readonly client: TrackerClient;
   readonly outbox: Outbox;
   readonly log: Logger;
   /** Ends the file's uploads, except those of the content whose manifest hash is `but`. */
@@ -49,6 +55,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   /** Earlier versions, and copies of removed files. */
   readonly versions: ShareVersions;
   readonly spares: SpareCopyTable;
+  /** Keeps the trackers' record of the shares and earlier copies right. */
+  readonly reports: CopyReporter;
   /** The current session. With null, nothing is served. */
   session: StoredSession | null = null;
   /** Set once the folders exist, which need the registry. */
@@ -60,13 +68,15 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.versions = new ShareVersions(this, new EarlierCopyTable(deps.db));
     this.spares = new SpareCopyTable(deps.db);
     this.#records = new ShareRecords(deps.table.all());
+    this.reports = new CopyReporter(singleCopiesOf(this), deps);
   }
 
   /** Returns the logged-in user's share of that name, unless its file is known to be missing or changed. */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null {
     const record = this.record(file);
     if (manifestHash && !(record && sameBytes(record.manifestHash, manifestHash))) {
-      return this.versions.find(file, manifestHash);
+      const isReadable = this.versions.conditionOf({ ...file, manifestHash }) === 'readable';
+      return isReadable ? this.versions.find(file, manifestHash) : null;
     }
     return record && this.files.isServable(record) ? this.copyOf(file) : null;
   }
@@ -100,6 +110,23 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   record(file: FileRef): ShareRecord | null {
     const user = this.session?.userId;
     return (user !== undefined && this.#records.get(user, file)) || null;
+  }
+
+  /** Returns the share of that name if it has this content. */
+  shareOf(content: NamedContent): ShareRecord | null {
+    const record = this.record(content);
+    return record && sameBytes(record.manifestHash, content.manifestHash) ? record : null;
+  }
+
+  /** Returns the share and the earlier copies under one name. */
+  contentsOf(file: FileRef): NamedContent[] {
+    const record = this.record(file);
+    return [...(record ? [record] : []), ...this.versions.named(file)];
+  }
+
+  /** Reports whether a check may skip `checkFile` if the share's stamp is unchanged. */
+  isUntroubled(record: ShareRecord): boolean {
+    return this.files.problemOf(record) === null && !this.reports.awaitsReturn(record);
   }
 
   newerVersion(file: FileRef): number | null {
@@ -145,6 +172,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.reportChanged(record, problem);
       this.#deps.onStopped(record);
     }
+    if (record?.published && this.record(record) === record) this.reports.observe(record, problem === null);
     return problem;
   }
 
@@ -178,11 +206,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   /**
    * Returns, for heartbeats, the shares and removed files that cannot be served completely, with their servable piece
    * counts. A row names no version, so a file that is being replaced is left out: the trackers would apply the row to
-   * the new version.
+   * the new version. So is a share that the log has as away, since its row would apply to the earlier copies.
    */
   shortfalls(): ReturnType<ShareFiles['shortfalls']> {
     const isReported = (file: FileRef): boolean => !this.folders.has(file) && !this.versions.isReplacing(file);
-    return [...this.files.shortfalls(this.records()), ...this.versions.shortfalls()]
+    return [
+      ...this.files.shortfalls(this.records(), (record) => !this.reports.isAway(record)),
+      ...this.versions.shortfalls(),
+    ]
       .filter(({ group_id, file_name }) => isReported({ groupId: group_id, fileName: file_name }))
       .slice(0, SHORTFALLS_MAX);
   }
@@ -198,7 +229,15 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
    * @returns whether the group had no such file. @throws MtError as the trackers decided; then it is no share.
    */
   async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
-    const row = this.#add(share, 'share_file');
+    const { userId } = this.#requireSession();
+    const record = newShareRecord(share, { userId, published: false, announced: null });
+    // The outbox flushes before it sends anything.
+    const row = this.#write(() => {
+      // Trackers record the first content under a name from `share_file` alone.
+      if (this.#put(record, share).length > 0) this.reports.mark([share]);
+      else this.reports.markIfTracked(share);
+      return this.#enqueue('share_file', share, null);
+    });
     try {
       const answer = await this.#deps.outbox.wait(row, { timeoutMs, withdrawable: true });
       return { newFile: (answer as { new_file: boolean }).new_file };
@@ -208,119 +247,95 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
   }
 
-  /** Makes this version the share under its name, after the trackers accepted it. */
-  becomeVersion(share: ServableShare, session: string): void {
-    const record = newShareRecord(share, {
-      userId: this.#requireSession().userId,
-      published: true,
-      announced: session,
-    });
-    const overwritten = this.overwrittenOutOfOrder(share);
-    const before = this.versions.keepAsEarlier(share, share);
-    if (before) this.notifyTrackers('record_share', before, before.manifestHash);
+  /**
+   * Makes this version the share under its name, after the trackers accepted it.
+   * @returns the marks of the copies under that name.
+   */
+  becomeVersion(share: ServableShare, session: string): Mark[] {
+    const { userId } = this.#requireSession();
+    const record = newShareRecord(share, { userId, published: true, announced: session });
     // No fsync: after a power loss, the record from before publishing restores it.
-    withoutFsync(this.#deps.db, () => {
-      this.#deps.table.put(record, share.manifest, Date.now());
-      this.#records.set(record);
-      this.versions.release(share, share.manifestHash);
-    });
-    this.versions.forget(record.userId, record);
-    this.files.forget(record);
+    const marks = this.#write(() => [...this.#put(record, share), ...this.reports.mark([share])]);
     this.#deps.onStopped(share, share.manifestHash); // others may be fetching it already
     this.folders.onShared(share.groupId, share.path);
-    if (overwritten && !this.isSharedAgain(overwritten)) this.reportLost(share, overwritten.manifestHash);
-  }
-
-  /**
-   * Returns the content that `next` overwrites, if a later version may be among the local copies. The trackers
-   * drop only a daemon's latest earlier version, so this one must be reported.
-   */
-  overwrittenOutOfOrder(next: LocalVersion): { file: FileRef; manifestHash: Uint8Array } | null {
-    const known = this.record(next);
-    if (known?.path !== next.path || this.versions.isEmpty) return null;
-    return this.#deps.table.hasCopyAfter(known, next.manifestHash)
-      ? { file: known, manifestHash: known.manifestHash }
-      : null;
-  }
-
-  prepare(): void {
-    this.#deps.outbox.prepare();
+    return marks;
   }
 
   async addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null> {
-    const known = this.record(share);
-    const isSame = known !== null && sameBytes(known.manifestHash, share.manifestHash);
-    // The same content at another path. Announcing it again would make the trackers forget the local earlier versions.
-    if (isSame && known.path !== share.path && known.announced === this.session?.token) {
-      this.#move(known, relocationChangeOf(share));
-      this.folders.onShared(share.groupId, share.path);
-      return null;
-    }
-
-    if (isSame && known.path !== share.path) this.spares.add(known);
-
     // An earlier version is recorded beside the current share, and does not replace it.
-    const isBeside = isEarlierCopy(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
-    if (isBeside) this.versions.add(share);
-    // It may have overwritten the newest version on disk.
-    if (isBeside && known?.path === share.path) await this.checkFile(known);
-
-    const overwritten = isBeside ? null : this.overwrittenOutOfOrder(share);
-    const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
-    // An earlier version counts as added before every copy, since any of them may be a later one.
-    const addedAtMs = standing?.isEarlier ? 0 : Date.now();
-    const row = isBeside
-      ? this.notifyTrackers('record_share', share, share.manifestHash)
-      : this.#add(share, 'record_share', addedAtMs);
-    // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
-    if (before) this.notifyTrackers('record_share', before, before.manifestHash);
-    if (overwritten && !this.isSharedAgain(overwritten)) this.reportLost(share, overwritten.manifestHash);
-
-    try {
-      await this.#deps.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
-      return null;
-    } catch (error) {
-      return isMtError(error, 'ALREADY_SHARED') ? null : unrecordedDownloadWarning(this.record(share) !== null, error);
-    } finally {
-      this.folders.onShared(share.groupId, share.path);
-    }
+    const isBeside =
+      isEarlierCopy(share, this.record(share), standing) || this.versions.isReplaced(share, standing?.seenAtMs);
+    const marks = isBeside ? this.#addBeside(share) : this.addAll([share]);
+    const error = await this.reports.wait(marks, AbortSignal.timeout(RECORD_MS_MAX));
+    this.folders.onShared(share.groupId, share.path);
+    return error && unrecordedDownloadWarning(error);
   }
 
-  /** Returns the names of the group's files that have a command in the outbox. */
-  pendingNames(groupId: string): Set<string> {
-    return this.#deps.outbox.pendingNames(groupId);
+  /** Stores downloaded files as shares, in one transaction. @returns the marks of their reports. */
+  addAll(downloaded: readonly ServableShare[]): Mark[] {
+    const { userId, token } = this.#requireSession();
+    const add = (share: ServableShare): Mark[] => {
+      const known = this.shareOf(share);
+      // The trackers count one copy for each daemon, so another path of the same content needs no report.
+      if (known?.announced === token && known.path !== share.path && this.isUntroubled(known)) {
+        this.#move(known, relocationChangeOf(share));
+        this.folders.onShared(share.groupId, share.path);
+        return [];
+      }
+      this.#put(newShareRecord(share, { userId, published: true, announced: null }), share);
+      return this.reports.announce([share]);
+    };
+    return this.#write(() => downloaded.flatMap(add));
   }
 
-  /** Stores downloaded files as shares, in one transaction. The caller announces them, or else the next start does. */
-  addUnannounced(downloaded: readonly ServableShare[]): StoredSession {
-    const session = this.#requireSession();
-    const records = downloaded.map((share) =>
-      newShareRecord(share, { userId: session.userId, published: true, announced: null }),
-    );
-    this.#deps.db.transaction(() => {
-      for (const [index, record] of records.entries())
-        this.#deps.table.put(record, downloaded[index]!.manifest, Date.now());
-    })();
-    for (const record of records) {
-      this.#records.set(record);
-      this.versions.forget(record.userId, record);
-      this.files.forget(record);
-    }
-    return session;
+  #addBeside(copy: ServableShare): Mark[] {
+    return this.#write(() => {
+      // It may have overwritten another version on disk.
+      this.reports.mark(this.contentsOf(copy));
+      this.reports.readmit(copy);
+      this.versions.add(copy);
+      return this.reports.mark([copy]);
+    });
+  }
+
+  /**
+   * Makes a content the share under its name. The previous share becomes an earlier or a spare copy, unless it was
+   * overwritten.
+   * @returns the marks of the name's other contents. All are reported again: any of them may have been overwritten, and
+   * the trackers guess that until this daemon's first report.
+   */
+  #put(record: ShareRecord, share: ServableShare): Mark[] {
+    const others = this.contentsOf(share).filter(({ manifestHash }) => !sameBytes(manifestHash, share.manifestHash));
+    const marks = this.reports.mark(others);
+    const same = this.shareOf(share);
+    if (same && same.path !== share.path) this.spares.add(same);
+    this.versions.keepAsEarlier(share, share);
+
+    this.#deps.table.put(record, share.manifest);
+    this.#records.set(record);
+    this.reports.readmit(share);
+    this.versions.absorb(share);
+    this.versions.forget(record.userId, record);
+    this.files.forget(record);
+    return marks;
+  }
+
+  /** Runs one transaction, without an fsync. */
+  #write<T>(work: () => T): T {
+    return withoutFsync(this.#deps.db, this.#deps.db.transaction(work));
   }
 
   /** As `markAnnounced`, in one transaction. It needs no fsync, since announcing again is harmless. */
-  markAllAnnounced(files: readonly FileRef[], { userId, token }: StoredSession): void {
-    const mark = this.#deps.db.transaction(() => {
-      for (const { groupId, fileName } of files) this.markAnnounced({ userId, groupId, fileName }, token);
+  markAllAnnounced(records: readonly ShareRecord[], session: string): void {
+    this.#write(() => {
+      for (const record of records) if (record.announced !== session) this.markAnnounced(record, session);
     });
-    withoutFsync(this.#deps.db, mark);
   }
 
   /** Notifies the trackers that this daemon is no source of these contents, except those that it has as copies. */
   async retractPartials(contents: readonly { file: FileRef; manifestHash: Uint8Array }[]): Promise<void> {
     const ended = this.session ? contents.filter((content) => !this.isSharedAgain(content)) : [];
-    const last = ended.map(({ file, manifestHash }) => this.notifyTrackers('drop_copy', file, manifestHash)).at(-1);
+    const last = ended.map(({ file, manifestHash }) => this.#retract(file, manifestHash)).at(-1);
     // After a timeout the outbox keeps trying.
     if (last) await this.#deps.outbox.wait(last, { timeoutMs: RECORD_MS_MAX, withdrawable: false }).catch(() => {});
   }
@@ -339,6 +354,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (copy.path !== record.path) this.spares.add(record);
     this.files.forget(record);
     this.change(record, copy);
+    if (this.record(record)?.userId === record.userId) this.reports.observe(record, true);
   }
 
   /**
@@ -351,6 +367,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const record = this.record(file);
     if (!record && !wasInFolder) throw notSharedHere(file);
     const row = this.#deps.db.transaction(() => {
+      this.reports.withdraw(this.versions.named(file));
       if (record) this.#deps.table.delete(record.userId, record);
       return this.#enqueue('stop_share', file, null);
     })();
@@ -364,14 +381,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** Withdraws only this content. `stop_share` would also withdraw the local copies of the file's other versions. */
   reportCancelled(file: FileRef, manifestHash: Uint8Array): void {
-    if (this.session && !this.isSharedAgain({ file, manifestHash }))
-      this.notifyTrackers('drop_copy', file, manifestHash);
-  }
-
-  reportLost(file: FileRef, manifestHash: Uint8Array): void {
-    if (this.folders.holds(file.groupId, manifestHash)) return;
-    this.notifyTrackers('drop_copy', file, manifestHash);
-    this.folders.onLost(file.groupId, manifestHash);
+    if (this.session && !this.isSharedAgain({ file, manifestHash })) this.#retract(file, manifestHash);
   }
 
   /** Reports whether the content is a share again, even if its disk is unmounted. */
@@ -389,7 +399,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (!record) return;
     // No fsync: there may be 10,000 at once, and the trackers repeat the event after a power loss.
     withoutFsync(this.#deps.db, () => {
-      if (record.published) this.versions.keepAsEarlier(record, null);
+      this.versions.keepAsEarlier(record, null);
       this.#deps.table.delete(record.userId, record);
     });
     this.#forget(record);
@@ -426,6 +436,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     withoutFsync(this.#deps.db, () => {
       for (const record of this.records()) if (record.groupId === groupId) this.release(record);
       this.versions.dropGroup(groupId);
+      this.reports.dropGroup(groupId);
     });
   }
 
@@ -450,6 +461,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void {
+    // Reports on the same name have waited for this command.
+    this.reports.kick();
     // A response about an earlier version needs no bookkeeping, whether or not the trackers still know it.
     if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
     const record = this.#records.get(row.userId, row.file);
@@ -464,32 +477,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
   }
 
-  #add(share: ServableShare, method: 'share_file' | 'record_share', addedAtMs = Date.now()): OutboxRow {
-    const { userId } = this.#requireSession();
-    const record = newShareRecord(share, { userId, published: method === 'record_share', announced: null });
-    const remember = this.#deps.db.transaction(() => {
-      this.#deps.table.put(record, share.manifest, addedAtMs);
-      return this.#enqueue(method, share, null);
-    });
-    // The outbox flushes before it sends anything.
-    const row = withoutFsync(this.#deps.db, remember);
-    this.#records.set(record);
-    this.versions.forget(record.userId, record);
-    this.files.forget(record);
-    return row;
-  }
-
   #enqueue(method: OutboxRow['method'], { groupId, fileName }: FileRef, manifestHash: Uint8Array | null): OutboxRow {
     const { token, userId } = this.#requireSession();
     return this.#deps.outbox.add({ session: token, method, userId, file: { groupId, fileName }, manifestHash });
   }
 
-  notifyTrackers(
-    method: 'record_share' | 'drop_copy' | 'stop_share',
-    file: FileRef,
-    manifestHash: Uint8Array | null,
-  ): OutboxRow {
-    const row = this.#enqueue(method, file, manifestHash);
+  /** Ends this daemon's record as a partial source of a content. */
+  #retract(file: FileRef, manifestHash: Uint8Array): OutboxRow {
+    const row = this.#enqueue('drop_copy', file, manifestHash);
     this.#deps.outbox.kick();
     return row;
   }
@@ -501,6 +496,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   #remove(record: ShareRecord): void {
+    if (record.userId === this.session?.userId) this.reports.markIfTracked(record);
     this.#records.delete(record);
     this.versions.forget(record.userId, record);
     this.files.forget(record);

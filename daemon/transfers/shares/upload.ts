@@ -21,7 +21,7 @@ import type { Skips } from '../../storage/disk/tree/scan.ts';
 import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { findHiddenEdit } from './hidden-edits.ts';
-import type { Shares } from './registry.ts';
+import { RECORD_MS_MAX, type Shares } from './registry.ts';
 import { openUpload, skipsLike, type UploadSource } from './upload-source.ts';
 
 export interface UploadRequest {
@@ -201,7 +201,6 @@ export class Uploads {
       return { ...(await this.#relocate(nowKnown, { source, hash, manifest })), version };
 
     const { newFile } = await this.#shares.publish(share, timeoutMs);
-    this.#shares.versions.dropReplaced(nowKnown, share);
     return { fileName, manifest, newFile, version };
   }
 
@@ -239,8 +238,8 @@ export class Uploads {
     const answer = await this.#shares.versions.whilePublishing(share, publish);
     const before = this.#shares.record(share);
     if (before && !sameBytes(before.manifestHash, share.manifestHash)) this.#shares.versions.noteReplaced(before);
-    this.#shares.becomeVersion(share, session);
-    if (answer.new_file) this.#shares.versions.dropReplaced(before, share);
+    // The overwritten version counts as a copy until it is reported. The new one is published even if that fails.
+    await this.#shares.reports.wait(this.#shares.becomeVersion(share, session), AbortSignal.timeout(RECORD_MS_MAX));
     return { newFile: answer.new_file, version: answer.version };
   }
 

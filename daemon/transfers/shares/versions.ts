@@ -7,10 +7,12 @@ import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { NamedContent } from '../../storage/database/copy-report-table.ts';
 import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-copy-table.ts';
 import type { StoredSession } from '../../storage/database/settings-table.ts';
 import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
+import type { CopyReporter } from './reports/reporter.ts';
 import { findIntactSpare, findLikelySpare, type SpareSource } from './spares.ts';
 
 /** The part of the share registry that this file uses. */
@@ -18,9 +20,8 @@ export interface VersionsOwner extends SpareSource {
   readonly session: StoredSession | null;
   record(file: FileRef): ShareRecord | null;
   copyOf(file: FileRef): ServableShare | null;
-  becomeVersion(share: ServableShare, session: string): void;
-  /** Notifies the trackers that this content is no longer here. */
-  reportLost(file: FileRef, manifestHash: Uint8Array): void;
+  becomeVersion(share: ServableShare, session: string): unknown;
+  readonly reports: Pick<CopyReporter, 'mark' | 'markIfTracked' | 'observe' | 'isWithdrawn' | 'isAway'>;
 }
 
 /** No running fetch can be unaware of a replacement that is older than this. */
@@ -34,7 +35,7 @@ export class ShareVersions {
   /** The newest version of files of which this daemon shares an earlier one. */
   readonly #newer = new Map<string, number>();
   /** Copies that cannot be read now. */
-  #unreadable: ReadonlySet<EarlierCopy> = new Set();
+  readonly #unreadable = new Set<EarlierCopy>();
   #checking: Promise<EarlierCopy[]> | null = null;
   /** The keys of contents that were published without a response, and so may have become the newest version. */
   readonly #publishing = new Set<string>();
@@ -44,7 +45,7 @@ export class ShareVersions {
   readonly #replacedAtMs = new Map<string, number>();
   /**
    * Whether the shares were compared with the trackers' listing in this session. Until then a copy may belong to a
-   * listed file, which dropping it would remove from the group.
+   * listed file, and is then a missing share, which stays.
    */
   isCompared = false;
   /** Copies of versions that the trackers just replaced or removed, which belong to no listed file. */
@@ -62,7 +63,7 @@ export class ShareVersions {
     if (!session) return;
     // A local copy has become current: its removed file or earlier version was restored.
     const copy = this.find(file, manifestHash);
-    if (copy) this.#owner.becomeVersion(copy, session.token);
+    if (copy && !this.#owner.reports.isWithdrawn(copy)) this.#owner.becomeVersion(copy, session.token);
     const record = this.#owner.record(file);
     if (!record || sameBytes(record.manifestHash, manifestHash)) this.forget(session.userId, file);
     else this.#newer.set(userFileKey(session.userId, file), version);
@@ -103,25 +104,36 @@ export class ShareVersions {
   /**
    * Keeps the current share as an earlier copy before another content takes its name, unless the content is the same.
    * If its path was overwritten, a spare copy stands in.
-   * @returns the kept copy, which must be announced.
    */
-  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
-    const before = this.#owner.copyOf(file);
-    if (!before || (next && sameBytes(before.manifestHash, next.manifestHash))) return null;
-    const place = before.path === next?.path ? findLikelySpare(this.#owner, this.#owner.record(file)!) : before;
-    if (!place) return null;
-    const kept = { ...before, ...place };
-    this.add(kept);
-    return kept;
+  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): void {
+    const record = this.#owner.record(file);
+    if (!record?.published || (next && sameBytes(record.manifestHash, next.manifestHash))) return;
+    const place = record.path === next?.path ? findLikelySpare(this.#owner, record) : record;
+    const before = place && this.#owner.copyOf(file);
+    if (before) this.add({ ...before, ...place });
   }
 
-  /**
-   * Drops the copy of a removed file whose path now holds a new one. The trackers would otherwise send peers here for
-   * it.
-   */
-  dropReplaced(known: ShareRecord | null, { path, manifestHash }: ServableShare): void {
-    if (known?.path !== path || sameBytes(known.manifestHash, manifestHash)) return;
-    this.#owner.reportLost(known, known.manifestHash);
+  /** Turns the earlier copy of a content that has become the share into a spare copy of that share. */
+  absorb(share: ServableShare): void {
+    const copy = this.#record(share, share.manifestHash);
+    if (copy && copy.path !== share.path)
+      this.#owner.spares.add({ ...copy, corrupt: null, scrubbedAtMs: copy.addedAtMs });
+    this.#delete(copy);
+  }
+
+  /** Returns the state of a copy at its last check, or null if there is no such copy. */
+  conditionOf(content: NamedContent): 'readable' | 'unreadable' | null {
+    const copy = this.#record(content, content.manifestHash);
+    return copy && (this.#unreadable.has(copy) ? 'unreadable' : 'readable');
+  }
+
+  /** Returns the copies under one name. */
+  named({ groupId, fileName }: FileRef): NamedContent[] {
+    const user = this.#owner.session?.userId;
+    if (user === undefined || this.isEmpty) return [];
+    return this.#table
+      .hashesOf(user, { groupId, fileName })
+      .map((manifestHash) => ({ groupId, fileName, manifestHash }));
   }
 
   add(share: ServableShare, isUnconfirmed = false): void {
@@ -140,6 +152,7 @@ export class ShareVersions {
     const replaced = this.#record(copy, manifestHash);
     if (replaced) this.#publishing.delete(copyKey(userId, copy, manifestHash));
     this.#table.put(copy, manifest);
+    if (replaced) this.#unreadable.delete(replaced);
     if (replaced && replaced.path !== path)
       this.#owner.spares.add({ ...replaced, corrupt: null, scrubbedAtMs: replaced.addedAtMs });
     this.#copies.set(copyKey(userId, copy, manifestHash), copy);
@@ -174,7 +187,7 @@ export class ShareVersions {
   }
 
   /**
-   * Checks every copy. Those that are changed, deleted or expired are forgotten, and the trackers are notified.
+   * Checks every copy. Those that are changed, deleted or expired are forgotten and released.
    * @param nowMs a lower bound on the current time, in Unix ms.
    * @returns the copies whose inode changed. Only their content can show whether they are the same.
    */
@@ -188,25 +201,37 @@ export class ShareVersions {
 
   async #check(nowMs: number): Promise<EarlierCopy[]> {
     const renumbered: EarlierCopy[] = [];
-    const unreadable = new Set<EarlierCopy>();
-    for (const copy of this.#own()) {
-      const state = await copyStateOf(copy);
-      const spare = state === 'intact' ? null : await findIntactSpare(this.#owner, copy);
-      // Moved during the check.
-      if (this.#record(copy, copy.manifestHash) !== copy) continue;
-      if (spare && !spare.corrupt) {
-        this.#change(copy, spare);
-        continue;
-      }
-      if (state === 'renumbered') renumbered.push(copy);
-      if (state !== 'intact') unreadable.add(copy);
-      if (this.#isOver(copy, state, nowMs)) {
-        this.#delete(copy);
-        this.#owner.reportLost(copy, copy.manifestHash);
-      }
-    }
-    this.#unreadable = unreadable;
+    for (const copy of this.#own()) if ((await this.#checkCopy(copy, nowMs)) === 'renumbered') renumbered.push(copy);
     return renumbered;
+  }
+
+  /** Checks one copy, if it exists. */
+  async checkOne(content: NamedContent): Promise<void> {
+    const copy = this.#record(content, content.manifestHash);
+    if (copy) await this.#checkCopy(copy, 0);
+  }
+
+  /** @returns null if the copy has another path by now. */
+  async #checkCopy(copy: EarlierCopy, nowMs: number): Promise<CopyState | null> {
+    const { reports } = this.#owner;
+    const state = await copyStateOf(copy);
+    const spare = state === 'intact' ? null : await findIntactSpare(this.#owner, copy);
+    // Moved during the check.
+    if (this.#record(copy, copy.manifestHash) !== copy) return null;
+    if (spare && !spare.corrupt) {
+      this.#change(copy, spare);
+      return null;
+    }
+
+    if (this.#isOver(copy, state, nowMs)) {
+      reports.mark([copy]);
+      this.#delete(copy);
+      return state;
+    }
+    if (state === 'intact') this.#unreadable.delete(copy);
+    else this.#unreadable.add(copy);
+    reports.observe(copy, state === 'intact');
+    return state;
   }
 
   #isOver(copy: EarlierCopy, state: CopyState, nowMs: number): boolean {
@@ -215,10 +240,10 @@ export class ShareVersions {
     return state === 'changed' || state === 'absent' || nowMs - copy.addedAtMs > VERSION_RETENTION_MS;
   }
 
-  /** Returns, for heartbeats, the removed files that this daemon cannot serve now. */
+  /** Returns, for heartbeats, the removed files that this daemon cannot serve now. Older trackers need it. */
   shortfalls(): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
-    const copies = this.#own().filter((copy) => !this.#owner.record(copy));
+    const copies = this.#own().filter((copy) => !this.#owner.record(copy) && !this.#owner.reports.isAway(copy));
     const readable = new Set(copies.filter((copy) => !this.#unreadable.has(copy)).map((copy) => userFileKey('', copy)));
     const lacking = new Map(copies.map((copy) => [userFileKey('', copy), copy]));
     return [...lacking]
@@ -258,6 +283,7 @@ export class ShareVersions {
     const next = { ...copy, ...change };
     this.#table.put(next, manifest);
     this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), next);
+    this.#unreadable.delete(copy);
   }
 
   /** Forgets a copy whose loss the trackers already know. */
@@ -283,7 +309,9 @@ export class ShareVersions {
   #delete(copy: EarlierCopy | null): void {
     if (!copy) return;
     const key = copyKey(copy.userId, copy, copy.manifestHash);
+    this.#owner.reports.markIfTracked(copy);
     this.#table.delete(copy);
+    this.#unreadable.delete(copy);
     this.#copies.delete(key);
     this.#publishing.delete(key);
   }

@@ -27,6 +27,12 @@ const PAYLOADS: Payloads = {
   share_file: { ...F, ...content },
   begin_download: { ...F, manifest_hash },
   record_share: { ...F, manifest_hash },
+  report_copies: {
+    group_id: F.group_id,
+    hold: [{ file_name: F.file_name, manifest_hash }],
+    away: [],
+    release: [{ file_name: F.file_name, manifest_hash }],
+  },
   record_shares: { group_id: F.group_id, files: [{ file_name: F.file_name, manifest_hash }] },
   stop_share: F,
   remove_file: F,

@@ -177,6 +177,21 @@ export class RandomLog {
         () => world.run(daemon, 'restore_file', { ...ofFile, version: random.pick([null, null, 1, 2]) }),
       ],
       [2, 2, 'drop', () => world.run(daemon, 'drop_copy', { ...ofFile, manifest_hash })],
+      [
+        5,
+        11,
+        'report',
+        () => {
+          const copies = [{ file_name: ofFile.file_name, manifest_hash }];
+          const report = {
+            hold: [],
+            away: [],
+            release: [],
+            [random.pick(['hold', 'away', 'away', 'release'])]: copies,
+          };
+          return world.run(daemon, 'report_copies', { group_id, ...report });
+        },
+      ],
       [1, 2, 'give up', () => world.run(daemon, 'give_up_copy', { ...ofFile, manifest_hash, others: 1 })],
       [1, 2, 'keep', () => world.run(daemon, random.pick(['keep_group', 'unkeep_group']), { group_id })],
       [2, 2, 'allow', () => world.run(owner, 'allow_edits', { group_id, everyone: random.chance(0.85) })],

@@ -128,7 +128,7 @@ function daemon(directory: string, addresses: Address[]) {
   const settings = new SettingsTable(db);
   const client = new TrackerClient({ identity, trust: new ClusterTrust(settings, [], false), settings, addresses });
   const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
-  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped: () => {} });
+  const shares = new Shares({ db, table: new ShareTable(db), client, outbox, log, onStopped: () => {} });
   const heard: string[] = [];
   const dataPlane = {
     onGap: () => heard.push('gap'),
@@ -162,6 +162,7 @@ function daemon(directory: string, addresses: Address[]) {
     isOpen = false;
     session.close();
     await outbox.close();
+    await shares.reports.close();
     await client.close();
     db.close();
   };

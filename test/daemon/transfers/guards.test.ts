@@ -426,7 +426,7 @@ downloading('--delete keeps the last copy of a file that is current elsewhere, o
   await until('Ann has seen the removals', () => shares.versions.of(team.groupId).length === 4);
   for (const name of ['site/pinned', 'site/moved']) fs.rmSync(ann.path(fileNameOfPath(name)));
   await shares.versions.check(0);
-  await until('Ann has given up her copies', () => shares.pendingNames(team.groupId).size === 0);
+  await until('Ann has given up her copies', () => shares.reports.pendingCount === 0);
 
   const { fetched } = await download();
   safety.equal(fs.readdirSync(bob.path('site')).sort(), ['index', 'moved', 'pinned']);
@@ -530,7 +530,7 @@ for (const ending of ['pause_download', 'cancel_download'] as const) {
     await bob.download('plan', { destination: bob.path('newest'), detach: true });
     await until('it lacks a source', async () => (await downloadOf(bob))?.reason_code === 'NO_SEEDERS');
     await bob.call(ending, file('plan'));
-    await until('the trackers know', () => shares.pendingNames(team.groupId).size === 0);
+    await until('the trackers know', () => shares.reports.pendingCount === 0);
     const { versions } = await bob.call('list_versions', file('plan'));
     safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
   });
@@ -547,7 +547,7 @@ for (const way of ['a download', 'an upload']) {
       ann.write('plan', 'text 4');
       await ann.upload('plan', { replace: true, force: true });
     }
-    await until('the trackers know', () => ann.daemon.context.shares.pendingNames(team.groupId).size === 0);
+    await until('the trackers know', () => ann.daemon.context.shares.reports.pendingCount === 0);
     const { versions } = await bob.call('list_versions', file('plan'));
     safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
   });
@@ -568,7 +568,7 @@ downloading('a version that the download of its directory overwrites is no longe
   await ann.download(fileName, { version: 2, destination: ann.path('beside') });
 
   await fetchDirectory();
-  await until('the trackers know', () => ann.daemon.context.shares.pendingNames(team.groupId).size === 0);
+  await until('the trackers know', () => ann.daemon.context.shares.reports.pendingCount === 0);
   const { versions } = await bob.call('list_versions', file(fileName));
   safety.equal([ann.read('set/plan'), versions.find(({ version }) => version === 1)?.copies], ['text 3', 1]);
 });
@@ -585,17 +585,9 @@ downloading('an overwritten version is no longer counted if a later one was here
 
   await ann.download('plan', { version: 1 });
   await ann.download('plan');
-  await until('the trackers know', () => shares.pendingNames(team.groupId).size === 0);
+  await until('the trackers know', () => shares.reports.pendingCount === 0);
   const { versions } = await bob.call('list_versions', file('plan'));
   safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
-});
-
-uploading('an update in order sends no withdrawal, which a quick revert could overtake', async () => {
-  const reports = mock.method(bob.daemon.context.shares, 'reportLost');
-  await bob.publish('first/plan', 'text 1');
-  for (const version of [2, 3]) await bob.publish('plan', `text ${version}`);
-  reports.mock.restore();
-  assert.is(reports.mock.callCount(), 0);
 });
 
 uploading.run();

@@ -8,6 +8,8 @@ interface GuardMutant extends Mutant {
 }
 
 const TRACKER = 'cluster/node/server/access';
+const COPY_RULES = 'cluster/state/rules/files/copy-reports';
+const REPORTS = 'daemon/transfers/shares/reports/reporter';
 const TRANSFERS = 'daemon/transfers/guards';
 const DATA_PLANE = 'daemon/data-plane-guards';
 const ADMISSION = 'daemon/network/peer/auth/admission';
@@ -280,16 +282,58 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: "a cancelled download withdraws its daemon's earlier versions",
     file: 'daemon/transfers/shares/registry.ts',
-    find: "this.notifyTrackers('drop_copy', file, manifestHash);\n  }\n\n  reportLost",
-    replace: "this.notifyTrackers('stop_share', file, null);\n  }\n\n  reportLost",
+    find: "this.#enqueue('drop_copy', file, manifestHash)",
+    replace: "this.#enqueue('stop_share', file, null)",
     test: [TRANSFERS, 'of the newest version withdraws no copy'],
   },
   {
     name: 'an overwritten version still counts as a copy',
     file: 'daemon/transfers/shares/registry.ts',
-    find: 'this.#deps.table.hasCopyAfter(known, next.manifestHash)',
-    replace: 'false',
+    find: 'this.reports.mark(others)',
+    replace: '[]',
     test: [TRANSFERS, 'overwrites is no longer counted'],
+  },
+  {
+    name: 'the trackers guess which version a reporting daemon has overwritten',
+    file: 'cluster/state/tree/versions.ts',
+    find: 'if (daemon.reportsCopies) return;',
+    replace: '',
+    test: [COPY_RULES, 'no rule guesses'],
+  },
+  {
+    name: 'a removed file is forgotten while its last copy is away',
+    file: 'cluster/state/model/sharers.ts',
+    find: 'this.completeCount > 0 || this.#items.some(isHolder)',
+    replace: 'this.completeCount > 0',
+    test: [COPY_RULES, 'keeps a removed file known'],
+  },
+  {
+    name: 'a copy in a deleted directory counts',
+    file: 'daemon/transfers/shares/reports/decide.ts',
+    find: "? 'away' : 'release'",
+    replace: "? 'none' : 'release'",
+    test: [REPORTS, 'in a deleted directory'],
+  },
+  {
+    name: 'a missing share counts again after a logout',
+    file: 'daemon/transfers/shares/reports/reporter.ts',
+    find: 'isRecent && !this.#isLeaving',
+    replace: 'isRecent',
+    test: [REPORTS, 'also after a logout'],
+  },
+  {
+    name: 'a copy that stop_share has withdrawn is announced again',
+    file: 'daemon/transfers/shares/registry.ts',
+    find: 'this.reports.withdraw(this.versions.named(file));',
+    replace: '',
+    test: [REPORTS, 'stop_share has withdrawn'],
+  },
+  {
+    name: 'a content is released while a folder may have it',
+    file: 'daemon/transfers/shares/reports/decide.ts',
+    find: "if (inFolders === 'unknown') return 'postpone';",
+    replace: '',
+    test: [REPORTS, 'until every folder is reconciled'],
   },
 
   // Deletions by downloads.

@@ -15,6 +15,7 @@ import { fileRefusal } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
+import { isHolder } from '../../model/sharers.ts';
 import type { State } from '../../model/state.ts';
 import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
 import { addCompleteShare, fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf } from '../../tree/holding.ts';
@@ -284,7 +285,7 @@ export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File
 }
 
 /**
- * Removes one share. The file is removed with its last complete share, unless an earlier version can stand in, or a
+ * Removes one share. The file is removed with its last holder, unless an earlier version can stand in, or a
  * committed file's copy was only `dropped`. Emits events for the file only (see `share_stopped` in types.ts).
  */
 export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stopped' | 'dropped' | 'left'): void {
@@ -293,7 +294,7 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
   if (share === undefined) return;
   tx.state.entries.setShare(file, daemon, null);
   if (file.retired > 0) return forgetLost(tx.state, file);
-  if (file.completeCount > 0 || (!share.complete && tx.state.version >= RULES_SINCE.trees)) return;
+  if (file.hasHolder || (!isHolder(share) && tx.state.version >= RULES_SINCE.trees)) return;
   if (how === 'dropped' && file.mtime !== null) return;
   if (how !== 'left' && !isProtectedFrom(file, daemon.user) && fallBackFromWithdrawn(tx, file, daemon)) return;
   loseFile(tx, file, daemon.user, { hasLeft: how === 'left' });
@@ -466,13 +467,7 @@ function becomeSharer(tx: Transaction, file: File, daemon: Daemon, { complete }:
     requireShareQuota(tx, daemon);
     startShare(tx, file, daemon, complete);
   } else {
-    tx.state.entries.setShare(file, daemon, true);
-    tx.emit({
-      type: 'share_completed',
-      ...eventFileFields(file),
-      user_id: daemon.user.id,
-      fingerprint: daemon.fingerprint,
-    });
+    addCompleteShare(tx, file, daemon);
   }
 }
 

@@ -8,7 +8,7 @@ import type { Job } from '../../model/jobs.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { hasFolder } from '../../tree/folders.ts';
-import { addHolder, fallBack, removeHolder } from '../../tree/holding.ts';
+import { addHolder, fallBack, isHeldByFolder, removeHolder } from '../../tree/holding.ts';
 import { HOLDING_POSITION_FORMAT, hasHoldJob, holdJobsOf, subjectOf } from '../../tree/holding-jobs.ts';
 import { eventFileFields } from '../../tree/versions.ts';
 
@@ -39,7 +39,7 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
 
   const { files, until } = page;
   state.budget -= files.length * (mayFallBack ? ROWS_PER_FALLBACK : 1);
-  const isListed = files.some(({ sharers }) => sharers.has(daemon));
+  const isListed = files.some((file) => isHeldByFolder(file, daemon));
   job.cursor = HOLDING_POSITION_FORMAT.stringify({ declaration, after: until, hasChanged: hasChanged || isListed });
 
   if (declaration.kind === 'release') {
@@ -74,8 +74,8 @@ function holdPage(tx: Transaction, group: Group, daemon: Daemon, files: readonly
 function releasePage(tx: Transaction, daemon: Daemon, files: readonly File[], fallsBack: boolean): void {
   for (const file of files) {
     if (file.isDeleted) continue;
-    removeHolder(tx, file, daemon);
-    const isLost = file.retired === 0 && file.completeCount === 0;
+    if (isHeldByFolder(file, daemon)) removeHolder(tx, file, daemon);
+    const isLost = file.retired === 0 && !file.hasHolder;
     if (fallsBack && isLost && !isProtectedFrom(file, daemon.user)) fallBack(tx, file, daemon.user);
   }
 }

@@ -17,6 +17,7 @@ import { compareText } from '../../base/sorted-list.ts';
 import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
+import { isHolder } from '../../model/sharers.ts';
 import type { State } from '../../model/state.ts';
 import { linksOf, otherManagedGroups } from '../../queries/offboarding.ts';
 import { removeFolder } from '../../tree/folders.ts';
@@ -147,6 +148,6 @@ function recordCopies(state: State, group: Group, daemon: Daemon): void {
   if (state.version < RULES_SINCE.retiredHolders || daemon.shareCount === 0 || daemon.user.isStore) return;
   state.tidy();
   for (const id of new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers))) {
-    if (state.sharerSets.get(id).get(daemon)?.complete) state.sharerSets.addRetiredHolder(id, daemon.user);
+    if (isHolder(state.sharerSets.get(id).get(daemon))) state.sharerSets.addRetiredHolder(id, daemon.user);
   }
 }

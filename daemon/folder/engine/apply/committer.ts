@@ -11,7 +11,6 @@ import {
 } from '../../../../codec/tracker/tree-rpc.ts';
 import { heldContentOf } from '../../core/copies.ts';
 import { assumedRemote, lastingMarks } from '../../core/entries.ts';
-import { UNRECONCILED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
 import type { Holdings } from '../archive/holdings.ts';
@@ -84,7 +83,7 @@ export class Committer {
     if (this.isReportDue || (db.progress.replaced && this.#mayPublish())) return true;
     const [first] = contents.claims(1);
     if (first === undefined || !this.#mayClaim()) return false;
-    if (this.#holds(first) || this.#mayRelease()) return true;
+    if (this.#holds(first) || this.#holdings.mayRelease()) return true;
     return this.#claims().held.length > 0;
   }
 
@@ -227,11 +226,11 @@ export class Committer {
     const isHeld = (hash: string): boolean =>
       absent.has(hash) ? this.#workspace.ports.isHeldElsewhere(hash) : inRows.has(hash) || this.#holds(hash);
     const { held = [], lacking = [] } = Object.groupBy(claims, (hash) => (isHeld(hash) ? 'held' : 'lacking'));
-    if (lacking.length === 0 || !this.#mayRelease()) return { ...NO_CLAIMS, held };
+    if (lacking.length === 0 || !this.#holdings.mayRelease()) return { ...NO_CLAIMS, held };
     const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
       !absent.has(hash) && trees.withholds(hash) ? 'withheld' : 'gone',
     );
-    const isWithheld = this.#isReconciled() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
+    const isWithheld = this.#holdings.isReconciled() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
     const isGone = gone.length > 0 && !db.progress.isWithdrawn;
     return { held, released: gone.length > 0 ? gone : withheld, isWithheld, isGone };
   }
@@ -274,19 +273,6 @@ export class Committer {
   #mayPublish(): boolean {
     const { db, record } = this.#workspace;
     return record.mode !== 'receive' && !db.progress.settings?.reader;
-  }
-
-  #mayRelease(): boolean {
-    return this.#workspace.db.progress.isWithdrawn === true || this.#isReconciled();
-  }
-
-  /**
-   * Reports whether every row is scanned, reconciled and published. Until then nothing is released, since any row may
-   * have the content.
-   */
-  #isReconciled(): boolean {
-    const { trees, db } = this.#workspace;
-    return db.progress.firstScan === null && !UNRECONCILED.some((state) => trees.has(state));
   }
 
   /** Reports whether claims may be sent. A failed folder has no current knowledge of its files. */

@@ -6,6 +6,7 @@ import { heldContentOf, isOfferedChange } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
+import { UNRECONCILED } from '../../core/states.ts';
 import { hasStamp } from '../../ports/disk.ts';
 import { extrasIn } from '../bundles/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -28,6 +29,20 @@ export class Holdings {
   /** Reports whether the trackers should count this folder as a copy. */
   counts(hash: string): boolean {
     return !this.#workspace.db.progress.isWithdrawn && this.has(hash);
+  }
+
+  /** Reports whether the folder may release a content that it lacks. */
+  mayRelease(): boolean {
+    return this.#workspace.db.progress.isWithdrawn === true || this.isReconciled();
+  }
+
+  /**
+   * Reports whether every row is scanned, reconciled and published. Until then nothing is released, since any row may
+   * have the content.
+   */
+  isReconciled(): boolean {
+    const { trees, db } = this.#workspace;
+    return db.progress.firstScan === null && !UNRECONCILED.some((state) => trees.has(state));
   }
 
   has(hash: string): boolean {

@@ -68,7 +68,7 @@ export class PeriodicCheck {
       due.push(records[this.#next++]!);
     }
 
-    const intact = await statUnchanged(due.filter((record) => shares.files.problemOf(record) === null));
+    const intact = await statUnchanged(due.filter((record) => shares.isUntroubled(record)));
     for (const record of due) {
       if (intact.has(record)) continue;
       const beganMs = performance.now();

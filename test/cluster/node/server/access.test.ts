@@ -173,7 +173,7 @@ test('a reader may send only the commands about its own copies and membership', 
   await owner.command('change_role', { group_id, user_id: member.name, role: 'reader' });
   // `commit` does both, and state/rules/files/locks.test.ts checks its steps.
   const own =
-    /^(commit|leave_group|begin_download|record_shares?|stop_share|evict_downloads|(drop|give_up)_copy|(un)?keep_group)$/;
+    /^(commit|leave_group|begin_download|record_shares?|report_copies|stop_share|evict_downloads|(drop|give_up)_copy|(un)?keep_group)$/;
   const commands = GROUP_METHODS.filter((method) => takes(method, 'request') && !own.test(method));
   safety.equal(await unrefused(member, commands, target, /FORBIDDEN|NOT_OWNER/), []);
   await member.command('record_share', { group_id, ...PLAN });

@@ -1,5 +1,6 @@
 // Makes every read that a guest may make, from every revision and through all pages. A new read of the guests' list
 // does not compile until it has a row here.
+
 import type { GuestRead } from '../../../../cluster/node/server/guest-gate.ts';
 import { listActivity, listRecent } from '../../../../cluster/state/queries/activity-queries.ts';
 import { resolveAppPassword, snapshotScopeOf } from '../../../../cluster/state/queries/app-queries.ts';
@@ -9,6 +10,7 @@ import { listContents, listOnlyHere, overview } from '../../../../cluster/state/
 import { listLargeDeletions } from '../../../../cluster/state/queries/large-deletions.ts';
 import { listSpooled } from '../../../../cluster/state/queries/link-listing.ts';
 import { listLinkDirectory } from '../../../../cluster/state/queries/link-queries.ts';
+import { listOwnCopies } from '../../../../cluster/state/queries/own-copies.ts';
 import { listPast } from '../../../../cluster/state/queries/past-listing.ts';
 import { findEntry, followPath, listDirectory } from '../../../../cluster/state/queries/path-queries.ts';
 import { listFiles } from '../../../../cluster/state/queries/queries.ts';
@@ -101,6 +103,7 @@ export function readEverything(world: StateWorld, user: string, { paths, revisio
     list_only_copies: listOnlyCopies(state, actor, computer),
     list_last_copies: listLastCopies(state, actor, computer),
     list_only_here: listOnlyHere(state, actor, ALL),
+    list_own_copies: pages((after) => listOwnCopies(state, actor, { ...G, after, limit: 3 })),
     overview: overview(state, actor, {}),
   };
   return new Map(Object.entries(results).map(([read, result]) => [read, JSON.stringify(result)]));

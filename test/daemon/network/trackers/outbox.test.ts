@@ -78,14 +78,14 @@ test('a command is sent only after its row is flushed, so that a power loss cann
     },
   });
   const one = await tracker({
-    record_share: () => {
+    share_file: () => {
       events.push('told');
-      return {};
+      return { new_file: true };
     },
   });
   const { db, shares, outbox } = daemon(directory, [one.address]);
-  assert.is(await shares.addDownloaded(share(directory)), null);
-  assert.is(await shares.addDownloaded(share(directory)), null);
+  await shares.publish(share(directory));
+  await shares.publish({ ...share(directory), fileName: 'second.bin' });
   await until('delivered', () => outbox.size === 0);
   assert.equal(events, ['1 on the disk', 'told', '1 on the disk', 'told']);
 });

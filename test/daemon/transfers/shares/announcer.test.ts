@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
-import { RECORDED_SHARES_MAX } from '../../../../codec/tracker/logged-commands.ts';
+import { REPORTED_COPIES_MAX } from '../../../../codec/tracker/copy-reports.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../../../codec/wire/rpc.ts';
 import { announceShares } from '../../../../daemon/transfers/shares/announcer.ts';
@@ -15,10 +15,12 @@ test.after.each(cleanUp);
 async function loggedIn(count: number, groupIds: string[], handlers: Partial<Handlers<TrackerApi>>) {
   const directory = temporary();
   const one = await tracker(handlers);
-  const { client, shares } = daemon(directory, [one.address]);
+  const before = daemon(directory, [{ host: '127.0.0.1', port: 1 }]);
   const file = share(directory);
   for (const groupId of groupIds)
-    shares.addUnannounced(Array.from({ length: count }, (_, index) => ({ ...file, groupId, fileName: `${index}` })));
+    before.shares.addAll(Array.from({ length: count }, (_, index) => ({ ...file, groupId, fileName: `${index}` })));
+  await before.close();
+  const { client, shares } = daemon(directory, [one.address]);
   const announce = async () => {
     await announceShares({ client, shares, log }, ALICE, new AbortController().signal);
     const announced = shares.records().filter((record) => record.announced === ALICE.token);
@@ -33,41 +35,58 @@ function refuses(code: MtError['code']): () => never {
   };
 }
 
+const RECORDED = { unknown: [], removed: [], over_limit: [] };
+
 test('1,000 shares in two groups are announced with 4 commands', async () => {
-  const { announce } = await loggedIn(500, ['g', 'h'], { record_shares: () => ({ refused: [] }) });
+  const { announce } = await loggedIn(500, ['g', 'h'], { report_copies: () => RECORDED });
   assert.equal(await announce(), { commands: 4, announced: 1_000, kept: 1_000 });
 });
 
-test('a share that a batch refuses gets a command of its own, whose error ends it', async () => {
+test('a share of an unknown content or a removed file ends, and one over the limit waits for the next login', async () => {
+  const { shares, announce } = await loggedIn(5, ['g'], {
+    report_copies: () => ({ unknown: [0], removed: [1], over_limit: [2] }),
+  });
+  assert.equal(await announce(), { commands: 1, announced: 2, kept: 3 });
+  assert.is(shares.reports.pendingCount, 0);
+});
+
+test('the shares of a group that the user has left end after one command', async () => {
+  const { announce } = await loggedIn(REPORTED_COPIES_MAX + 2, ['g'], { report_copies: refuses('NOT_MEMBER') });
+  assert.equal(await announce(), { commands: 1, announced: 0, kept: 0 });
+});
+
+test('a retired computer does not repeat its refused report', async () => {
+  const { announce } = await loggedIn(5, ['g'], { report_copies: refuses('FORBIDDEN') });
+  await announce();
+  assert.equal(await announce(), { commands: 1, announced: 0, kept: 5 });
+});
+
+test('with older trackers, a share that a batch refuses gets a command of its own, whose error ends it', async () => {
   const { announce } = await loggedIn(5, ['g'], {
     record_shares: () => ({ refused: [1] }),
     record_share: refuses('NO_SUCH_FILE'),
   });
-  assert.equal(await announce(), { commands: 2, announced: 4, kept: 4 });
-});
-
-test('the shares of a group that the user has left end after one command', async () => {
-  const { announce } = await loggedIn(RECORDED_SHARES_MAX + 2, ['g'], { record_shares: refuses('NOT_MEMBER') });
-  assert.equal(await announce(), { commands: 1, announced: 0, kept: 0 });
+  assert.equal(await announce(), { commands: 3, announced: 4, kept: 4 });
 });
 
 test('trackers that know no batches get one command for each share', async () => {
-  const { announce } = await loggedIn(5, ['g'], { record_shares: refuses('PROTOCOL'), record_share: () => ({}) });
-  assert.equal(await announce(), { commands: 6, announced: 5, kept: 5 });
+  const handlers = { record_shares: refuses('PROTOCOL_VERSION'), record_share: () => ({}) };
+  const { announce } = await loggedIn(5, ['g'], handlers);
+  assert.equal(await announce(), { commands: 7, announced: 5, kept: 5 });
 });
 
 test('a share that ends while an earlier batch is sent is not announced', async () => {
   const named: string[] = [];
-  const { shares, announce } = await loggedIn(RECORDED_SHARES_MAX + 3, ['g'], {
-    record_shares: ({ files }) => {
-      for (const { file_name } of files) named.push(file_name);
-      if (files.length === RECORDED_SHARES_MAX)
+  const { shares, announce } = await loggedIn(REPORTED_COPIES_MAX + 3, ['g'], {
+    report_copies: ({ hold }) => {
+      for (const { file_name } of hold) named.push(file_name);
+      if (hold.length === REPORTED_COPIES_MAX)
         shares.release(shares.records().find(({ fileName }) => !named.includes(fileName))!);
-      return { refused: [] };
+      return RECORDED;
     },
   });
   await announce();
-  assert.is(named.length, RECORDED_SHARES_MAX + 2);
+  assert.is(named.length, REPORTED_COPIES_MAX + 2);
 });
 
 test.run();

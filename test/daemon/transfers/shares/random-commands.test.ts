@@ -1,9 +1,6 @@
 // Random commands on one shared file, through whole daemons and a real tracker. The trackers' counts of copies are
 // compared with the members' disks. With too many, `--delete` may remove a last copy. With too few, an intact version
 // cannot be restored. RUNS=100 tries more seeds.
-//
-// The trackers assume that a new version overwrites the latest earlier one on that computer. So they may count too
-// few unless each computer gets its versions in order (docs/reference/rules.md).
 import { globSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { test } from 'uvu';
@@ -60,7 +57,7 @@ class Run {
   async check(): Promise<void> {
     const expected = this.#contents.map((content) => this.#holdersOf(content).length);
     const counted = await this.#counts();
-    const isRight = counted.every((count, at) => (this.#isInOrder ? count === expected[at] : count <= expected[at]!));
+    const isRight = counted.every((count, at) => count === expected[at]);
     safety.ok(isRight, `the trackers count ${counted} copies of the versions, and the disks have ${expected}`);
   }
 
@@ -70,7 +67,8 @@ class Run {
 
   /** Returns the trackers' count for each version, once they have every daemon's reports. */
   async #counts(): Promise<number[]> {
-    const hasReported = (member: LocalMember) => sharesOf(member).pendingNames(team.groupId).size === 0;
+    const hasReported = (member: LocalMember) =>
+      sharesOf(member).reports.pendingCount + member.daemon.context.outbox.size === 0;
     await until('the outboxes are empty', () => [...this.#online].every(hasReported));
     const { versions } = await ann.call('list_versions', this.#file);
     return this.#contents.map((_, at) => versions.find(({ version }) => version === at + 1)?.copies ?? 0);
@@ -141,8 +139,6 @@ class Run {
   async #restore(version: number): Promise<void> {
     const content = this.#contents[version - 1]!;
     if (content === this.#contents.at(-1) || !(await this.#counts())[version - 1]) return;
-    // A documented limit: a holder that misses a restore does not learn the new order of its copies.
-    if (this.#holdersOf(content).some((holder) => !this.#online.has(holder))) return;
     this.#steps.push(`ann restores ${version} as ${this.#contents.push(content)}`);
     await ann.call('restore_file', { ...this.#file, version });
     await this.#untilNewestIsShared();
@@ -206,6 +202,6 @@ async function runSeeds(isInOrder: boolean): Promise<void> {
 
 test('versions that arrive in order are each counted exactly', () => runSeeds(true));
 
-test('after --version and restores, no count is too high, and ending a download lowers none', () => runSeeds(false));
+test('after --version and restores, each count is exact, and ending a download lowers none', () => runSeeds(false));
 
 test.run();

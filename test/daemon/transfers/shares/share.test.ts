@@ -40,24 +40,6 @@ test('a published file is recorded by the trackers and listed as shared', async 
   assert.is(outbox.size, 0);
 });
 
-test('registered with the trackers while the download still runs', async () => {
-  const directory = temporary();
-  let registered = 0;
-  const one = await tracker({
-    register_client: () => {
-      registered++;
-      return { client_id: 'c'.repeat(32) };
-    },
-    record_share: () => ({}),
-  });
-  const { shares, client } = daemon(directory, [one.address]);
-  shares.prepare();
-  shares.prepare();
-  await until('it is registered', () => registered > 0 && client.tracker !== null);
-  assert.is(await shares.addDownloaded(share(directory)), null);
-  assert.is(registered, 1);
-});
-
 test('a share that the trackers refuse is removed', async () => {
   const directory = temporary();
   const one = await tracker({
@@ -104,13 +86,13 @@ test('stop_share applies locally at once, and reaches the trackers when they ans
 
 test('a finished download without trackers is a share with a warning, recorded later', async () => {
   const directory = temporary();
-  const { shares, outbox, client } = daemon(directory, [{ host: '127.0.0.1', port: 1 }]);
+  const { shares, client } = daemon(directory, [{ host: '127.0.0.1', port: 1 }]);
   const warning = await shares.addDownloaded(share(directory));
   assert.match(warning ?? '', 'do not know yet');
   assert.ok(shares.find(FILE), 'served meanwhile');
   const one = await tracker({ record_share: () => ({}) });
   client.setMembers([{ number: 1, address: one.address }]);
-  await until('recorded', () => outbox.size === 0);
+  await until('recorded', () => shares.reports.pendingCount === 0);
   assert.is((await listShares(shares))[0]!.state, 'shared');
 });
 
@@ -125,31 +107,18 @@ test('a batch of downloads does not overtake a pending stop of the same file', a
   const one = await tracker({
     share_file: () => ({ new_file: true }),
     stop_share: () => gate.promise.then(() => apply('stop', {})),
-    record_share: () => apply('record', {}),
-    record_shares: () => apply('record', { refused: [] }),
+    report_copies: ({ group_id }) => apply(`record ${group_id}`, { unknown: [], removed: [], over_limit: [] }),
   });
   const parts = daemon(directory, [one.address]);
   const shared = share(directory);
   await parts.shares.publish(shared);
   const stopping = parts.shares.stop(FILE);
-  const sharing = shareDownloaded(parts, FILE.groupId, [shared]);
-  await until('the share is queued or recorded', () => parts.outbox.size === 2 || applied.length > 0);
+  const sharing = shareDownloaded(parts.shares, [shared]);
+  // Reports are sent in order, so the first has been decided once a later one is recorded.
+  await parts.shares.addDownloaded({ ...shared, groupId: 'h' });
   gate.resolve();
   await Promise.all([stopping, sharing]);
-  assert.equal(applied, ['stop', 'record']);
-});
-
-test('a batch of downloads is recorded file by file with trackers that refuse record_shares', async () => {
-  for (const code of ['PROTOCOL', 'PROTOCOL_VERSION'] as const) {
-    const directory = temporary();
-    const one = await tracker({
-      record_share: () => ({}),
-      record_shares: () => Promise.reject(new MtError(code, 'too old')),
-    });
-    const parts = daemon(directory, [one.address]);
-    assert.is(await shareDownloaded(parts, FILE.groupId, [share(directory)]), null);
-    assert.is((await listShares(parts.shares))[0]!.state, 'shared');
-  }
+  assert.equal(applied, ['record h', 'stop', 'record g']);
 });
 
 test('a file that changed or went is no longer served, and shown so', async () => {
@@ -325,6 +294,7 @@ test('a file that was edited while it was removed from the group is no copy of t
       throw new MtError('NO_SUCH_FILE', 'it was removed');
     },
     share_file: () => ({ new_file: true }),
+    record_share: () => ({}),
     drop_copy: ({ manifest_hash }) => {
       dropped.push(Buffer.from(manifest_hash).toString('hex'));
       return {};
@@ -466,7 +436,7 @@ test('a file that was removed while it was fetched stays as an earlier copy', as
   });
   const { shares } = daemon(directory, [one.address]);
   const fetched = share(directory);
-  assert.match((await shares.addDownloaded(fetched)) ?? '', 'removed');
+  assert.match((await shares.addDownloaded(fetched)) ?? '', 'no longer has this content');
   assert.is(shares.record(FILE), null);
   assert.is(shares.find(FILE, fetched.manifestHash)?.path, fetched.path);
 });

@@ -67,7 +67,7 @@ export function daemon(directory: string, addresses: Address[], session: typeof 
   const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
   const stopped: string[] = [];
   const onStopped = ({ fileName }: FileRef) => stopped.push(fileName);
-  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped });
+  const shares = new Shares({ db, table: new ShareTable(db), client, outbox, log, onStopped });
   client.setSession(session?.token ?? null);
   shares.session = session;
   outbox.start(shares);
@@ -75,6 +75,7 @@ export function daemon(directory: string, addresses: Address[], session: typeof 
   const close = async () => {
     if (!isOpen) return;
     isOpen = false;
+    await shares.reports.close();
     await outbox.close();
     await client.close();
     db.close();

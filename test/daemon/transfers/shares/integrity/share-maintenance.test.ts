@@ -86,7 +86,7 @@ function daemon(directory: string, fetchPieces: Fetch = nobody) {
   const trust = new ClusterTrust(settings, [], false);
   const client = new TrackerClient({ identity, trust, settings, addresses: [{ host: '127.0.0.1', port: 1 }] });
   const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
-  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped: () => {} });
+  const shares = new Shares({ db, table: new ShareTable(db), client, outbox, log, onStopped: () => {} });
   shares.session = { userId: 'alice', token: 'a'.repeat(32) };
   const pool = new HashPool(1);
   const keeper = new ShareMaintenance({
@@ -106,6 +106,7 @@ function daemon(directory: string, fetchPieces: Fetch = nobody) {
     await keeper.close();
     await pool.close();
     await outbox.close();
+    await shares.reports.close();
     await client.close();
     db.close();
   };

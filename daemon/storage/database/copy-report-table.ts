@@ -1,0 +1,56 @@
+// The table `copy_reports`: the single copies whose record at the trackers is not simply "held". Most have no row.
+import type { Statement } from 'better-sqlite3';
+import type { FileRef } from '../../../codec/ids.ts';
+import { type Sqlite, withoutFsync } from './database.ts';
+
+/** One content under one name: the unit in which single copies are reported. */
+export interface NamedContent extends FileRef {
+  readonly manifestHash: Uint8Array;
+}
+
+export interface CopyReportRow extends NamedContent {
+  readonly userId: string;
+  /** It has changed since its last report, or that report got no response. */
+  isDue: boolean;
+  /** Its last report was `away`. */
+  isAway: boolean;
+  /** Why it is not reported as held: the trackers have `refused` it, or `stop_share` has `withdrawn` it. */
+  exclusion: 'refused' | 'withdrawn' | null;
+}
+
+type Row = Omit<CopyReportRow, 'isDue' | 'isAway'> & { isDue: number; isAway: number };
+
+export class CopyReportTable {
+  readonly #db: Sqlite;
+  readonly #all: Statement<[], Row>;
+  readonly #put: Statement<unknown[]>;
+  readonly #delete: Statement<unknown[]>;
+
+  constructor(db: Sqlite) {
+    this.#db = db;
+    this.#all = db.prepare(
+      `SELECT user_id AS userId, group_id AS groupId, file_name AS fileName, manifest_hash AS manifestHash,
+         is_due AS isDue, is_away AS isAway, exclusion FROM copy_reports`,
+    );
+    this.#put = db.prepare('INSERT OR REPLACE INTO copy_reports VALUES (?, ?, ?, ?, ?, ?, ?)');
+    this.#delete = db.prepare(
+      'DELETE FROM copy_reports WHERE user_id = ? AND group_id = ? AND file_name = ? AND manifest_hash = ?',
+    );
+  }
+
+  all(): CopyReportRow[] {
+    return this.#all.all().map((row) => ({ ...row, isDue: row.isDue === 1, isAway: row.isAway === 1 }));
+  }
+
+  /** Stores the rows, and deletes those that have nothing to store. Any later durable write makes this one durable. */
+  save(rows: readonly CopyReportRow[]): void {
+    const write = this.#db.transaction(() => {
+      for (const { userId, groupId, fileName, manifestHash, isDue, isAway, exclusion } of rows) {
+        const key = [userId, groupId, fileName, manifestHash];
+        if (isDue || isAway || exclusion) this.#put.run(...key, Number(isDue), Number(isAway), exclusion);
+        else this.#delete.run(...key);
+      }
+    });
+    if (rows.length > 0) withoutFsync(this.#db, write);
+  }
+}

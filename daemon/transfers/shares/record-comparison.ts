@@ -1,0 +1,89 @@
+// Corrects the trackers' record of this daemon's single copies: after an upgrade, after the cluster was restored from a
+// backup, and about once a week. It only reads the record. The reporter sends the differences, so a record that is
+// right costs no log entry.
+
+import type { Logger } from 'pino';
+import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { DAY_MS } from '../../../codec/time.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import type { Outbox } from '../../network/trackers/outbox.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
+import type { Shares } from './registry.ts';
+import { keyOf } from './reports/marks.ts';
+
+/** The time to the next comparison is random within this range, so that the daemons of a cluster spread out. */
+const INTERVAL_MS = { min: 6 * DAY_MS, max: 8 * DAY_MS };
+
+interface Deps {
+  readonly client: TrackerClient;
+  readonly shares: Shares;
+  readonly outbox: Outbox;
+  readonly settings: SettingsTable;
+  readonly log: Logger;
+}
+
+/**
+ * Compares the record of these groups, if that is due. It stays due until every group has been compared. Never rejects.
+ * @param groupIds all groups of the logged-in user.
+ */
+export async function compareRecordIfDue(deps: Deps, groupIds: readonly string[], signal: AbortSignal): Promise<void> {
+  const { client, shares, settings, log } = deps;
+  const { session } = shares;
+  const cluster = client.tracker?.clusterId;
+  // The store has only folders.
+  if (!session || session.isStore || !cluster || (client.connection?.version ?? 0) < PROTOCOL_SINCE.copyReports) return;
+  const all = settings.get('copies_compared') ?? [];
+  const last = all.find(({ userId }) => userId === session.userId);
+  const isRoutine = last?.cluster === cluster;
+  // A time that is too far ahead comes from a wrong clock.
+  const leftMs = (last?.dueAtMs ?? 0) - Date.now();
+  if (isRoutine && leftMs > 0 && leftMs <= INTERVAL_MS.max) return;
+
+  try {
+    let isComplete = true;
+    for (const groupId of groupIds) if (!(await compareGroup(deps, groupId, { isRoutine, signal }))) isComplete = false;
+    if (!isComplete) return;
+    const dueAtMs = Date.now() + Math.round(INTERVAL_MS.min + Math.random() * (INTERVAL_MS.max - INTERVAL_MS.min));
+    settings.set('copies_compared', [
+      ...all.filter((row) => row !== last),
+      { userId: session.userId, cluster, dueAtMs },
+    ]);
+  } catch (error) {
+    log.debug({ code: toMtError(error).code }, "the trackers' record of copies could not be compared");
+  }
+}
+
+/** @returns false if it must be repeated, because a folder or a queued command has yet to finish. */
+async function compareGroup(
+  { client, shares, outbox }: Deps,
+  groupId: string,
+  { isRoutine, signal }: { isRoutine: boolean; signal: AbortSignal },
+): Promise<boolean> {
+  const singles = [...shares.records().filter((record) => record.groupId === groupId), ...shares.versions.of(groupId)];
+  const unseen = new Map(singles.map((single) => [keyOf('', single), single]));
+  // The record of a folder is large, and the folder keeps it right.
+  if (isRoutine && singles.length === 0 && shares.folders.hasAny(groupId)) return true;
+  if (outbox.pendingNames(groupId).size > 0 || !shares.folders.isReconciled(groupId)) return false;
+  const wasWithdrawn = shares.reports.withdrawnNow();
+
+  let isComplete = true;
+  try {
+    for await (const { copies } of client.pages('list_own_copies', { group_id: groupId }, { signal })) {
+      signal.throwIfAborted();
+      for (const { file_name, manifest_hash, away } of copies) {
+        const content = { groupId, fileName: file_name, manifestHash: manifest_hash };
+        unseen.delete(keyOf('', content));
+        // `stop_share` has left this one, such as the copy of a deleted file that had the same name.
+        if (wasWithdrawn(content) && !shares.folders.holds(groupId, manifest_hash)) shares.reports.readmit(content);
+        if (!shares.reports.compare(content, away ? 'away' : 'hold')) isComplete = false;
+      }
+    }
+  } catch (error) {
+    // The user has left the group meanwhile, or this computer was retired from it.
+    if (isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN')) return true;
+    throw error;
+  }
+  for (const single of unseen.values()) shares.reports.compare(single, null);
+  return isComplete;
+}

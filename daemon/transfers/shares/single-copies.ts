@@ -1,0 +1,74 @@
+// The share registry as the reporter sees it: shares and earlier copies alike, each a content under a name.
+import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
+import { isSilent } from '../../base/system/network-disks.ts';
+import type { NamedContent } from '../../storage/database/copy-report-table.ts';
+import type { FolderPort } from './folder-port.ts';
+import { damagedAmong } from './records.ts';
+import type { Shares } from './registry.ts';
+import type { Condition, FolderHolding } from './reports/decide.ts';
+import type { SingleCopies } from './reports/ports.ts';
+
+export function singleCopiesOf(shares: Shares): SingleCopies {
+  return {
+    session: () => shares.session,
+    exists: (content) => shares.shareOf(content) !== null || shares.versions.conditionOf(content) !== null,
+    isShare: (content) => shares.shareOf(content) !== null,
+    isReplacing: (file) => shares.versions.isReplacing(file),
+    damaged: () => damagedAmong(shares.records()),
+    onGroupLeft: (groupId) => shares.dropGroup(groupId),
+
+    isUnannounced(content) {
+      const record = shares.shareOf(content);
+      return record?.published === true && record.announced !== shares.session?.token;
+    },
+
+    factsOf(content, { needsAllPieces }) {
+      const { groupId, manifestHash } = content;
+      const own = conditionOf(shares, content, needsAllPieces);
+      // Nothing else matters then, and nearly every copy is readable.
+      if (own === 'readable') return { own, inFolders: 'unknown', twins: [] };
+      const twins = shares
+        .namesOf(groupId, manifestHash)
+        .flatMap((fileName) => conditionOf(shares, { groupId, fileName, manifestHash }, needsAllPieces) ?? []);
+      return { own, inFolders: holdingOf(shares.folders, content), twins };
+    },
+
+    // A heartbeat names a file and no version, and no rule of the log can read it. So it suffices only for the newest
+    // version, where that is the one copy under its name. With a folder, other names may count on the copy too.
+    fitsHeartbeats(content) {
+      const isNewest = shares.shareOf(content) !== null && shares.newerVersion(content) === null;
+      const isAlone = shares.contentsOf(content).length === 1 && !shares.folders.hasAny(content.groupId);
+      return isNewest && isAlone && shares.files.problemCount <= SHORTFALLS_MAX;
+    },
+
+    async recheck(content) {
+      const record = shares.shareOf(content);
+      if (record) await shares.checkFile(record);
+      else await shares.versions.checkOne(content);
+    },
+
+    onReported({ token }, { recorded, unlisted, released }) {
+      shares.markAllAnnounced(
+        recorded.flatMap((content) => shares.shareOf(content) ?? []),
+        token,
+      );
+      for (const content of unlisted) if (shares.shareOf(content)) shares.drop(content);
+      for (const { groupId, manifestHash } of released) shares.folders.onLost(groupId, manifestHash);
+    },
+  };
+}
+
+/** Returns the state of a share or earlier copy at its last check, or null if there is neither. */
+function conditionOf(shares: Shares, content: NamedContent, needsAllPieces: boolean): Condition | null {
+  const record = shares.shareOf(content);
+  if (!record) return shares.versions.conditionOf(content);
+  if (!record.published) return 'unpublished';
+  const isUnreadable = shares.files.problemOf(record) || isSilent(record.path) || (needsAllPieces && record.corrupt);
+  return isUnreadable ? 'unreadable' : 'readable';
+}
+
+function holdingOf(folders: FolderPort, { groupId, manifestHash }: NamedContent): FolderHolding {
+  if (folders.holds(groupId, manifestHash)) return 'held';
+  if (!folders.isReconciled(groupId)) return 'unknown';
+  return folders.hasAny(groupId) ? 'lacked' : 'no_folder';
+}

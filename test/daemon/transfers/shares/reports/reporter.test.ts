@@ -1,0 +1,197 @@
+// What the trackers count of a daemon's single copies, through whole daemons and a real tracker.
+import { renameSync, rmSync } from 'node:fs';
+import { mock } from 'node:test';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { compareRecordIfDue } from '../../../../../daemon/transfers/shares/record-comparison.ts';
+import { failsWith } from '../../../../harness/fails-with.ts';
+import { safety } from '../../../../harness/safety.ts';
+import { until } from '../../../../harness/until.ts';
+import { LocalTeam } from '../../../local-team.ts';
+
+const test = suite('reports of copies');
+const team = await LocalTeam.start();
+const ann = await team.member('ann');
+const bob = await team.member('bob');
+const { shares, client, settings } = bob.daemon.context;
+test.before.each(() => team.nextGroup());
+test.after.each(() => mock.restoreAll());
+test.after(() => team.close());
+
+const plan = () => ({ group_id: team.groupId, file_name: 'plan' });
+const share = () => shares.record({ groupId: team.groupId, fileName: 'plan' });
+const fetchTo = (directory, options = {}) =>
+  bob.download('plan', { destination: `${bob.path(directory)}/`, ...options });
+const unplug = (directory) => renameSync(bob.path(directory), bob.path(`${directory}.away`));
+const plugIn = (directory) => renameSync(bob.path(`${directory}.away`), bob.path(directory));
+
+/** Runs Bob's periodic check, and waits for its reports. */
+async function check() {
+  for (const record of shares.records()) await shares.checkFile(record);
+  await shares.versions.check(Date.now());
+  await until('the reports are sent', () => shares.reports.pendingCount === 0);
+}
+
+/** Returns the number of copies of each version, oldest first. */
+async function copies() {
+  const { versions } = await ann.call('list_versions', plan());
+  return versions.map((row) => row.copies).reverse();
+}
+
+/** Returns a function that counts Bob's reports from now on. */
+function countReports() {
+  const commands = mock.method(client, 'command');
+  return () => commands.mock.calls.filter((call) => call.arguments[0] === 'report_copies').length;
+}
+
+function passMinutes(minutes) {
+  const now = performance.now.bind(performance);
+  const shifted = mock.method(performance, 'now', () => now() + minutes * 60_000);
+  return () => shifted.mock.restore();
+}
+
+async function compareRecord() {
+  settings.set('copies_compared', []);
+  const log = { debug: (fields) => assert.unreachable(fields.code) };
+  await compareRecordIfDue({ ...bob.daemon.context, log }, [team.groupId], new AbortController().signal);
+  await check();
+}
+
+/** Bob has version 1 in `a` and version 2 in `b`. Ann has only version 2. */
+async function bobHasBoth() {
+  await ann.publish('plan', 'one');
+  await fetchTo('a');
+  await ann.publish('plan', 'two');
+  await fetchTo('b');
+}
+
+test('a version in a deleted directory has no copy once the next one is downloaded, and cannot be restored', async () => {
+  await ann.publish('plan', 'one');
+  await fetchTo('a');
+  rmSync(bob.path('a'), { recursive: true });
+  await ann.publish('plan', 'two');
+  await fetchTo('b');
+  safety.equal(await copies(), [0, 2]);
+  await failsWith('NO_SEEDERS', ann.call('restore_file', { ...plan(), version: 1 }));
+});
+
+test('an earlier version that was fetched to another path stays counted through updates, and can be restored', async () => {
+  for (const version of [1, 2]) await ann.publish(`${version}/plan`, `text ${version}`);
+  await fetchTo('new');
+  await fetchTo('old', { version: 1 });
+  for (const version of [3, 4]) {
+    await ann.publish('2/plan', `text ${version}`);
+    await fetchTo('new', { update: true });
+  }
+  assert.equal(await copies(), [2, 0, 0, 2]);
+});
+
+test('a missing share is left to heartbeats for ten minutes, and counts again when its disk returns', async () => {
+  await ann.publish('plan', 'one');
+  await fetchTo('a');
+  const reports = countReports();
+  unplug('a');
+  await check();
+  plugIn('a');
+  await check();
+  unplug('a');
+  await check();
+  assert.is(reports(), 0);
+
+  const endShift = passMinutes(11);
+  shares.reports.observe(share(), false);
+  const reported = shares.reports.pendingCount;
+  endShift();
+  assert.is(reported, 1);
+  plugIn('a');
+  await check();
+  assert.equal(await copies(), [2]);
+});
+
+test('a missing share is no copy, also after a logout, and its return at the next login counts', async () => {
+  await ann.publish('plan', 'one');
+  await fetchTo('a');
+  unplug('a');
+  await check();
+  await bob.call('logout', {});
+  const counted = await copies();
+  plugIn('a');
+  await bob.login();
+  safety.equal(counted, [1]);
+  await until('it counts again', async () => (await copies())[0] === 2);
+});
+
+test('a missing share does not hide the intact earlier copy of its name', async () => {
+  await bobHasBoth();
+  unplug('b');
+  await check();
+  assert.equal({ copies: await copies(), rows: shares.shortfalls() }, { copies: [1, 1], rows: [] });
+});
+
+test('a disk that comes and goes causes a bounded number of reports, and its copy then stays uncounted', async () => {
+  await bobHasBoth();
+  const reports = countReports();
+  for (let round = 0; round < 10; round++) {
+    unplug('a');
+    await check();
+    plugIn('a');
+    await check();
+  }
+  assert.equal({ reports: reports(), copies: await copies() }, { reports: 7, copies: [0, 2] });
+});
+
+test('a copy that stop_share has withdrawn is not announced by a new download, a comparison or its return', async () => {
+  await bobHasBoth();
+  await bob.call('stop_share', plan());
+  await fetchTo('c');
+  await compareRecord();
+  unplug('a');
+  await check();
+  plugIn('a');
+  await check();
+  safety.equal(await copies(), [0, 2]);
+
+  await ann.publish('first/plan', 'one');
+  await check();
+  safety.equal(await copies(), [1, 2, 1]);
+});
+
+test('a deleted copy is not released until every folder is reconciled', async () => {
+  await bobHasBoth();
+  const reconciled = mock.method(shares.folders, 'isReconciled', () => false);
+  bob.write('a/other', 'its directory stays');
+  rmSync(bob.path('a/plan'));
+  await check();
+  safety.equal(await copies(), [1, 2]);
+  reconciled.mock.restore();
+  await until('it is released', async () => (await copies())[0] === 0);
+});
+
+test('a comparison corrects a record that is too high and one that is too low, and then sends nothing', async () => {
+  await bobHasBoth();
+  await ann.publish('plan', 'three');
+  const [first] = shares.versions.of(team.groupId);
+  const { manifest_hash } = (await client.read('locate_file', plan())).file;
+  await client.command('drop_copy', { ...plan(), manifest_hash: first.manifestHash });
+  await client.command('record_share', { ...plan(), manifest_hash });
+  assert.equal(await copies(), [0, 1, 2]);
+
+  await compareRecord();
+  safety.equal(await copies(), [1, 1, 1]);
+  const reports = countReports();
+  await compareRecord();
+  assert.is(reports(), 0);
+});
+
+test('a comparison is not repeated within the week, unless the cluster was restored', async () => {
+  await compareRecord();
+  const pages = mock.method(client, 'pages');
+  const compare = () => compareRecordIfDue(bob.daemon.context, [team.groupId], new AbortController().signal);
+  await compare();
+  assert.is(pages.mock.callCount(), 0);
+  settings.set('copies_compared', [{ ...settings.get('copies_compared')[0], cluster: 'f'.repeat(32) }]);
+  await compare();
+  assert.is(pages.mock.callCount(), 1);
+});
+
+test.run();
