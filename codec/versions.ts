@@ -13,6 +13,7 @@
 //   0.9.0     1 to 10    9           16
 //   0.10.0    1 to 11    10          17
 //
+// peerd.sqlite has had version 18 since.
 // Each folder's database has a version of its own: 5 in release 0.7.0, 6 in 0.8.0, 7 in 0.9.0, and 8 in 0.10.0.
 
 /**
