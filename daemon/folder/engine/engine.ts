@@ -487,7 +487,7 @@ export class Engine {
   }
 
   /** Stores values that the folder's database keeps for code outside the engine. */
-  async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
+  async store(values: Pick<Progress, 'archiveLimitBytes' | 'isGuarded' | 'scrub' | 'documents'>): Promise<void> {
     await this.#tasks.change(() => this.#workspace.db.updateProgress(values));
   }
 

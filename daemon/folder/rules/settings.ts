@@ -79,6 +79,20 @@ export const DEFAULT_SETTINGS: Pick<
   movingFrom: null,
 };
 
+/** Reports whether the folder fetches the group's files. */
+export function isReceiver({ isActive, mode }: FolderRecord): boolean {
+  return isActive && mode !== 'send';
+}
+
+/**
+ * Returns the settings with which an ended folder or a watch begins to receive: those of a new folder. Only the undo
+ * period stays, because a shorter one would delete versions from the archive.
+ */
+export function settingsOfNewReceiver({ keep: { undoDays } }: FolderRecord): Partial<FolderRecord> {
+  const { isPaused, selection, isDeep, keep } = DEFAULT_SETTINGS;
+  return { isPaused, selection, isDeep, keep: { ...keep, ...(undoDays && { undoDays }) } };
+}
+
 /** Reports whether the folder is a keeper. A two-way folder is a keeper only if `mt keep` gave it an option. */
 export function isKeeper({ isActive, mode, keep }: FolderRecord): boolean {
   const hasOptions =

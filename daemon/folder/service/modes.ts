@@ -4,6 +4,9 @@
 // An ended folder still serves its unchanged files. When it starts again, a receiving folder fetches the missing files,
 // and a watch republishes those that the group has removed. An edit in a directory that others have renamed meanwhile
 // is published at its old path.
+//
+// What protects files outlasts a folder's end, such as ignore rules, private marks and the archive. The rest does not:
+// its selection, its pause, a keeper's limits and `--guard off`.
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -29,7 +32,14 @@ import {
 } from '../disk/root.ts';
 import { GroupReplaced, topFolderError } from '../rules/failures.ts';
 import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
-import { type FolderRecord, type MoveSource, moveSourcesOf, movingFromAll } from '../rules/settings.ts';
+import {
+  type FolderRecord,
+  isReceiver,
+  type MoveSource,
+  moveSourcesOf,
+  movingFromAll,
+  settingsOfNewReceiver,
+} from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import { inheritanceSourceOf } from './inheritance-source.ts';
@@ -154,8 +164,8 @@ export class Modes {
       const toDays = options.undoDays ?? fromDays;
       if (!isConfirmed) requireNotShorter({ fromDays, toDays });
       const limits =
-        before && !isExact && isBeingPlaced(before, directory.path)
-          ? withFormerLimits(options, before.record.keep)
+        known && !isExact && isBeingPlaced(known, directory.path)
+          ? withFormerLimits(options, known.record.keep)
           : options;
       const keep = { ...limits, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
 
@@ -392,13 +402,15 @@ export class Modes {
     groupId: string,
     group: GroupSettings,
     { path, inode }: DirectoryIdentity,
-    change: Partial<FolderRecord> & Pick<FolderRecord, 'mode'>,
+    requested: Partial<FolderRecord> & Pick<FolderRecord, 'mode'>,
     wait: CallSettings,
     moved?: Folder,
   ): Promise<Folder> {
     this.requireUsable(path);
     const there = this.#at(groupId, path);
     const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
+    const beginsReceiving = folder !== undefined && !isReceiver(folder.record) && requested.mode !== 'send';
+    const change = { ...(beginsReceiving && settingsOfNewReceiver(folder.record)), ...requested };
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
 
     // A folder that moves here replaces the one that this directory had.
@@ -412,6 +424,7 @@ export class Modes {
     const isArrived = !isStarting && folder.record.isArrived === true;
     const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, isArrived, ...change };
     if (folder) {
+      if (beginsReceiving && !folder.view.guard.isOn) await folder.engine.store({ isGuarded: undefined });
       if (isStarting || folder.record.mode === 'send') folder.engine.announce();
       await this.#folders.update(folder, record, true);
       if (isStarting) this.#folders.removed.onInherited(folder.record);

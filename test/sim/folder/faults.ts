@@ -5,7 +5,7 @@ import { DAY_MS } from '../../../codec/time.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
 import { markerPath } from '../../../daemon/folder/rules/ignore.ts';
-import { DEFAULT_SETTINGS } from '../../../daemon/folder/rules/settings.ts';
+import { DEFAULT_SETTINGS, settingsOfNewReceiver } from '../../../daemon/folder/rules/settings.ts';
 import { Prng } from '../cluster/prng.ts';
 import { isInBundle, uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
@@ -68,7 +68,8 @@ function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
 
 /** As `mt unsync` and its like, or naming the directory again. What was deleted in between is fetched. */
 function setActive(sim: Sim, computer: Computer, isActive: boolean): boolean {
-  if (computer.unplugged || !computer.configure({ isActive }, isActive)) return false;
+  const settings = isActive && computer.record.mode !== 'send' && settingsOfNewReceiver(computer.record);
+  if (computer.unplugged || !computer.configure({ isActive, ...settings }, isActive)) return false;
   sim.deletions.onFirstSync(computer);
   if (isActive) onNamedAgain(sim, computer);
   return true;

@@ -141,7 +141,7 @@ interface SelectionState {
 /** The guard against mass changes. Owned by round/guard.ts. */
 interface GuardState {
   /** The user's choice. By default the guard is on in a team group. */
-  isGuarded?: boolean;
+  isGuarded?: boolean | undefined;
   /** Unix ms at which the guard stopped publishing. */
   heldAtMs?: number;
 }
