@@ -150,6 +150,8 @@ export const RULES_SINCE = {
   downloadEvictions: 11,
   /** `report_copies`, and away copies. */
   copyReports: 11,
+  /** A folder reports `write_back` and `full`. */
+  diskReports: 11,
 } as const;
 
 /**
@@ -227,4 +229,6 @@ export const PROTOCOL_SINCE = {
   downloadPreviews: 12,
   /** `report_copies` and `list_own_copies`. */
   copyReports: 12,
+  /** The fields of `RULES_SINCE.diskReports`. */
+  diskReports: 12,
 } as const;

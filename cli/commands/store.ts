@@ -15,7 +15,7 @@ export default class Store extends BaseCommand<'store'> {
 
 A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. With only a group, it shows the current setting.
 
-Turning it off is refused while only the server has a current file, a file of a snapshot or one in the Trash. A download or single share on another computer does not count as a copy.`;
+Turning it off is refused while only the server has a current file, a file of a snapshot or one in the Trash. It is also refused if one edit on a member's computer could then destroy a snapshot's file. A download or single share on another computer does not count as a copy.`;
   static override examples = ['mt store lab', { description: 'Keep it off the server:', command: 'mt store lab off' }];
   static override args = {
     group_id: groupArg,
@@ -23,7 +23,7 @@ Turning it off is refused while only the server has a current file, a file of a 
   };
   static override flags = {
     yes: Flags.boolean({
-      description: 'Turn it off also if only the server has some files, snapshots or old versions',
+      description: 'Turn it off also if that puts files, snapshots or old versions at risk',
     }),
   };
   static override errors = [

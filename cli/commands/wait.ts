@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { hasCause } from '../../codec/causes/causes.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
@@ -12,7 +13,7 @@ export default class Wait extends BaseCommand<'wait'> {
 
 It scans the folder, then returns once this computer has published all its changes and has everything that the group had at that moment. Ignored and deselected paths do not count, nor do files that exceed a keeper's --room.
 
-With --for or --everyone, it also waits for the changes that those computers are publishing, such as the files of a first sync.
+With --for or --everyone, it also waits for the changes that those computers are publishing, such as the files of a first sync. A store or folder on a write-back mount does not count as a copy, so that wait ends with NEEDS_ATTENTION.
 
 There is no time limit unless you give --timeout. If only a person can unblock the folder, it fails with NEEDS_ATTENTION and says why.`;
   static override examples = [
@@ -48,6 +49,9 @@ There is no time limit unless you give --timeout. If only a person can unblock t
 
     const isOnlyHere = !everyone && user_id === null && !this.globals.json;
     const folder = isOnlyHere ? await this.rpc('show_folder', { group_id, brief: true }).catch(nullOnFailure) : null;
+    const unstored = folder?.troubles.find((trouble) => hasCause(trouble, 'store_full'));
+    if (unstored)
+      return this.done(reached, `${group_id} is published (revision ${reached.revision}). ${unstored.message}.`);
     if (folder?.sending) {
       const [sending] = transferPhrases(folder);
       return this.done(

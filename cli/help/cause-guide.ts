@@ -29,6 +29,7 @@ const OF_FOLDERS: Partial<Record<keyof typeof FOLDER_CAUSES, Entry>> = {
 
   disk_full: ['The disk is full', 'Free some space. Syncing then continues by itself'],
   no_space: ['The disk is full, apart from a reserve for other programs', 'Free some space, or leave a directory out: `mt free <group> PATH`'],
+  store_full: ["Only this computer has some files, and the server's store has no room", 'Tell whoever runs the server, and keep the files on this computer'],
   server_full: ["The server's disk is full, apart from a reserve for the tracker and for uploads", 'Free some space, or limit this copy: `mt keep <group> DIRECTORY --room SIZE`'],
   over_quota: ["This keeper's `--room` is too small for <count> of the files", 'Run `mt keep` again with more room, or add another keeper'],
 

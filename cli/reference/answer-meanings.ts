@@ -84,10 +84,15 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'losses.snapshot_count': 'How many such snapshots there are',
   'losses.trash_files': 'How many files in the Trash no other computer has',
   'limits.scope': '`all`: the limits apply to every peer. `internet`: peers on the local network are exempt',
-  'losses.is_partial': 'There were too many versions to check, so the two counts are lower bounds',
+  'losses.is_partial':
+    'There were too many versions to check, so the counts of snapshots and of the Trash are lower bounds',
   'losses.offsite_groups': 'Up to 100 groups that new off-site copies will lack',
   'losses.downloaded_files':
     'How many of the current files another computer had as a download or single share that does not count',
+  'losses.write_back_files': 'How many of the current files a folder on a write-back mount has; absent if none',
+  'losses.editable_snapshots': 'Up to 100 further snapshots with a file that one edit would then destroy',
+  'losses.editable_snapshots.name': "The snapshot's name",
+  'losses.editable_count': 'How many such snapshots there are; absent if none',
   'shares.archived': 'The row is a corrupt earlier version in a folder’s archive',
   large_deletions:
     'The deletions of at least 1 GiB and a third of a group within 14 days, by you or in a group that you own',
@@ -124,7 +129,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   archived: 'The group is read-only',
   stored: 'Whether the server stores the group. `waiting`: it has no store, or has not admitted the group',
   store_problem:
-    'Why the store cannot serve everything. `missing`: its directory is gone. `attention`: a person must act. `behind`: it still lacks files',
+    'Why the store cannot serve everything. `missing`: its directory is gone. `attention`: a person must act. `behind`: it still lacks files. `full`: it has no room for some. `write_back`: it serves them, but does not count as a copy',
   uses: 'How many people it admits',
   uses_left: 'How many more people it admits',
   'invitations.user_id': 'Who made it',

@@ -20,6 +20,14 @@ const TEXTS: Readonly<Record<StoreProblem, StoreProblemText>> = {
     title: 'The server’s copy needs attention',
     text: `The store cannot fetch or save some files. ${ADVICE}`,
   },
+  full: {
+    title: 'The server has no room',
+    text: 'The store has no room for some files, so only members’ computers have them. Tell whoever runs the server.',
+  },
+  write_back: {
+    title: 'The server’s copy does not count',
+    text: 'The store is on a write-back mount, which may have files only in its cache. It serves them, but does not count as a copy.',
+  },
   behind: {
     title: 'The server lacks some files',
     text: `The store lacks some files. It fetches them while a computer that has them is on. ${ADVICE}`,

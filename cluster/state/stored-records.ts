@@ -441,15 +441,19 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.folder,
-    ['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count', 'text', 'count', 'count'],
+    [
+      ...(['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count'] as const),
+      ...(['text', 'count', 'count', 'flag', 'flag'] as const),
+    ],
     (resolver, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt, ...report]) => {
-      const [reported = '', versions = 0, evictedAt = 0] = report;
+      const [reported = '', versions = 0, evictedAt = 0, isWriteBack = false, isFull = false] = report;
       const state = reported === '' ? null : reported;
       if (!v.is(folderModeSchema, mode) || !v.is(v.nullable(folderStateSchema), state)) {
         throw damageError('a folder has an unknown mode or state');
       }
       const folder = new Folder(resolver.group(group), resolver.daemon(user, fingerprint), id);
       Object.assign(folder, { mode, name, token, revision, applied, seenAt, state, versions, evictedAt });
+      Object.assign(folder, { isWriteBack, isFull });
       return added(folder, (record) => addFolder(resolver.state, record));
     },
     10,

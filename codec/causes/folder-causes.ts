@@ -50,6 +50,7 @@ export const FOLDER_CAUSES = {
   disk_full: diskFull(() => 'The disk is full'),
   no_space: diskFull<'group'>(({ group }) => `The disk is full, apart from a reserve for other programs. Free some space, or leave a directory out: mt free ${group} <path>`),
   server_full: diskFull<'group'>(({ group }) => `The server's disk is full, apart from room for the tracker and for uploads. Free some space, or keep only the files with the fewest copies here: mt keep ${group} <directory> --room SIZE`),
+  store_full: titled<'count'>('The server has no room', ({ count }, select) => `${count === '1' ? '1 file is' : `${count} files are`} only on this computer${select(', and the server has no room')}. Tell whoever runs the server. Sending continues by itself once there is room`, { notice: ['The server has no room', 'Some files are only on this computer. Tell whoever runs the server.'] }),
   over_quota: problem<'count'>(null, ({ count }) => `The room that was set for this copy is too small for ${count === '1' ? '1 file' : `${count} files`}`),
 
   // A file that cannot be fetched.

@@ -38,8 +38,19 @@ export function lossSections(preview: LossPreview, options: LossTextOptions = {}
     downloaded_files,
     `A computer that does not sync the group had ${downloaded_files} of them. Such a copy does not count, because it may be gone.`,
   );
-  const names = snapshots.map(({ group_id, name }) => `${groupName(group_id)}: ${name}`);
-  add(snapshot_count, `Snapshots with files that no other computer has: ${snapshot_count}`, names);
+  const { write_back_files = 0, editable_snapshots = [], editable_count = 0 } = preview.losses;
+  add(
+    write_back_files,
+    `The store or another folder has ${write_back_files} of them on a write-back mount. Such a copy does not count, because it may be only in that mount's cache.`,
+  );
+  const namesOf = (some: typeof snapshots): string[] =>
+    some.map(({ group_id, name }) => `${groupName(group_id)}: ${name}`);
+  add(snapshot_count, `Snapshots with files that no other computer has: ${snapshot_count}`, namesOf(snapshots));
+  add(
+    editable_count,
+    `Snapshots with files that only one other computer has, where one edit would destroy them: ${editable_count}`,
+    namesOf(editable_snapshots),
+  );
   add(trash_files, `Files in the Trash that no other computer has: ${trash_files}`);
   add(Number(is_partial), 'There are too many versions to check. Further snapshots or files in the Trash may be lost.');
   add(

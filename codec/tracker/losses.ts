@@ -2,18 +2,25 @@
 import * as v from 'valibot';
 import { countSchema, idSchema, sha256Schema } from '../ids.ts';
 
+const snapshotsSchema = v.array(v.strictObject({ group_id: idSchema, name: v.string() }));
+
 const lossesSchema = v.strictObject({
   /** The first snapshots that lose a file. An operator gets only those of their own groups. */
-  snapshots: v.array(v.strictObject({ group_id: idSchema, name: v.string() })),
+  snapshots: snapshotsSchema,
   snapshot_count: countSchema,
   /** The deleted files whose last version can no longer be restored. */
   trash_files: countSchema,
-  /** There were too many versions to examine, so the two counts are lower bounds. */
+  /** There were too many versions to examine, so the counts of snapshots and of the Trash are lower bounds. */
   is_partial: v.boolean(),
   /** The first groups that new off-site copies will lack. */
   offsite_groups: v.array(idSchema),
   /** How many of the current files another computer had as a download or single share that does not count. */
   downloaded_files: countSchema,
+  /** How many of them a folder on a write-back mount has. This and the rest: absent if none, and before protocol 12. */
+  write_back_files: v.optional(countSchema),
+  /** The first of the other snapshots with a file that one edit would then destroy, and their number. */
+  editable_snapshots: v.optional(snapshotsSchema),
+  editable_count: v.optional(countSchema),
 });
 export type Losses = v.InferOutput<typeof lossesSchema>;
 

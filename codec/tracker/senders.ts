@@ -17,6 +17,8 @@ const senderSchema = v.strictObject({
   files: countSchema,
   /** The size of the files, less what the most advanced receiver of each has verified. */
   bytes: countSchema,
+  /** The group is stored, and the store has no room. Since protocol 12. */
+  store_full: v.optional(v.literal(true)),
 });
 export type Sender = v.InferOutput<typeof senderSchema>;
 

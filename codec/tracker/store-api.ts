@@ -13,9 +13,10 @@ export type GroupStoreStatus = v.InferOutput<typeof groupStoreStatusSchema>;
 
 /**
  * Why the store cannot serve all of a group with `stored: on`. `missing`: its directory is gone. `attention`: its
- * folder needs a person. `behind`: it lacks files, which it fetches while a computer that has them is online.
+ * folder needs a person. `behind`: it lacks files, which it fetches while a computer that has them is online. `full`:
+ * it has no room for some. `write_back`: it serves the files, but they are no copies.
  */
-export const storeProblemSchema = v.picklist(['offline', 'missing', 'attention', 'behind']);
+export const storeProblemSchema = v.picklist(['offline', 'missing', 'attention', 'behind', 'full', 'write_back']);
 export type StoreProblem = v.InferOutput<typeof storeProblemSchema>;
 
 /** Marks the store among computers and seeders. */

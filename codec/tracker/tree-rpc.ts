@@ -189,7 +189,17 @@ export const folderReportSchema = v.strictObject({
   state: since(RULES_SINCE.freshProof, v.optional(folderStateSchema)),
   /** The folder keeps this many earlier versions of each file (`mt keep --versions`), so they must not expire. */
   versions: since(RULES_SINCE.boundedWork, v.optional(countSchema)),
+  /** The folder is on a write-back mount, so its files are no copies. */
+  write_back: since(RULES_SINCE.diskReports, v.optional(v.literal(true))),
+  /** The folder is the store's, and has no room for some of the group's files. */
+  full: since(RULES_SINCE.diskReports, v.optional(v.literal(true))),
 });
+type FolderReport = v.InferOutput<typeof folderReportSchema>;
+
+/** Returns a report without the fields of `RULES_SINCE.diskReports`. */
+export function withoutDiskReport({ write_back: _writeBack, full: _full, ...report }: FolderReport): FolderReport {
+  return report;
+}
 
 /** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */
 const confirmedBySchema = v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX));
@@ -520,6 +530,9 @@ export const treeReads = {
           applied: v.nullable(countSchema),
           /** As it last reported; absent for a daemon of an older release. */
           state: v.optional(folderStateSchema),
+          /** As in its report. Since protocol 12. */
+          write_back: v.optional(v.literal(true)),
+          full: v.optional(v.literal(true)),
           /** Unix ms. */
           last_seen: countSchema,
         }),

@@ -42,7 +42,7 @@ function describeStoring({ stored = 'waiting', store_problem }: Group): string {
 /** The dialog in which the owner turns the server's copy of a group on or off. */
 export function StoringDialog({ group, onClose }: { group: Group; onClose: () => void }) {
   const { group_id, stored = 'waiting' } = group;
-  /** The refusal that names the files that only the server has. */
+  /** The refusal that names the files that are at risk without the server. */
   const [onlyCopies, setOnlyCopies] = useState<string | null>(null);
   const canTurnOff = stored === 'on' && group.standing === 'owner';
   const { data: preview } = useQuery('plan_store_off', canTurnOff ? { group_id } : null, PREVIEW_MS);
@@ -80,8 +80,8 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
           {preview && <LossList preview={preview} sentence={storeFilesSentence} />}
           {onlyCopies !== null && (
             <p class="problem" role="alert">
-              {onlyCopies}. If you turn storing off now, members cannot get these. To keep the current files, sync the
-              group to a computer first.
+              {onlyCopies}. If you turn storing off now, members may lose these files. To keep them, first let another
+              computer fetch them.
             </p>
           )}
           <footer>

@@ -3,7 +3,7 @@
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
-import { type Commit, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { type Commit, stepsBeforeRules5, withoutDiskReport } from '../../../codec/tracker/tree-rpc.ts';
 import { PROTOCOL_SINCE, RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { packManifests } from '../../persistence/manifest-pack.ts';
@@ -48,8 +48,11 @@ const commit: Handler<'commit'> = async (
   // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
   if (replaced && context.state().version < RULES_SINCE.liveLinks) await context.engine.readBarrier(timeoutMs);
   const replacedField = context.state().version >= RULES_SINCE.liveLinks && { replaced };
+  // The folder repeats these fields in every commit, so they take effect with its first one under the newer rules.
+  const folder = context.state().version < RULES_SINCE.diskReports ? withoutDiskReport(params.folder) : params.folder;
   const payload = payloadOfCommit({
     ...params,
+    folder,
     ...replacedField,
     steps,
     evict: withoutDamaged(context, caller, params),

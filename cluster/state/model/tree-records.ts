@@ -150,6 +150,8 @@ export class Folder extends StateRecord implements FolderKey {
   versions = 0;
   /** The log index of its latest eviction on proof. */
   evictedAt = 0;
+  isWriteBack = false;
+  isFull = false;
 
   constructor(group: Group, daemon: Daemon, id: string) {
     super();
@@ -161,7 +163,8 @@ export class Folder extends StateRecord implements FolderKey {
   row(): Row {
     const { group, daemon, id, mode, name, token, revision, applied, seenAt } = this;
     const fields = [group.id, daemon.user.id, daemon.fingerprint, id, mode, name, token, revision, applied, seenAt];
-    return [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt];
+    const row = [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt] as const;
+    return this.isWriteBack || this.isFull ? [...row, this.isWriteBack, this.isFull] : row;
   }
 }
 

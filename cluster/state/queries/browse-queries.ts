@@ -178,7 +178,8 @@ function describe(state: State, entry: Entry, servablePiecesOf: ServablePiecesOf
   const { kind, pathRevision: revision } = entry;
   const listed = { ...columnsOf(entry), revision, file: null };
   if (kind === 'link') return { ...listed, kind };
-  if (kind !== 'file') return { ...listed, kind: 'directory', totals: totalsOf(state, directoryAt(state, entry)) };
+  if (kind !== 'file')
+    return { ...listed, kind: 'directory', totals: totalsOf(state, entry.group, directoryAt(state, entry)) };
   const file = entry as File;
   return {
     ...listed,

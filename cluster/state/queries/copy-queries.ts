@@ -4,7 +4,6 @@
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { ONLY_HERE_LISTED_MAX } from '../../../codec/limits.ts';
 import { requireSession } from '../access/guards.ts';
-import { isGuestComputer } from '../access/guest-rights.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor, Reader } from '../log/types.ts';
@@ -19,6 +18,7 @@ import { mapped, mergeByKey, paged } from '../storage/sequences.ts';
 import { isReleasing } from '../tree/holding-jobs.ts';
 import { versionsWithContent } from '../tree/versions.ts';
 import { flatBranches, type Walk, walk } from '../tree/walk.ts';
+import { countedHolders, isCounted } from './counted-copies.ts';
 import { FilePage, isVisible } from './file-pages.ts';
 import {
   allPiecesServable,
@@ -32,7 +32,6 @@ import {
   type ServablePiecesOf,
   treeSizeRow,
 } from './queries.ts';
-import { onePerComputer } from './store-queries.ts';
 import { copiesIn, fileTallies } from './totals.ts';
 
 /** A cursor position before every log index. */
@@ -64,8 +63,7 @@ export function listContents(
     contents: page.rows.map((file) => {
       const holders = holdersOf(file, servablePiecesOf);
       const others = holders.filter((holder) => holder !== daemon);
-      const counted = others.filter((holder) => !isGuestComputer(holder));
-      const kept = counted.filter((holder) => keepers.has(holder));
+      const kept = others.filter((holder) => keepers.has(holder) && isCounted(holder, group));
       const { size, sha1, manifestHash } = file.content;
       return {
         file_name: file.name,
@@ -76,7 +74,7 @@ export function listContents(
         sha1: fromHex(sha1),
         listed: file.retired === 0,
         retired_at: file.retired === 0 ? null : Math.max(file.retiredAt, file.publishedAt),
-        copies: onePerComputer(counted).length,
+        copies: countedHolders(others, group).length,
         seeders: others.filter(isOnline).length,
         keepers: kept.length,
         keepers_online: kept.filter(isOnline).length,
@@ -147,11 +145,11 @@ export function countCopies(
   const group = requireGroupAsMember(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const files = versionsWithContent(state, group, file_name, toHex(manifest_hash));
-  const counts = (other: Daemon): boolean => other !== daemon && !isGuestComputer(other);
+  const counts = (other: Daemon): boolean => other !== daemon && isCounted(other, group);
   const others = new Set(files.flatMap((file) => holdersOf(file, servablePiecesOf)).filter(counts));
   const keepers = state.keepers.of(group).filter((keeper) => counts(keeper.daemon) && isOnline(keeper.daemon));
   const kept = keepers.filter((keeper) => others.has(keeper.daemon));
-  return { copies: onePerComputer([...others]).length, keepers: keepers.length, kept: kept.length };
+  return { copies: countedHolders([...others], group).length, keepers: keepers.length, kept: kept.length };
 }
 
 /** Counts the listed files with one, two or more complete copies, and the keepers, online or not. */
@@ -160,7 +158,7 @@ export function copyMetrics(state: State) {
   const files = { 1: 0, 2: 0, more: 0 };
   for (const group of groups.values()) {
     for (const tally of group.counts.files === 0 ? [] : fileTallies(state, { id: group.number })) {
-      const copies = copiesIn(state, tally);
+      const copies = copiesIn(state, group, tally);
       if (copies > 0) files[copies === 1 || copies === 2 ? copies : 'more'] += tally.count;
     }
   }
@@ -178,27 +176,26 @@ export interface Holders {
   readonly own: readonly Daemon[];
   /** The copies on this user's retired computers count as their own. */
   readonly leaver?: User | undefined;
-  /** Others whose copies do not count. Those on other computers of guests never do. */
-  readonly absent: readonly Daemon[];
+  /** Reports whether another daemon's copies count. */
+  readonly counts: (other: Daemon) => boolean;
 }
 
 /** Reports whether one of the `own` daemons has at least part of the file, and no other daemon has all of it. */
 function isAlone(
   state: State,
   file: File,
-  { own, leaver, absent }: Holders,
+  { own, leaver, counts }: Holders,
   servablePiecesOf: ServablePiecesOf,
 ): boolean {
-  const counts = ({ complete, daemon }: Sharer): boolean =>
-    complete && !absent.includes(daemon) && !isReleasing(state, file.group, daemon, file.content.manifestHash);
-  const shares = file.sharers.values().filter(counts);
+  const isHeld = ({ complete, daemon }: Sharer): boolean =>
+    complete && !isReleasing(state, file.group, daemon, file.content.manifestHash);
+  const shares = file.sharers.values().filter(isHeld);
   const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
   return (
     (isRetiredHolder(file.sharers, leaver) ||
       shares.some((share) => isOwn(share) && remainingPiecesOf(file, share, servablePiecesOf) !== 0)) &&
     !shares.some(
-      (share) =>
-        !isOwn(share) && !isGuestComputer(share.daemon) && remainingPiecesOf(file, share, servablePiecesOf) === null,
+      (share) => !isOwn(share) && counts(share.daemon) && remainingPiecesOf(file, share, servablePiecesOf) === null,
     )
   );
 }
@@ -211,10 +208,8 @@ export function isOnlyCopyOn(sharers: SharerSet, holders: Holders): boolean {
 }
 
 /** Reports whether a daemon other than the `own` ones has a complete copy that counts. */
-export function hasOtherCopy(sharers: SharerSet, { own, absent }: Holders): boolean {
-  const counts = (daemon: Daemon): boolean =>
-    !own.includes(daemon) && !absent.includes(daemon) && !isGuestComputer(daemon);
-  return sharers.values().some(({ daemon, complete }) => complete && counts(daemon));
+export function hasOtherCopy(sharers: SharerSet, { own, counts }: Holders): boolean {
+  return sharers.values().some(({ daemon, complete }) => complete && !own.includes(daemon) && counts(daemon));
 }
 
 function isRetiredHolder({ retiredHolders }: SharerSet, user: User | undefined): boolean {
@@ -241,8 +236,10 @@ function* soleCopiesByGroup(
   damagedIn: DamagedIn,
 ): Generator<SoleCopies> {
   const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
-  for (const group of groups.sort((a, b) => compareText(a.id, b.id)))
-    yield soleCopiesIn(state, group, { own: [daemon], absent: [] }, servablePiecesOf, damagedIn);
+  for (const group of groups.sort((a, b) => compareText(a.id, b.id))) {
+    const holders: Holders = { own: [daemon], counts: (other) => isCounted(other, group) };
+    yield soleCopiesIn(state, group, holders, servablePiecesOf, damagedIn);
+  }
 }
 
 /**

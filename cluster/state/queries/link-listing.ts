@@ -14,6 +14,7 @@ import { lossesOf } from '../tree/link-losses.ts';
 import { narrowScope, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { soleCopiesIn } from './copy-queries.ts';
+import { isCounted } from './counted-copies.ts';
 import { requireLinkIn } from './link-queries.ts';
 import { allPiecesServable, type GroupParams, requireGroupAsMember } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
@@ -92,7 +93,13 @@ export function listSpooled(state: State, actor: Actor, params: GroupParams & { 
   const sets = fileTallies(state, { id: group.number }).map(({ sharers }) => state.sharerSets.get(sharers));
   const holders = new Set(sets.flatMap((set) => set.values().map(({ daemon }) => daemon)));
   const own = [...holders].filter(({ session }) => session?.gateway?.kind === 'spool');
-  const spooled = soleCopiesIn(state, group, { own, absent: [] }, allPiecesServable, () => []);
+  const spooled = soleCopiesIn(
+    state,
+    group,
+    { own, counts: (other) => isCounted(other, group) },
+    allPiecesServable,
+    () => [],
+  );
   const paths: string[] = [];
   let bytes = 0;
   for (const { path, name } of spooled.files(params.from ?? '')) {

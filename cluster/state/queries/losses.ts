@@ -3,8 +3,10 @@
 
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { type Losses, MISSING_CONTENTS_MAX } from '../../../codec/tracker/losses.ts';
+import { isGuestComputer } from '../access/guest-rights.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
+import type { SharerSet } from '../model/sharers.ts';
 import { filesWith, type State, samplesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { LIMIT } from '../storage/database.ts';
@@ -18,6 +20,7 @@ import {
   type SoleCopies,
   soleCopiesIn,
 } from './copy-queries.ts';
+import { completeHolders, isCounted, isOneEditFromLoss, whyUncounted } from './counted-copies.ts';
 import { allPiecesServable, remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 const LISTED_MAX = 100;
@@ -30,7 +33,7 @@ const IN_SNAPSHOT = `${IN_SET} AND ((retired = 0 AND revision <= ?) OR EXISTS (S
   WHERE pinned = 1 AND spans.tree = entries.tree AND spans.hash = entries.hash)) ${LIMIT}`;
 
 /** The daemons that stop holding a group's files. */
-export interface Departure extends Omit<Holders, 'absent'> {
+export interface Departure extends Omit<Holders, 'counts'> {
   readonly group: Group;
   /** The computer that requests the store's departure, and the hashes of the shares that it has just found missing. */
   readonly requester?: { readonly fingerprint: string; readonly missing: readonly string[] } | undefined;
@@ -90,49 +93,69 @@ export function otherLosses(state: State, departures: readonly Departure[], view
     const tallies = state.tallies
       .of({ id: group.number })
       .filter(({ sharers }) => isOnlyCopyOn(state.sharerSets.get(sharers), holders));
-    const holdersOf = (file: File): Holders => ({
-      ...holders,
-      absent: [...holders.absent, ...damagedHolders(file, departure, viewer)],
-    });
+    const holdersOf = (file: File): Holders => {
+      const damaged = damagedHolders(file, departure, viewer);
+      return { ...holders, counts: (other) => holders.counts(other) && !damaged.includes(other) };
+    };
     const isLost = (file: File): boolean => isOnlyCopyOn(file.sharers, holdersOf(file));
     const damaged = damagedVersions(state, departure, viewer).filter(isLost);
     const sets = [...new Set([...tallies.map(({ sharers }) => sharers), ...damaged.map(({ sharers }) => sharers.id)])];
 
-    const withDownloads = { ...holders, absent: missingKeepers(state, group) };
-    for (const { kind, sharers, count } of tallies)
-      if (kind === 'file' && hasOtherCopy(state.sharerSets.get(sharers), withDownloads))
-        losses.downloaded_files += count;
+    const countFilesOn = (counts: Holders['counts']): number =>
+      tallies
+        .filter(
+          ({ kind, sharers }) => kind === 'file' && hasOtherCopy(state.sharerSets.get(sharers), { ...holders, counts }),
+        )
+        .reduce((sum, { count }) => sum + count, 0);
+    losses.downloaded_files += countFilesOn((other) => isCounted(other, group));
+    const writeBackCount = countFilesOn((other) => whyUncounted(other, group) === 'write_back');
+    if (writeBackCount > 0) losses.write_back_files = (losses.write_back_files ?? 0) + writeBackCount;
 
-    const { snapshots, isPartial } = lostSnapshots(state, group, holdersOf, sets);
-    const named = viewer.seesPaths?.(group) === false ? [] : snapshots.slice(0, LISTED_MAX - losses.snapshots.length);
-    losses.snapshots.push(...named.map(({ name }) => ({ group_id: group.id, name })));
-    losses.snapshot_count += snapshots.length;
+    const withNames = (list: Losses['snapshots'], more: readonly TreeSnapshot[]): Losses['snapshots'] => {
+      const named = viewer.seesPaths?.(group) === false ? [] : more;
+      return [...list, ...named.map(({ name }) => ({ group_id: group.id, name }))].slice(0, LISTED_MAX);
+    };
+    const all = group.tree?.snapshots ?? [];
+    const lost = affectedSnapshots(state, group, all, sets, (twins) =>
+      twins.every((twin) => !hasOtherCopy(twin.sharers, holdersOf(twin))),
+    );
+    losses.snapshots = withNames(losses.snapshots, lost.snapshots);
+    losses.snapshot_count += lost.snapshots.length;
+
+    const intact = all.filter((snapshot) => !lost.snapshots.includes(snapshot));
+    const editable = editableSnapshots(state, departure, viewer, intact, { holders, holdersOf });
+    if (editable.snapshots.length > 0) {
+      losses.editable_snapshots = withNames(losses.editable_snapshots ?? [], editable.snapshots);
+      losses.editable_count = (losses.editable_count ?? 0) + editable.snapshots.length;
+    }
 
     const removed = versionsIn(state, sets, REMOVED);
     losses.trash_files += removed
       .filter(isLost)
       .filter(({ path }) => state.entries.at(group, path)?.kind !== 'file').length;
-    losses.is_partial ||= isPartial || removed.length === EXAMINED_MAX;
+    losses.is_partial ||= lost.isPartial || editable.isPartial || removed.length === EXAMINED_MAX;
 
     if (leavesOffsiteCopy(state, departure, viewer) && losses.offsite_groups.length < LISTED_MAX)
       losses.offsite_groups.push(group.id);
   }
 
   const total = losses.snapshot_count + losses.trash_files + losses.offsite_groups.length + losses.downloaded_files;
-  return total > 0 || losses.is_partial ? { losses } : {};
+  return total > 0 || losses.is_partial || losses.editable_count || losses.write_back_files ? { losses } : {};
 }
 
 /**
- * Adds the other daemons whose copies do not count. A rule still counts every download, as released logs require. A
- * preview may discount more of the others' copies than a rule, but never fewer: the rule would refuse it for ever.
+ * Adds the check of whose copies count. A rule counts as its released logs require. A preview may discount more of the
+ * others' copies than a rule, but never fewer: the rule would refuse it for ever.
  */
 function holdersIn(state: State, departure: Departure): Holders {
   const { group, own, leaver } = departure;
-  const absent = [
-    ...missingKeepers(state, group),
-    ...(state.isApplying ? [] : unreliableDownloaders(state, departure)),
-  ];
-  return { own, leaver, absent: absent.filter((daemon) => !own.includes(daemon)) };
+  if (state.isApplying) {
+    const isMissingKeeper = (other: Daemon): boolean =>
+      state.keepers.get(group, other) !== undefined && isFolderMissing(other, group);
+    return { own, leaver, counts: (other) => !isGuestComputer(other) && !isMissingKeeper(other) };
+  }
+  const unreliable = new Set(unreliableDownloaders(state, departure));
+  return { own, leaver, counts: (other) => isCounted(other, group) && !unreliable.has(other) };
 }
 
 /** Returns the versions of which some daemon may have a missing or changed share. */
@@ -159,10 +182,6 @@ function damagedHolders(
     .map(({ daemon }) => daemon);
 }
 
-function missingKeepers(state: State, group: Group): Daemon[] {
-  return state.keepers.of(group).flatMap(({ daemon }) => (isFolderMissing(daemon, group) ? daemon : []));
-}
-
 /**
  * Returns the daemons without an active folder of the group that may be gone for good. A destroyed computer counts as
  * online until its lease expires, so the store, whose departure can wait, relies only on the requester.
@@ -184,23 +203,60 @@ function unreliableDownloaders(state: State, { group, leaver, requester }: Depar
     );
 }
 
-/** Returns the snapshots that lose a content. @param sets the sets of sharers that may lose their last copy. */
-function lostSnapshots(
+interface AffectedSnapshots {
+  readonly snapshots: readonly TreeSnapshot[];
+  readonly isPartial: boolean;
+}
+
+/** Returns the snapshots with a content that one edit would destroy after the departure. */
+function editableSnapshots(
+  state: State,
+  departure: Departure,
+  viewer: LossViewer,
+  snapshots: readonly TreeSnapshot[],
+  { holders, holdersOf }: { readonly holders: Holders; readonly holdersOf: (file: File) => Holders },
+): AffectedSnapshots {
+  const { group, own, leaver } = departure;
+  if (snapshots.length === 0) return { snapshots, isPartial: false };
+  const remaining = (sharers: SharerSet, { counts }: Holders): Daemon[] =>
+    completeHolders(sharers).filter((daemon) => !own.includes(daemon) && counts(daemon));
+  // The store would also have fetched the contents that it lacks now.
+  const isDeparting = (sharers: SharerSet): boolean =>
+    leaver?.isStore === true || own.some((daemon) => sharers.get(daemon)?.complete);
+
+  const sets = new Set(damagedVersions(state, departure, viewer).map(({ sharers }) => sharers.id));
+  for (const { kind, sharers: id } of state.tallies.of({ id: group.number })) {
+    const sharers = state.sharerSets.get(id);
+    if (isDeparting(sharers) && isOneEditFromLoss(remaining(sharers, holders), group, kind === 'file')) sets.add(id);
+  }
+
+  return affectedSnapshots(state, group, snapshots, [...sets], (twins) => {
+    const left = new Set(twins.flatMap((twin) => remaining(twin.sharers, holdersOf(twin))));
+    const isCurrent = twins.some((twin) => twin.retired === 0 && remaining(twin.sharers, holdersOf(twin)).length > 0);
+    return twins.some(({ sharers }) => isDeparting(sharers)) && isOneEditFromLoss([...left], group, isCurrent);
+  });
+}
+
+/**
+ * Returns those of the snapshots that have an affected content.
+ * @param sets the sets of sharers whose contents may be affected.
+ * @param isAffected gets the versions with one content, since a snapshot reads it under any of its names.
+ */
+function affectedSnapshots(
   state: State,
   group: Group,
-  holdersOf: (file: File) => Holders,
+  all: readonly TreeSnapshot[],
   sets: readonly number[],
-): { snapshots: TreeSnapshot[]; isPartial: boolean } {
-  const all = group.tree?.snapshots ?? [];
+  isAffected: (twins: readonly File[]) => boolean,
+): AffectedSnapshots {
   let intact = [...all];
   const files =
     all.length === 0 ? [] : versionsIn(state, sets, IN_SNAPSHOT, Math.max(...all.map(({ revision }) => revision)));
 
   for (const hash of new Set(files.map(({ content }) => content.manifestHash))) {
     if (intact.length === 0) break;
-    // A snapshot reads a content under any of its names.
     const twins = [...samplesWith(state, group, hash)];
-    if (twins.some((twin) => hasOtherCopy(twin.sharers, holdersOf(twin)))) continue;
+    if (!isAffected(twins)) continue;
     const pins = state.spans.pinsOf(group, hash);
     intact = intact.filter((snapshot) => !isInSnapshot(snapshot, twins, pins));
   }

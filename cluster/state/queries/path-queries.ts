@@ -14,10 +14,10 @@ import { childrenOf, narrowScope, recordsAt, spanAt, stateAt, wholeTree } from '
 import { findCaseCollision } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
+import { countCopiesOn } from './counted-copies.ts';
 import { type GuestView, guestViewOf } from './guest-view.ts';
 import { type ContentParams, resolveVersion } from './locating.ts';
 import { allPiecesServable, type GroupParams, type ServablePiecesOf } from './queries.ts';
-import { countComputers } from './store-queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnownRevision, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
@@ -151,7 +151,11 @@ function rowAt(
   if (kind === 'link') return { ...row, kind, target: content };
   const isNow = revision === group.tree!.revision;
   if (kind !== 'file')
-    return { ...row, kind: 'directory', ...(isNow && { totals: totalsOf(state, directoryAt(state, held.entry!)) }) };
+    return {
+      ...row,
+      kind: 'directory',
+      ...(isNow && { totals: totalsOf(state, group, directoryAt(state, held.entry!)) }),
+    };
 
   const found = sourceOf(state, group, held);
   const source = found?.name;
@@ -163,7 +167,7 @@ function rowAt(
     kind: isBundle(state, group, held, found) ? 'bundle' : 'file',
     hash: fromHex(content),
   };
-  if (isNow) file.copies = found ? countComputers(state.store, found.sharers) : 0;
+  if (isNow) file.copies = found ? countCopiesOn(found.sharers, group) : 0;
   if (hasOtherName) file.source = source;
   if (held.executable) file.executable = true;
   if (isThinned) file.thinned = true;

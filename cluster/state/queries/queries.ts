@@ -29,9 +29,10 @@ import { addressOf, type Daemon, type Group, keyOfDaemon, type Member, type User
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { flatBranches, type Walk, walk } from '../tree/walk.ts';
+import { countCopiesOn, shownHolders } from './counted-copies.ts';
 import { FilePage } from './file-pages.ts';
 import { storeProblemField } from './store-problem.ts';
-import { countComputers, countHolders, storedField } from './store-queries.ts';
+import { storedField } from './store-queries.ts';
 
 /** Selects a page: at most `limit` rows after the key `after`, or from the start if that is null. */
 export interface PageParams {
@@ -343,8 +344,8 @@ export function seedersOnline(file: File, servablePiecesOf: ServablePiecesOf): n
 
 /** Counts the computers with a complete copy, online or not. */
 export function copiesOf(file: File, servablePiecesOf: ServablePiecesOf): number {
-  if (servablePiecesOf === allPiecesServable) return countComputers(file.group.storeMember?.user.store, file.sharers);
-  return countHolders(holdersOf(file, servablePiecesOf));
+  if (servablePiecesOf === allPiecesServable) return countCopiesOn(file.sharers, file.group);
+  return shownHolders(holdersOf(file, servablePiecesOf), file.group).length;
 }
 
 /** Returns the daemons with a complete copy, online or not. */

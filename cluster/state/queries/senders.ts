@@ -8,10 +8,11 @@ import { BATCH_PROGRESS_UNIT_BYTES, type Sender } from '../../../codec/tracker/s
 import { requireSession } from '../access/guards.ts';
 import type { Actor } from '../log/types.ts';
 import type { Daemon, Group } from '../model/records.ts';
-import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import type { Tally } from '../model/tallies.ts';
 import { isReceivingMode } from '../tree/folders.ts';
+import { soleHolderOf } from './counted-copies.ts';
+import { isStoreFull } from './store-problem.ts';
 import { fileTallies, sumTallies } from './totals.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -40,12 +41,13 @@ export function sendersOf(
   const caller = requireSession(state, actor).daemon;
   const held = new Map<Daemon, Tally[]>();
   for (const tally of fileTallies(state, { id: group.number })) {
-    const holder = soleHolderOf(state.sharerSets.get(tally.sharers));
+    const holder = soleHolderOf(state.sharerSets.get(tally.sharers), group);
     if (holder) getOrInsert(held, holder, () => []).push(tally);
   }
   if (held.size === 0) return {};
 
   const { sent, waiting } = readReceivers(state, group, downloadsOf);
+  const isFull = isStoreFull(group);
   const senders = [...held].map(([daemon, tallies]): Sender => {
     const { files, size } = sumTallies(tallies);
     const isWanted = sent.has(daemon) || waiting.some((receiver) => wantsFrom(receiver, daemon));
@@ -57,6 +59,7 @@ export function sendersOf(
       state: !daemon.session?.online ? 'offline' : isWanted ? 'sending' : 'idle',
       files,
       bytes: Math.max(0, size - verified.reduce((sum, bytes) => sum + bytes, 0)),
+      ...(isFull && !daemon.user.isStore && { store_full: true }),
     };
   });
 
@@ -79,7 +82,7 @@ function readReceivers(state: State, group: Group, downloadsOf: DownloadsOf) {
       // The download may have ended since the heartbeat.
       if (!file || file.sharers.values().some((share) => share.complete && share.daemon === daemon)) continue;
       publishers.add(file.by);
-      const holder = soleHolderOf(file.sharers);
+      const holder = soleHolderOf(file.sharers, group);
       if (!holder) continue;
 
       const { size, pieceCount } = file.content;
@@ -111,8 +114,4 @@ function isBehind({ folders }: Daemon, group: Group): boolean {
     .sort((a, b) => b.seenAt - a.seenAt);
   if (!folder || (folder.state && folder.state !== 'up_to_date' && folder.state !== 'syncing')) return false;
   return folder.applied < (group.tree?.revision ?? 0);
-}
-
-function soleHolderOf(sharers: SharerSet): Daemon | undefined {
-  return sharers.completeCount === 1 ? sharers.values().find(({ complete }) => complete)?.daemon : undefined;
 }

@@ -1,15 +1,15 @@
 // Counts the copies of a named snapshot. They change with the group's holders, unlike its hash and its size.
 
 import { pathOfFileName } from '../../../codec/group-path.ts';
-import { isGuestComputer } from '../access/guest-rights.ts';
 import { ENTRY_KINDS } from '../model/entry.ts';
-import type { Daemon } from '../model/records.ts';
+import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { flatPrefixAt, stateOfSpan } from '../tree/path-history.ts';
+import { isCounted } from './counted-copies.ts';
 import { sourceOf } from './timeline-queries.ts';
 
 /** The most files written after a snapshot that one call subtracts, at about 1 µs each. */
@@ -19,13 +19,18 @@ const FILE = ENTRY_KINDS.indexOf('file');
 /** The daemons that have all of some files, and the number of those files that nobody has. */
 export class CopyCount {
   unavailable = 0;
+  readonly #group: Group;
   /** Null before the first file. */
   #holders: Daemon[] | null = null;
   /** The sharers of the previous file, which most files have too. */
   #sharers: SharerSet | undefined;
 
+  constructor(group: Group) {
+    this.#group = group;
+  }
+
   get copies(): number {
-    return this.#holders?.filter((holder) => !isGuestComputer(holder)).length ?? 0;
+    return this.#holders?.filter((holder) => isCounted(holder, this.#group)).length ?? 0;
   }
 
   add(sharers: SharerSet | undefined, fileCount = 1): void {
@@ -48,7 +53,7 @@ export function* recountCopies(
   { revision, tree: { group } }: TreeSnapshot,
   spanCount: number,
 ): Generator<void, CopyCount | null> {
-  const count = new CopyCount();
+  const count = new CopyCount(group);
   let last: Pick<Span, 'ended' | 'dir' | 'name'> = { ended: revision + 1, dir: 0, name: '' };
   for (;;) {
     const state = currentState();

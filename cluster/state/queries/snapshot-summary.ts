@@ -12,12 +12,13 @@ import { sourceOf } from './timeline-queries.ts';
 export class SnapshotSummary {
   files = 0;
   size = 0;
-  readonly count = new CopyCount();
+  readonly count: CopyCount;
   readonly #snapshot: TreeSnapshot;
   #next: string | null = '';
 
   constructor(snapshot: TreeSnapshot) {
     this.#snapshot = snapshot;
+    this.count = new CopyCount(snapshot.tree.group);
   }
 
   get isComplete(): boolean {

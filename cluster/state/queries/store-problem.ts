@@ -4,7 +4,7 @@ import type { StoreProblem } from '../../../codec/tracker/store-api.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Folder } from '../model/tree-records.ts';
-import { isReceivingMode } from '../tree/folders.ts';
+import { isOnWriteBack, isReceivingMode } from '../tree/folders.ts';
 import { storeStatusOf } from './store-queries.ts';
 
 /** Returns the field `store_problem` of a listing, if the group is stored and has one. */
@@ -37,6 +37,12 @@ export function countUndeclared(state: State, group: Group): number {
     .reduce((sum, { count }) => sum + count, 0);
 }
 
+/** Reports whether the store has last reported that it has no room for some of the group's files. */
+export function isStoreFull(group: Group): boolean {
+  const store = group.storeMember?.user.daemons.items().find(({ session }) => session !== null);
+  return store !== undefined && folderOf(store, group)?.isFull === true;
+}
+
 function isDeclaring(folder: Folder | undefined): boolean {
   return folder === undefined || (folder.applied === 0 && folder.state === 'syncing');
 }
@@ -46,7 +52,9 @@ function storeProblemOf(state: State, group: Group): StoreProblem | null {
   if (store === undefined) return 'offline';
   if (isDiskMissing(store, group)) return 'missing';
   const folder = folderOf(store, group);
+  if (folder?.isFull) return 'full';
   if (folder?.state && folder.state !== 'up_to_date' && folder.state !== 'syncing') return 'attention';
+  if (isOnWriteBack(store, group)) return 'write_back';
   const tallies = state.tallies.of({ id: group.number }).filter(({ kind }) => kind === 'file');
   const hasAllFiles = tallies.every(({ sharers }) =>
     state.sharerSets

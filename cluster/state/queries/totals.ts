@@ -5,24 +5,26 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
 import { HOLDERS_REPORTED_MAX } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
-import { isGuestComputer } from '../access/guest-rights.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
-import type { Daemon } from '../model/records.ts';
+import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { type Tally, talliedSize } from '../model/tallies.ts';
+import { countCopiesOn, soleHolderOf } from './counted-copies.ts';
 import type { GroupParams } from './queries.ts';
-import { countComputers } from './store-queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
 /**
  * Returns a directory's file count, size and least number of copies.
  * @param directory undefined for an empty directory.
  */
-export function totalsOf(state: State, directory: Directory | undefined): DirectoryTotals {
+export function totalsOf(state: State, group: Group, directory: Directory | undefined): DirectoryTotals {
   const tallies = fileTallies(state, directory);
-  const copies = tallies.reduce((least, tally) => Math.min(least, copiesIn(state, tally)), Number.POSITIVE_INFINITY);
+  const copies = tallies.reduce(
+    (least, tally) => Math.min(least, copiesIn(state, group, tally)),
+    Number.POSITIVE_INFINITY,
+  );
   return { ...sumTallies(tallies), copies: tallies.length === 0 ? null : copies };
 }
 
@@ -43,14 +45,10 @@ export function directoryTotals(
 
   const directory = state.directories.find(group, path);
   const tallies = fileTallies(state, directory);
-  const single = tallies.filter((tally) => copiesIn(state, tally) === 1);
+  const single = tallies.filter((tally) => copiesIn(state, group, tally) === 1);
   const byHolder = new Map<Daemon, Tally[]>();
   for (const tally of single) {
-    const shares = state.sharerSets
-      .get(tally.sharers)
-      .values()
-      .filter(({ complete }) => complete);
-    const { daemon } = shares.find((share) => !isGuestComputer(share.daemon)) ?? shares[0]!;
+    const daemon = soleHolderOf(state.sharerSets.get(tally.sharers), group)!;
     byHolder.set(daemon, [...(byHolder.get(daemon) ?? []), tally]);
   }
 
@@ -66,8 +64,8 @@ export function directoryTotals(
   }));
 
   return {
-    ...totalsOf(state, directory),
-    no_copy: sumTallies(tallies.filter((tally) => copiesIn(state, tally) === 0)),
+    ...totalsOf(state, group, directory),
+    no_copy: sumTallies(tallies.filter((tally) => copiesIn(state, group, tally) === 0)),
     single_copy: sumTallies(single),
     single_holders: holders
       .sort((a, b) => b.files - a.files || compareText(a.user_id, b.user_id))
@@ -81,8 +79,8 @@ export function fileTallies(state: State, directory: Pick<Directory, 'id'> | und
 }
 
 /** Counts the computers that have the files that a tally covers. */
-export function copiesIn(state: State, { sharers }: Tally): number {
-  return countComputers(state.store, state.sharerSets.get(sharers));
+export function copiesIn(state: State, group: Group, { sharers }: Tally): number {
+  return countCopiesOn(state.sharerSets.get(sharers), group);
 }
 
 export function sumTallies(tallies: readonly Tally[]): { files: number; size: number } {

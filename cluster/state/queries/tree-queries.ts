@@ -17,7 +17,7 @@ import { type Group, keyOfDaemon } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
 import { hasMissedReopening, isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
-import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
+import { isFolderMissing, isOnWriteBack, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
 import { isOlderDaemon, isOlderDaemonReturning } from '../tree/older-daemons.ts';
 import { type FeedRequest, feedPage } from './feed.ts';
@@ -190,8 +190,19 @@ export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupP
   // A keeper whose record was evicted while it was logged out registers again with a commit.
   if (folder === undefined || (isReceivingMode(folder.mode) && !state.keepers.get(group, daemon)))
     return { folder: null };
-  const { token, mode, name, applied, state: own, versions } = folder;
-  return { folder: { token, mode, name, applied, ...(own && { state: own }), ...(versions > 0 && { versions }) } };
+  const { token, mode, name, applied, state: own, versions, isWriteBack, isFull } = folder;
+  return {
+    folder: {
+      token,
+      mode,
+      name,
+      applied,
+      ...(own && { state: own }),
+      ...(versions > 0 && { versions }),
+      ...(isWriteBack && { write_back: true as const }),
+      ...(isFull && { full: true as const }),
+    },
+  };
 }
 
 /**
@@ -213,6 +224,8 @@ export function listDevices(state: State, actor: Actor, { group_id }: GroupParam
       online,
       applied: newest ? Math.min(...folders.map(({ applied }) => applied)) : null,
       ...(newest?.state && { state: newest.state }),
+      ...(isOnWriteBack(daemon, group) && { write_back: true as const }),
+      ...(newest?.isFull && { full: true as const }),
       last_seen: online ? nowMs : (newest?.seenAt ?? daemon.user.seenAt),
     };
   });

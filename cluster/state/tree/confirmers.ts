@@ -1,6 +1,6 @@
 // Decides which copies a daemon may rely on when it evicts its own. A download, a single share, a watch and a stopped
 // folder count only for another download, because their users may delete them without notifying the group. A guest's
-// computer never counts.
+// computer never counts, and neither does a folder on a write-back mount.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { File } from '../model/entry.ts';
@@ -8,7 +8,7 @@ import type { Daemon, Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import { type State, samplesWith } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
-import { isFolderMissing, isReceivingMode } from './folders.ts';
+import { isFolderMissing, isOnWriteBack, isReceivingMode } from './folders.ts';
 import { isReleasing } from './holding-jobs.ts';
 
 /** Returns those of a daemon's folders that receive the group's files. */
@@ -22,6 +22,7 @@ export function receiversOf({ folders }: Daemon, group: Group): Folder[] {
  */
 export function mayConfirm(state: State, group: Group, daemon: Daemon): boolean {
   if (daemon.user.isGuest) return false;
+  if (isOnWriteBack(daemon, group)) return false;
   const folders = receiversOf(daemon, group);
   if (folders.length === 0) return state.keepers.get(group, daemon) !== undefined;
   return folders.some((folder) => folder.state !== 'missing');

@@ -1,5 +1,6 @@
 // Folder records: what each synced folder last reported, and the keeper status that follows from them.
 
+import { getOrInsert } from '../../../codec/maps.ts';
 import type { FolderMode } from '../../../codec/tracker/tree-rpc.ts';
 import { FOLDERS_PER_MEMBER_MAX } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
@@ -21,9 +22,31 @@ export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
 }
 
 /** Reports whether the directories of all of the daemon's active folders of the group are missing. */
-export function isFolderMissing({ folders }: Daemon, group: Group): boolean {
-  const active = folders.filter((folder) => folder.group === group && folder.mode !== 'off');
-  return active.length > 0 && active.every(({ state }) => state === 'missing');
+export function isFolderMissing(daemon: Daemon, group: Group): boolean {
+  const folders = foldersIn(daemon, group);
+  return (
+    folders.some(({ mode }) => mode !== 'off') &&
+    folders.every(({ mode, state }) => mode === 'off' || state === 'missing')
+  );
+}
+
+/** Reports whether the daemon receives the group's files on a mount that may have them only in its cache. */
+export function isOnWriteBack(daemon: Daemon, group: Group): boolean {
+  return foldersIn(daemon, group).some(({ mode, isWriteBack }) => isWriteBack && isReceivingMode(mode));
+}
+
+/** An index of each `Daemon.folders`, which is replaced when it changes. A listing asks for every file's holders. */
+const foldersByGroup = new WeakMap<readonly Folder[], Map<Group, Folder[]>>();
+
+function foldersIn({ folders }: Daemon, group: Group): readonly Folder[] {
+  if (folders.length < 2) return folders[0]?.group === group ? folders : [];
+  return getOrInsert(foldersByGroup, folders, () => indexByGroup(folders)).get(group) ?? [];
+}
+
+function indexByGroup(folders: readonly Folder[]): Map<Group, Folder[]> {
+  const index = new Map<Group, Folder[]>();
+  for (const folder of folders) getOrInsert(index, folder.group, () => []).push(folder);
+  return index;
 }
 
 /** Reports whether a folder or spool has a complete copy of the version, which would follow it to another name. */

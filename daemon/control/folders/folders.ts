@@ -1,6 +1,6 @@
 // Control methods about synced folders.
 
-import { problemFromError } from '../../../codec/causes/causes.ts';
+import { because, problemFromError } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type FolderRow, WAITING_LISTED_MAX } from '../../../codec/control/folder-api.ts';
 import { isMtError, MtError, toMtError, withCommand } from '../../../codec/errors.ts';
@@ -60,8 +60,8 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
         if (or_none && isMtError(error, 'NOT_LOGGED_IN')) return [];
         throw error;
       });
-      const all = await Promise.all(active.map((folder) => listedStatus(client, folder, signal)));
-      return { folders: all.map(rowOf) };
+      const rows = active.map(async (folder) => shownRow(folder, await listedStatus(client, folder, signal)));
+      return { folders: await Promise.all(rows) };
     },
     show_folder: async ({ group_id, brief }, { signal }) => {
       const unstarted = (await unstartedRows(folders))?.find((row) => row.group_id === group_id && row.mode !== 'send');
@@ -87,7 +87,7 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
         undo_limited: folder.view.undo.isLimited,
         history_since: group?.history_since ?? null,
       };
-      return { ...rowOf(status), ...shownSelection(folder.record.selection), ...details, devices };
+      return { ...shownRow(folder, status), ...shownSelection(folder.record.selection), ...details, devices };
     },
     wait_for_folder: async ({ group_id, user_id, everyone, leave_open, timeout_ms }, { signal }) => {
       const ofGroup = (await folders.active()).filter(({ record }) => record.groupId === group_id);
@@ -177,6 +177,23 @@ function statusOf({ engine, transferStatus }: Folder, probe: number | MtError): 
     ...status,
     ...transfers,
     troubles: status.troubles.filter(({ file }) => file === null || !resumed.has(file)),
+  };
+}
+
+/**
+ * Returns the row that users see. A folder whose files the store has no room for is not up to date, although its engine
+ * has nothing left to do.
+ */
+function shownRow({ transferStatus }: Folder, status: FolderStatus): FolderRow {
+  const row = rowOf(status);
+  const count = transferStatus.unstoredCount;
+  const isRunning = !status.failure && ['up_to_date', 'syncing', 'attention'].includes(row.status);
+  if (count === 0 || !isRunning) return row;
+  return {
+    ...row,
+    status: 'attention',
+    state: row.state === 'complete' ? 'waiting' : row.state,
+    troubles: [...row.troubles, { file: null, ...because('store_full', { count: String(count) }) }],
   };
 }
 

@@ -19,6 +19,8 @@ export interface Quota {
   othersFor(hash: string): number;
   /** Whether a deferred row may be one that the folder should have. The applied revision waits for it. */
   readonly isBehind: boolean;
+  /** Whether the latest plan had no room for a file. */
+  readonly isShort: boolean;
   /** What the files that it has left out mean for the folder's state; null: nothing. */
   readonly lack: 'syncing' | 'attention' | null;
 }

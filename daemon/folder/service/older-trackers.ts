@@ -1,5 +1,5 @@
 // Adapts a folder's requests to trackers of older releases, which refuse fields and methods that they do not know.
-import { stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { stepsBeforeRules5, withoutDiskReport } from '../../../codec/tracker/tree-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { FolderTrackers } from '../ports/trackers.ts';
@@ -18,7 +18,8 @@ export function adaptToOlderTrackers(trackers: FolderTrackers, client: TrackerCl
       const steps = supports(PROTOCOL_SINCE.stepPublisher) ? commit.steps : stepsBeforeRules5(commit.steps);
       // Without a connection `replaced` is included: a refused commit is repeated, and a dropped report is lost.
       const reportsReplaced = replaced && maySupport(PROTOCOL_SINCE.liveLinks);
-      return trackers.commit({ ...commit, steps, ...(reportsReplaced && { replaced }) });
+      const folder = maySupport(PROTOCOL_SINCE.diskReports) ? commit.folder : withoutDiskReport(commit.folder);
+      return trackers.commit({ ...commit, folder, steps, ...(reportsReplaced && { replaced }) });
     },
     checkFolder: (id) => (supports(PROTOCOL_SINCE.loadControl) ? trackers.checkFolder(id) : Promise.resolve(null)),
     checkPast: (items) =>

@@ -62,6 +62,11 @@ export class TransferStatus {
     };
   }
 
+  /** The number of files that only this computer has, if the server's store has no room; otherwise 0. */
+  get unstoredCount(): number {
+    return this.#senders.find(({ is_caller, store_full }) => is_caller && store_full)?.files ?? 0;
+  }
+
   /** Reports whether a row's lack of a source is over. The row keeps that problem until its file is installed. */
   isResumed({ state, problem }: Row): boolean {
     return problem?.code === 'NO_SEEDERS' && INCOMING.includes(state) && this.#isArriving;

@@ -137,7 +137,13 @@ class Wait {
       const behind = devices?.filter((device) => !hasRevision(device, revision)) ?? [];
       // One computer of a named member is enough. Otherwise every computer must have it.
       const isReached = devices && (userId === null ? behind.length === 0 : behind.length < devices.length);
-      if (isReached && !(answer instanceof MtError)) return answer.revision;
+      if (isReached && !(answer instanceof MtError)) {
+        requireCounted(
+          devices.filter((device) => hasRevision(device, revision)),
+          this.#request,
+        );
+        return answer.revision;
+      }
 
       if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
         const advice = withCommand('Upgrade that daemon, or wait for another member with ', '--for', '.');
@@ -206,6 +212,21 @@ class Wait {
 }
 
 /**
+ * Refuses to end a wait on the word of a computer whose files are no copies. It comes last, so that the files have
+ * arrived wherever they can.
+ * @param reached the awaited computers that have the revision.
+ */
+function requireCounted(reached: readonly Device[], { everyone }: WaitRequest): void {
+  const uncounted = reached.filter(({ write_back, is_caller }) => write_back && !is_caller);
+  if (uncounted.length === 0 || (!everyone && uncounted.length < reached.length)) return;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `The files have arrived, but ${namesOf(uncounted)} does not count as a copy: its write-back mount may have them only in its cache`,
+    withCommand('Move that directory to another disk, or wait for a member with ', '--for', '.'),
+  );
+}
+
+/**
  * Reports whether only files that are still being written are pending. Rows that depend on an open file are known to
  * wait for it only once nothing is in progress.
  */
@@ -268,8 +289,10 @@ function describeOwn({ status, pending, troubles: [trouble], failure }: FolderSt
 }
 
 function namesOf(devices: Devices['devices']): string {
-  const names = devices.map(({ user_id, name, online, state }) =>
-    [`${user_id}${name && ` on ${name}`}`, online ? '' : 'offline', state && STOPPED[state]].filter(Boolean).join(', '),
+  const names = devices.map(({ user_id, name, online, state, full }) =>
+    [`${user_id}${name && ` on ${name}`}`, !online && 'offline', state && STOPPED[state], full && 'it has no room']
+      .filter(Boolean)
+      .join(', '),
   );
   return (
     names.slice(0, LISTED_MAX).join('; ') + (names.length > LISTED_MAX ? `; and ${names.length - LISTED_MAX} more` : '')

@@ -35,6 +35,7 @@ export class TestFolder {
   id = tokenOf('folder');
   mode: FolderMode = 'two-way';
   state: Commit['folder']['state'];
+  disk: Pick<Commit['folder'], 'write_back' | 'full'> = {};
   token = 0;
   /** The replica of the group's tree, and the revision that it has. */
   readonly tree = new Map<string, Change>();
@@ -126,7 +127,16 @@ export class TestFolder {
     return {
       group_id,
       created_at: this.#world.state.groups.get(group_id)?.createdAt ?? 0,
-      folder: { id, mode, name: daemon, previous: token, next: token + 1, applied: since, ...(state && { state }) },
+      folder: {
+        id,
+        mode,
+        name: daemon,
+        previous: token,
+        next: token + 1,
+        applied: since,
+        ...(state && { state }),
+        ...this.disk,
+      },
       steps,
       hold: hold.map(hashOf),
       release: release.map(hashOf),

@@ -302,7 +302,7 @@ test('listings in pages, and totals, agree with the rows', () => {
     assert.equal(overview(state, actor, {}).only_here, alone.length);
     for (const path of new Set(files.map((file) => parentOf(file.path)))) {
       const inside = files.filter((file) => isBelow(file.path, path));
-      assert.deepEqual(totalsOf(state, state.directories.find(group, path)), {
+      assert.deepEqual(totalsOf(state, group, state.directories.find(group, path)), {
         files: inside.length,
         size: inside.reduce((sum, { content }) => sum + content.size, 0),
         copies: Math.min(...inside.map(({ completeCount }) => completeCount)),

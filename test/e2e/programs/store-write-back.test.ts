@@ -15,7 +15,7 @@ const test = suite('a store on a write-back mount');
 
 testOrSkip(
   test,
-  'mt free keeps a file that the store has only in the cache of rclone, and the server warns',
+  'a file that the store has only in the cache of rclone is no copy for mt free, mt wait or a preview',
   whyNoRclone(),
   withComputers(async (add, world) => {
     const team = new StoredTeam(world, add);
@@ -28,7 +28,9 @@ testOrSkip(
       await until('rclone has mounted', () => isMounted(mount));
       await team.found('--store', server.path('mount/groups'));
       writeFiles(bob.path('Team'), { 'plan.txt': 'plan' });
-      await team.settle();
+      safety.match(await bob.fails('NEEDS_ATTENTION', 'wait', 'lab', '--everyone'), /not count as a copy.*write-back/);
+      safety.match(await bob.text('sync', 'lab'), 'only one copy: on this computer');
+      safety.match(await bob.text('store', 'lab'), 'write-back');
       assert.is(readFileSync(server.path('mount/groups/lab/plan.txt'), 'utf8'), 'plan');
       assert.not.ok(existsSync(server.path('bucket/groups/lab/plan.txt')));
 
@@ -36,6 +38,7 @@ testOrSkip(
       safety.ok(existsSync(bob.path('Team/plan.txt')), freed.stdout);
       assert.match(freed.stdout + freed.stderr, /confirm/);
       safety.ok((await server.status()).warnings.some(({ code }) => code === 'STORE_WRITE_BACK'));
+      safety.match(await bob.text('unsync', 'lab', '--yes'), /plan\.txt.*write-back mount/s);
     } finally {
       await server.die();
       if (isMounted(mount)) execFileSync('fusermount3', ['-uz', mount]);

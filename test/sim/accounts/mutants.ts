@@ -55,7 +55,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ['guests: a guest inherits', 'cluster/state/access/next-owner.ts', 'if (member.user.isGuest) continue;', ''],
   ['guests: a guest is a successor', 'cluster/state/queries/offboarding.ts', "requireNonGuest(successor, 'a successor');", ''],
   ['guests: a guest confirms a copy', 'cluster/state/tree/confirmers.ts', 'if (daemon.user.isGuest) return false;', ''],
-  ["guests: a guest's copy counts", 'cluster/state/queries/store-queries.ts', '!isGuestComputer(holder)', 'true'],
+  ["guests: a guest's copy counts", 'cluster/state/queries/counted-copies.ts', 'isGuestComputer(daemon)', 'false'],
   ['guests: a new guest keeps its links', OPERATORS, "endLink(tx, link, 'forfeited');", ';'],
   ['guests: a removal strands guests unasked', OPERATORS, 'successor === undefined && !yes', 'false'],
   // Only a password with the right reads a snapshot.

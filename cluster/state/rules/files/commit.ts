@@ -100,7 +100,8 @@ function applyReplacements(tx: Transaction, group: Group, { user }: Daemon, entr
   noteReplaced(tx, group, replaced);
 }
 
-function isSameReport(folder: Folder, { mode, name, applied, state }: Commit['folder']): boolean {
+function isSameReport(folder: Folder, { mode, name, applied, state, write_back, full }: Commit['folder']): boolean {
+  if (folder.isWriteBack !== (write_back === true) || folder.isFull !== (full === true)) return false;
   return folder.mode === mode && folder.name === name && folder.applied === applied && folder.state === (state ?? null);
 }
 
@@ -110,6 +111,8 @@ function recordReport(tx: Transaction, group: Group, folder: Folder, commit: Com
   const revision = group.tree?.revision ?? 0;
   tx.state.records.update(folder);
   Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state });
+  folder.isWriteBack = commit.folder.write_back === true;
+  folder.isFull = commit.folder.full === true;
 
   // Both fields came with the state, in rules 4, and stay 0 for a folder that reports none.
   if (state === null) {

@@ -207,11 +207,11 @@ function requireOtherCopies(state: State, groups: Iterable<Group>): void {
 }
 
 /**
- * Returns the refusal of the store's departure; null if no content would be lost. A rule's reply is stored, so the
+ * Returns the refusal of the store's departure; null if no content is at risk. A rule's reply is stored, so the
  * words about current files must not change.
  */
 export function storeLossError(preview: LossPreview): MtError | null {
-  if (!losesContent(preview)) return null;
+  if (!losesContent(preview)) return editableSnapshotsError(preview);
   const { snapshots = [], snapshot_count = 0, trash_files = 0, is_partial } = preview.losses ?? {};
   const parts: string[] = [];
   const add = (names: readonly string[], count: number): void => {
@@ -232,10 +232,29 @@ export function storeLossError(preview: LossPreview): MtError | null {
     ? ' New off-site copies lack any group that is not stored.'
     : '';
   const downloads = preview.losses?.downloaded_files ? 'Downloads and single shares elsewhere do not count. ' : '';
-  const remedy = hasHistory ? 'Let a keeper fetch them first with mt keep.' : 'Sync them to another computer first.';
+  const writeBack = preview.losses?.write_back_files ? 'Folders on a write-back mount do not count. ' : '';
+  const needsKeeper = hasHistory || preview.losses?.editable_count;
+  const remedy = needsKeeper ? 'Let a keeper fetch them first with mt keep.' : 'Sync them to another computer first.';
   return new MtError(
     'NEEDS_ATTENTION',
     `Only the server's store has ${parts.join('; ')}`,
-    withCommand(`${downloads}${remedy} Or add `, '--yes', `: members then cannot get these files.${offsite}`),
+    withCommand(
+      `${downloads}${writeBack}${remedy} Or add `,
+      '--yes',
+      `: members then cannot get these files.${offsite}`,
+    ),
+  );
+}
+
+function editableSnapshotsError({ losses }: LossPreview): MtError | null {
+  if (!losses?.editable_count) return null;
+  const { editable_snapshots = [], editable_count } = losses;
+  const names = editable_snapshots.slice(0, LISTED_MAX).map(({ group_id, name }) => `"${name}" in ${group_id}`);
+  if (names.length > 0 && names.length < editable_count) names.push(`and ${editable_count - names.length} more`);
+  const what = editable_count === 1 ? 'a snapshot' : `${editable_count} snapshots`;
+  return new MtError(
+    'NEEDS_ATTENTION',
+    `Without the server's store, one edit on a member's computer could destroy files of ${what}${names.length > 0 ? `: ${names.join(', ')}` : ''}`,
+    withCommand('Let a keeper fetch them first with mt keep. Or add ', '--yes', ' to accept that risk.'),
   );
 }

@@ -13,10 +13,11 @@ import { heldContentOf } from '../../core/copies.ts';
 import { assumedRemote, lastingMarks } from '../../core/entries.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
+import { isReceiver } from '../../rules/settings.ts';
 import type { Holdings } from '../archive/holdings.ts';
 import type { Effect } from '../database/progress.ts';
 import type { Scanner } from '../scan/scanner.ts';
-import { ownStateOf } from '../workspace/own-state.ts';
+import { isFullStore, ownStateOf } from '../workspace/own-state.ts';
 import { stopSharing } from '../workspace/stop-sharing.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { anchorSelection } from './anchors.ts';
@@ -28,7 +29,7 @@ export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
 }
 
 type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored' | 'replaced'>;
-type Report = Pick<Commit['folder'], 'mode' | 'applied' | 'state' | 'versions'>;
+type Report = Pick<Commit['folder'], 'mode' | 'applied' | 'state' | 'versions' | 'write_back' | 'full'>;
 
 interface Claims {
   readonly held: readonly string[];
@@ -365,13 +366,20 @@ export class Committer {
   }
 
   #report(state = this.#state()): Report {
-    const { record, db } = this.#workspace;
+    const { record, db, disk } = this.#workspace;
     const mode = record.isActive ? record.mode : 'off';
     const applied = state === 'missing' ? 0 : db.progress.applied;
     // Older trackers and daemons know no state.
     if (!db.progress.cursor) return { mode, applied };
     const { versions } = record.keep;
-    const report = { mode, applied, state, ...(versions > 0 && { versions }) } as const;
+    const report: Report = {
+      mode,
+      applied,
+      state,
+      ...(versions > 0 && { versions }),
+      ...(disk.writeBackProgram && isReceiver(record) && { write_back: true }),
+      ...(isFullStore(this.#workspace) && { full: true }),
+    };
     const starting = { ...report, applied: 0, state: 'syncing' } as const;
     return this.#isDeclaring(starting) ? starting : report;
   }
@@ -392,6 +400,6 @@ function contentsPut(effects: readonly Effect[]): Set<string> {
   return new Set(locals.filter(({ kind }) => kind === 'file').map(({ content }) => content));
 }
 
-function reportKey({ mode, applied, state, versions }: Report): string {
-  return [mode, applied, state, versions].join(' ');
+function reportKey({ mode, applied, state, versions, write_back, full }: Report): string {
+  return `${[mode, applied, state, versions].join(' ')}${write_back ? ' write-back' : ''}${full ? ' full' : ''}`;
 }

@@ -19,6 +19,7 @@ export interface AdmissionPorts {
   /** The reconciler has deferred a path that no plan has seen. */
   readonly onDeferred: () => void;
   readonly isBehind: () => boolean;
+  readonly isShort: () => boolean;
   readonly lack: () => Quota['lack'];
 }
 
@@ -36,6 +37,10 @@ export class Admissions implements Quota {
 
   get isBehind(): boolean {
     return this.#ports.isBehind();
+  }
+
+  get isShort(): boolean {
+    return this.#ports.isShort();
   }
 
   get lack(): Quota['lack'] {

@@ -97,6 +97,7 @@ export class Keeper {
       onDeferred: () => this.#request(),
       // Whoever waits for the store also waits for the retired versions that it can fetch now.
       isBehind: () => this.#isBehind() || (this.#workspace.settings.isStore === true && this.isBusy),
+      isShort: () => this.shortfall.short > 0,
       lack: () => this.#lack(),
     });
     this.#archiveFetcher = new ArchiveFetcher(deps, tasks, (item, error) => this.#onFetched(item, error));

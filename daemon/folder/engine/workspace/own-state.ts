@@ -14,3 +14,12 @@ export function ownStateOf(workspace: Workspace): FolderState {
   const isPending = [...PENDING, 'held' as const, 'problem' as const].some((state) => trees.has(state));
   return quota?.lack ?? (isPending || fullScan.isRunning || !purgeBacklog.isClean ? 'syncing' : 'up_to_date');
 }
+
+/** Reports whether the folder is the store's, and lacks the room for a file. */
+export function isFullStore({ settings, quota, trees, failure }: Workspace): boolean {
+  if (!settings.isStore || failure || !quota) return false;
+  // Under a user's disk quota, the plan sees free space and the write fails.
+  return (
+    quota.isShort || (trees.isBlocked() && trees.withProblem().some(({ problem }) => problem!.code === 'DISK_FULL'))
+  );
+}

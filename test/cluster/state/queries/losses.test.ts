@@ -3,10 +3,15 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { requireStoreUnneeded } from '../../../../cluster/node/server/store.ts';
 import { listLastCopies, listOnlyCopies, storeCopiesIn } from '../../../../cluster/state/queries/computer-queries.ts';
+import { overview } from '../../../../cluster/state/queries/copy-queries.ts';
 import { NO_VIEWER, planLeaving, planRemoval } from '../../../../cluster/state/queries/offboarding.ts';
+import { sendersOf } from '../../../../cluster/state/queries/senders.ts';
 import { SnapshotSummary } from '../../../../cluster/state/queries/snapshot-summary.ts';
+import { storeProblemField } from '../../../../cluster/state/queries/store-problem.ts';
+import { directoryTotals } from '../../../../cluster/state/queries/totals.ts';
 import { listDeleted } from '../../../../cluster/state/queries/trash.ts';
 import { storeLossError } from '../../../../cluster/state/rules/groups/store.ts';
+import { mayConfirm } from '../../../../cluster/state/tree/confirmers.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { lossLines } from '../../../../codec/tracker/loss-text.ts';
 import { MISSING_CONTENTS_MAX } from '../../../../codec/tracker/losses.ts';
@@ -153,7 +158,7 @@ test('every kind of departure previews exactly what becomes unreadable, if an of
       `seed ${seed}`,
     );
   }
-  assert.equal([...seen].sort(), ['downloaded_files', 'snapshot_count', 'trash_files']);
+  assert.equal([...seen].sort(), ['downloaded_files', 'editable_count', 'snapshot_count', 'trash_files']);
 });
 
 test('only the requester’s download lets the store depart, though the released rule counts any', () => {
@@ -230,6 +235,68 @@ test('a snapshot and the Trash refuse the departure of the store, and only membe
     'Snapshots with files that no other computer has: 1',
     'Files in the Trash that no other computer has: 1',
   ]);
+});
+
+test('a snapshot that one edit would destroy refuses the departure of the store', () => {
+  const { world, group, ann, bob, store } = firm();
+  ann.commit([ann.put('a')]);
+  const refusal = () => storeLossError(storeCopiesIn(world.state, [group]))?.message;
+  assert.is(refusal(), undefined);
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 'signed' }));
+  safety.match(refusal(), /one edit.*"signed" in g/, 'the store has yet to fetch it');
+  store.commit([], { hold: ['a'] });
+  safety.throws(() => guardStore(world, group), /one edit.*"signed" in g/);
+  safety.match(lossLines(storeCopiesIn(world.state, [group], NO_VIEWER)).join(), /one edit would destroy them: 1$/);
+
+  bob.commit([], { hold: ['a'] });
+  assert.is(refusal(), undefined, 'an edit moves the other folder’s file to its archive');
+  ann.commit([], { release: ['a'] });
+  safety.ok(refusal());
+  bob.mode = 'receive';
+  bob.commit([]);
+  assert.is(refusal(), undefined, 'nobody edits a keeper’s files');
+  bob.mode = 'two-way';
+  bob.commit([]);
+  ann.commit([ann.put('a', 'second')]);
+  assert.is(refusal(), undefined, 'nobody edits an archive');
+});
+
+test('previews, counts and senders agree on whose files are no copies', () => {
+  const { world, group, ann, store } = firm();
+  const { state } = world;
+  ann.commit([ann.put('a')]);
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 'signed' }));
+  const actor = world.actor('ann');
+  const preview = () =>
+    listOnlyCopies(state, actor, { ...ALL, ...G, user_id: 'ann', fingerprint: fingerprintOf('ann') });
+  const singleCounts = (report) => {
+    Object.assign(store, report).commit([], { hold: ['a'] });
+    const summary = new SnapshotSummary(group.tree.snapshots[0]);
+    summary.read(state, 10);
+    return [
+      preview().files.length,
+      overview(state, actor, {}).only_here,
+      directoryTotals(state, actor, { ...G, path: '' }).single_copy.files,
+      sendersOf(state, actor, 'g', () => []).senders?.[0].files ?? 0,
+      2 - summary.count.copies,
+    ];
+  };
+  assert.equal(singleCounts({ state: 'up_to_date' }), [0, 0, 0, 0, 0]);
+  safety.equal(singleCounts({ state: 'missing' }), [1, 1, 1, 1, 1]);
+  safety.equal(singleCounts({ state: 'up_to_date', disk: { write_back: true } }), [1, 1, 1, 1, 1]);
+  safety.match(lossLines(preview()).join(), 'has 1 of them on a write-back mount');
+  safety.not.ok(mayConfirm(state, group, group.storeMember.user.daemons.items()[0]));
+  assert.equal(singleCounts({ disk: {} }), [0, 0, 0, 0, 0]);
+});
+
+test('a report of a write-back mount or a full store outlasts a restart', () => {
+  const { world, store } = firm();
+  for (const problem of ['write_back', 'full']) {
+    store.disk = { [problem]: true };
+    store.commit([]);
+    world.restart();
+    safety.equal(storeProblemField(world.state, world.state.groups.get('g')), { store_problem: problem });
+  }
 });
 
 test('files without a holder refuse the departure of a store that has not declared its own', () => {
