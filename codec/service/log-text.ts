@@ -9,6 +9,8 @@ interface Entry {
   level: number;
   time: number;
   msg?: string;
+  /** Replaces the message and the fields at a terminal. */
+  sentence?: string;
   err?: { message?: string; type?: string; stack?: string };
   [field: string]: unknown;
 }
@@ -19,7 +21,14 @@ interface Entry {
  * @param known the fields of every line, which are omitted.
  */
 export function formatLogLine(line: string, known: Readonly<Record<string, unknown>>, isColoured: boolean): string {
-  const { level, time, msg = '', err, ...fields } = JSON.parse(line) as Entry;
+  const entry = JSON.parse(line) as Entry;
+  const {
+    level,
+    time,
+    msg = '',
+    err,
+    ...fields
+  } = entry.sentence === undefined ? entry : { level: entry.level, time: entry.time, msg: entry.sentence };
   const colours = pc.createColors(isColoured);
   const [prefix, colour] =
     level >= 50 ? ['error: ', colours.red] : level >= 40 ? ['warning: ', colours.yellow] : ['', (text: string) => text];

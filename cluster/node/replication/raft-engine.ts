@@ -41,6 +41,7 @@ import { LeaderlessReads, LOG_END_MS } from './leaderless-reads.ts';
 import { PendingCommands, sizeOf } from './pending-commands.ts';
 import { ReadBarriers } from './read-barriers.ts';
 import { ReportBatches } from './report-batches.ts';
+import { roleSentence } from './role-sentence.ts';
 import { rosterOf } from './roster.ts';
 import { waitForRules } from './rules.ts';
 
@@ -356,7 +357,8 @@ export class RaftEngine implements Engine, DriverHost {
     this.#role = role;
     this.#leader = leader;
     const shown = { role, term, leader: leader === null ? null : this.#numberOf(leader), reason: reason ?? undefined };
-    this.#options.log.info(shown, role === 'leader' ? 'leads now' : 'role changed');
+    const sentence = roleSentence(change, { own: this.#numberOf(this.id), leader: shown.leader });
+    this.#options.log.info({ ...shown, sentence }, role === 'leader' ? 'leads now' : 'role changed');
     this.#reads.retry();
     this.driver.wake();
     this.#options.onRoleChange(change);

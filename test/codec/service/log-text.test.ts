@@ -14,6 +14,13 @@ function shown(write: (log: pino.Logger) => void, isColoured = false): string {
   return lines.join('').replace(/^\S*\d\d:\d\d:\d\d\S*/, 'TIME');
 }
 
+test('a sentence replaces the message and the fields', () => {
+  assert.is(
+    shown((log) => log.info({ role: 'follower', sentence: 'Tracker 2 leads (term 3)' }, 'role changed')),
+    'TIME Tracker 2 leads (term 3)\n',
+  );
+});
+
 test('a line has the time, the level, the message and then the fields', () => {
   assert.is(
     shown((log) => log.info({ user: 'ann', count: 2 }, 'logged in')),
