@@ -5,7 +5,7 @@ import { describeOnlyHere, describePendingRequests } from '../render/units.ts';
 
 export default class Shell extends BaseCommand<'shell'> {
   static override description =
-    `Opens a prompt for several commands in a row. There you leave out the mt before each command.
+    `Opens a prompt for several commands in a row. There you leave out the mt before each command. The prompt names the user who is logged in.
 
 Tab completes commands, groups and file names. quit or Ctrl-D leaves the prompt. Its history is in a file that only you can read, and never contains a password. Commands can also come from a file or a pipe; the exit number is then that of the last one. Lines that begin with # are comments.
 
@@ -18,13 +18,14 @@ A q at the end of a line only ends it, unless the command needs it as an argumen
     const inherited = hasFlag(this.argv, '--timeout') ? [['--timeout', flags.timeout]] : [];
     if (flags.socket !== undefined) inherited.push(['--socket', flags.socket]);
     for (const name of ['json', 'quiet', 'no-input'] as const) if (flags[name]) inherited.push([`--${name}`]);
-    const [{ runShell }, { daemonLists }] = await Promise.all([
+    const [{ runShell }, { daemonLists, daemonUser }] = await Promise.all([
       import('../shell/prompt.ts'),
       import('../help/daemon-lists.ts'),
     ]);
     if (process.stdin.isTTY && !flags.quiet) await this.#greet();
-    const lists = daemonLists(socketPath(flags.socket, process.env));
-    this.exitNumber = await runShell({ lists, inherited, greet: !flags.quiet });
+    const socket = socketPath(flags.socket, process.env);
+    const lists = daemonLists(socket);
+    this.exitNumber = await runShell({ lists, inherited, user: () => daemonUser(socket), greet: !flags.quiet });
   }
 
   /**

@@ -43,6 +43,11 @@ export function daemonNames(socket: string): NamedIds {
   };
 }
 
+/** Returns the user who is logged in, or null. */
+export async function daemonUser(socket: string): Promise<string | null> {
+  return (await rpc(socket, 'whoami', {}))?.user_id ?? null;
+}
+
 /** Returns the roots of the daemon's folders, or none if it does not respond. */
 export async function daemonFolders(socket: string): Promise<FolderRoot[]> {
   return (await rpc(socket, 'list_folder_roots', {}))?.folders ?? [];

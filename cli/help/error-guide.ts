@@ -209,7 +209,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   DATA_DIR_LOCKED: {
     means: 'Another daemon already uses this data directory.',
     why: "Two daemons would damage each other's data.",
-    todo: 'Use the daemon that runs. To start a second one, copy the line in the message.',
+    todo: 'Use the daemon that runs. To start a second one, copy the lines in the message.',
   },
   NEEDS_ATTENTION: {
     means: 'A folder cannot become up to date until a person acts.',

@@ -1,5 +1,6 @@
 // The prompt of `mt shell`. It reads lines and runs them as `mt` would. Each prompt has its own readline, which is
 // closed while a command runs. So a command can prompt for a password and handle Ctrl-C itself.
+
 import { createInterface, type Interface } from 'node:readline';
 import { addAbortSignal } from 'node:stream';
 import { EXIT_OF, isMtError } from '../../codec/errors.ts';
@@ -10,13 +11,13 @@ import { commandNamed } from '../help/command-table.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { quoteForShell } from '../render/quoted.ts';
+import { print } from '../render/screen.ts';
 import { runCommandLine } from '../run.ts';
 import { fromClassicForm } from './classic-forms.ts';
 import { History } from './history.ts';
 import { localPaths } from './paths.ts';
 import { quotePartialWord, splitLine, splitWords } from './words.ts';
 
-const PROMPT = 'mt> ';
 const EXIT_COMMANDS = new Set(['quit', 'exit', 'q']);
 /** The signals that terminate the shell and its running command, after the terminal is restored. */
 const EXIT_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
@@ -27,6 +28,8 @@ type Inherited = readonly (readonly string[])[];
 export interface ShellOptions {
   lists: CompletionSources;
   inherited: Inherited;
+  /** Returns who is logged in, for the prompt; null if nobody is, or no daemon responds. */
+  user(): Promise<string | null>;
   /** Whether to print the greeting. Off with --quiet. */
   greet: boolean;
 }
@@ -36,14 +39,14 @@ export async function runShell(options: ShellOptions): Promise<number> {
   return process.stdin.isTTY ? runInteractive(options) : runPiped(options);
 }
 
-async function runInteractive({ lists, inherited, greet }: ShellOptions): Promise<number> {
+async function runInteractive({ lists, inherited, user, greet }: ShellOptions): Promise<number> {
   const history = new History(process.env);
   if (greet)
-    process.stderr.write('Type a command, such as: list_groups. Tab completes it, help lists commands, quit leaves.\n');
+    print(process.stderr, 'Type a command, such as list_groups.\nTab completes it, help lists commands, quit leaves.');
   const end = new AbortController();
   for (const signal of EXIT_SIGNALS) process.once(signal, () => end.abort());
   while (!end.signal.aborted) {
-    const line = await readLine(history, lists, end.signal);
+    const line = await readLine(`${(await user()) ?? 'mt'}> `, history, lists, end.signal);
     if (line === null) return 0;
     const words = await wordsOf(line);
     if (words === null || words.length === 0) continue;
@@ -114,12 +117,18 @@ function withoutMt(words: readonly string[]): readonly string[] {
 }
 
 /** Reads one line from the terminal. @returns null on Ctrl-D or when `end` aborts, and an empty line on Ctrl-C. */
-function readLine(history: History, lists: CompletionSources, end: AbortSignal): Promise<string | null> {
+function readLine(
+  prompt: string,
+  history: History,
+  lists: CompletionSources,
+  end: AbortSignal,
+): Promise<string | null> {
   return new Promise((resolve) => {
+    if (end.aborted) return resolve(null);
     const terminal: Interface = createInterface({
       input: process.stdin,
       output: process.stderr,
-      prompt: PROMPT,
+      prompt,
       history: history.newestFirst(),
       completer: (line: string, done: (error: null, result: [string[], string]) => void) => {
         completeLine(line, lists).then((result) => !isOver && done(null, result));

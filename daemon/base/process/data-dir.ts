@@ -1,4 +1,5 @@
 // Opens and locks the data directory, and loads or creates the daemon's key and certificate.
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { lockPrivateDir } from '../../../codec/service/private-dir.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { isOpenToOthers, makePrivateFile } from '../../../codec/system/files/private.ts';
+import { isRunning } from '../../../codec/system/process/processes.ts';
 import { stateError } from '../system/disk-error.ts';
 import type { DaemonArguments } from './arguments.ts';
 import { dataFiles } from './paths.ts';
@@ -76,7 +78,8 @@ function locked(args: DaemonArguments, runningFile: string): MtError {
   const holder = readHolder(runningFile);
   const { listen } = args;
   const port = listen !== null && holder?.port === listen.port ? listen.port + 1 : listen?.port;
-  const other = `${args.dataDir}-2`;
+  const other = unusedDirectoryBeside(args.dataDir);
+  const socket = join(other, 'peerd.sock');
   const command = [
     'mt',
     'peerd',
@@ -85,15 +88,31 @@ function locked(args: DaemonArguments, runningFile: string): MtError {
     '--data-dir',
     other,
     '--socket',
-    join(other, 'peerd.sock'),
+    socket,
   ];
+  const lines = [command, ['mt', 'shell', '--socket', socket]].map((words) =>
+    words.map((word) => shellWord(word)).join(' '),
+  );
   const elsewhere =
     holder && holder.socket !== args.socket ? `Use it with: --socket ${shellWord(holder.socket)}. ` : '';
+  // `mt daemon start` forwards the error, and would escape its line breaks.
+  const advice =
+    process.env.MT_ERRORS === 'json'
+      ? `To start a second one: ${lines[0]} --detach && ${lines[1]}`
+      : `To start a second one and reach it, run each line in a terminal of its own:\n  ${lines.join('\n  ')}`;
   return new MtError(
     'DATA_DIR_LOCKED',
     `Another mt-peerd${holder ? ` (process ${holder.pid})` : ''} already uses the data directory ${args.dataDir}`,
-    `${elsewhere}To start a second one: ${command.map((word) => shellWord(word)).join(' ')}`,
+    elsewhere + advice,
   );
+}
+
+/** Returns `DIR-2`, or the next such directory that no running daemon uses. */
+function unusedDirectoryBeside(dataDir: string): string {
+  for (let number = 2; ; number++) {
+    const holder = readHolder(dataFiles(`${dataDir}-${number}`).running);
+    if (!holder || !isRunning(holder.pid, 'peerd')) return `${dataDir}-${number}`;
+  }
 }
 
 function readHolder(path: string): { pid: number; port: number; socket: string } | null {

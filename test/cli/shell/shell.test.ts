@@ -148,7 +148,7 @@ testOrSkip(
   async () => {
     const env = { XDG_STATE_HOME: home };
     const running = new RunningMt(['shell'], { socket: server.socketPath, terminal: true, env });
-    await running.shows('mt> ');
+    await running.shows('alice> ');
     running.type('list_members lab\t');
     await running.shows('laboratory');
     running.type('\r');
@@ -182,7 +182,7 @@ testOrSkip(
   async () => {
     for (const line of ['', 'list_members laboratory\r']) {
       const running = new RunningMt(['shell', '--quiet'], { socket: server.socketPath, terminal: true });
-      await running.shows('mt> ');
+      await running.shows('alice> ');
       running.type(line);
       if (line) await until('the command runs', () => server.calls.some(({ method }) => method === 'list_members'));
       process.kill(running.pidAtTerminal, 'SIGTERM');
@@ -193,7 +193,7 @@ testOrSkip(
 
 testOrSkip(test, 'Ctrl-D ends the shell with exit code 0', whyNoTerminal, async () => {
   const running = new RunningMt(['shell', '--quiet'], { socket: server.socketPath, terminal: true });
-  await running.shows('mt> ');
+  await running.shows('alice> ');
   running.type('\x04');
   assert.is((await running.done).exit, 0);
 });

@@ -171,9 +171,10 @@ test('a second daemon on one data directory is refused, with the command that st
   await start(here);
   const error = await failsWith('DATA_DIR_LOCKED', start({ ...here, args: here.args.with(-1, join(here.dir, 't')) }));
   assert.match(error.suggestion!, `Use it with: --socket ${here.socket}. To start`, 'where it answers');
-  assert.match(error.suggestion!, '--data-dir');
-  assert.match(error.suggestion!, '--socket');
-  assert.match(error.suggestion!, 'info.txt');
+  assert.match(
+    error.suggestion!,
+    /\n {2}mt peerd .*info\.txt'? --data-dir .+ --socket (.+)\n {2}mt shell --socket \1$/,
+  );
 });
 
 test('the identity stays the same over restarts, and a damaged one fails the start', async () => {

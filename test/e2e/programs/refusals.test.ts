@@ -88,7 +88,7 @@ test(
     await alice.enter();
     const second = await refused(world, BINS.peerd, alice.args);
     assert.is(second.code, 9, second.said);
-    assert.match(second.said, /mt peerd .*--data-dir .*--socket /);
+    assert.match(second.said, /^ {2}mt peerd .*--data-dir .*--socket (.+)\n {2}mt shell --socket \1$/m);
     const tracker = await refused(world, BINS.trackerd, [world.trackerInfo, '1', '--listen', '127.0.0.1:0']);
     assert.is(tracker.code, 9, tracker.said);
     assert.equal(await alice.ok('whoami'), { user_id: 'alice' }, 'the first one is unharmed');
