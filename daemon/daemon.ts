@@ -16,6 +16,7 @@ import { loadIdentity, openDataDir } from './base/process/data-dir.ts';
 import { followAddresses, readTrackerInfo } from './base/process/tracker-info-file.ts';
 import { every } from './base/system/ticks.ts';
 import type { ControlContext } from './control/base/context.ts';
+import { SourceNames } from './control/base/source-names.ts';
 import { limitsAtStart } from './control/files/transfers.ts';
 import { ControlServer } from './control/server.ts';
 import { startDataPlane } from './data-plane.ts';
@@ -210,6 +211,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       session,
       ...sharing,
       trees,
+      sourceNames: new SourceNames(client, session),
       copies,
       folders,
       modes,

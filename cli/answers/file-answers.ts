@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { downloadRowSchema, shareRowSchema } from '../../codec/control/control-api.ts';
-import { treeProgressSchema } from '../../codec/control/tree-progress.ts';
+import { subdirectoryProgressSchema } from '../../codec/control/tree-progress.ts';
 import { countSchema, idSchema } from '../../codec/ids.ts';
 import { fileFields } from '../../codec/tracker/logged-commands.ts';
 import { countOrNull, fileAnswer, resultOf, rowsOf } from './parts.ts';
@@ -34,7 +34,7 @@ export const FILE_ANSWERS = {
       warning: v.null(),
     }),
     "With `--progress`, each line before a file's answer": downloadRowSchema,
-    "With `--progress`, each line before a subdirectory's answer": treeProgressSchema,
+    "With `--progress`, each line before a subdirectory's answer": subdirectoryProgressSchema,
   },
 
   show_downloads: v.strictObject({ downloads: rowsOf({ ...downloadRowSchema.entries, path: v.string() }) }),

@@ -30,7 +30,7 @@ export default class DownloadFile extends BaseCommand<'download_file'> {
   static override description =
     `Fetches a file or a directory from the members who have it. Each piece is checked as it arrives, and you share it from then on.
 
-A progress bar shows how far it is. The download belongs to the daemon: it continues when you press Ctrl-C, when nobody has the file online for 30 s, or when the disk was full and has room again.
+A terminal shows its progress, and marks each piece with the letter of the member who sent it. The download belongs to the daemon: it continues when you press Ctrl-C, when nobody has the file online for 30 s, or when the disk was full and has room again.
 
 If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy.
 
@@ -138,7 +138,13 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     }
 
     const bar = new ProgressBar(path, json || quiet || detach);
-    const events = new DownloadEvents({ bar, progress, json, warn: (sentence) => this.urgentWarning(sentence) });
+    const events = new DownloadEvents({
+      bar,
+      progress,
+      json,
+      warn: (sentence) => this.urgentWarning(sentence),
+      readPieces: (name) => this.rpc('show_pieces', { group_id, file_name: name }),
+    });
     const common: Omit<Params<ControlApi, 'download_subdirectory'>, 'path' | 'is_named'> = {
       group_id,
       destination,
@@ -174,7 +180,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       }
       for (const warning of warningsOf(result)) this.warning(warning, { isUrgent: isUrgent(result) });
       const text = describeSteps(result) ?? describeDownload(result) + describeDeleted(result);
-      this.done(events.withWarning(result), text);
+      this.done(events.withWarning(result), text + events.describeSources(result));
     } catch (error) {
       bar.stop();
       if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) throw oldDaemonError();
@@ -207,7 +213,8 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       sentence = 'The downloads run in the background. Watch them with: mt show_downloads --watch';
     this.done(
       events.withWarning(answer.fetched),
-      describeSteps(answer.fetched) ?? sentence + describeDeleted(answer.fetched),
+      describeSteps(answer.fetched) ??
+        sentence + describeDeleted(answer.fetched) + events.describeSources(answer.fetched),
     );
     return 'fetched';
   }

@@ -9,7 +9,9 @@ import { columnsOf } from '../render/screen.ts';
 export default class ShowDownloads extends BaseCommand<'show_downloads'> {
   static override description = `Lists your downloads, and says why any is stalled.
 
-[D] is downloading, [C] complete, [P] paused, and [E] has failed. 1 MB is 1,048,576 bytes.`;
+[D] is downloading, [C] complete, [P] paused, and [E] has failed. 1 MB is 1,048,576 bytes.
+
+An indented line names who has sent how many verified bytes since the daemon started, and any corrupt pieces.`;
   static override examples = ['mt show_downloads', 'mt show_downloads --watch'];
   static override flags = {
     watch: Flags.boolean({ char: 'w', description: 'Keep the list on the screen and up to date, until Ctrl-C' }),

@@ -1,10 +1,13 @@
 // What `mt download_file` and `mt download_snapshot` share.
 
-import type { PublicationEvent } from '../../codec/control/download-fields.ts';
+import type { PublicationEvent, SourceRow } from '../../codec/control/download-fields.ts';
 import { MtError } from '../../codec/errors.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { type ProgressBar, printProgress, type TransferProgress } from '../render/progress.ts';
+import type { PieceMap } from '../render/piece-row.ts';
+import { type ProgressBar, ProgressLog, type TransferProgress } from '../render/progress.ts';
+import { columnsOf } from '../render/screen.ts';
+import { receivedLines } from '../render/sources.ts';
 import { formatSize } from '../render/units.ts';
 
 interface Report {
@@ -21,6 +24,8 @@ interface Display {
   readonly progress: boolean;
   readonly json: boolean;
   warn(sentence: string): void;
+  /** Returns the pieces of the file that is being downloaded. */
+  readPieces?(fileName: string): Promise<PieceMap>;
 }
 
 /** Refuses `-`, which other programs take for stdout. */
@@ -59,16 +64,20 @@ export class DownloadEvents {
   /** The daemon has reported that the download stops when the command does. */
   endsWithCommand = false;
   readonly #display: Display;
+  readonly #log: ProgressLog;
+  readonly #beganMs = performance.now();
   #publication: string | null = null;
+  #isReadingPieces = false;
 
   constructor(display: Display) {
     this.#display = display;
+    this.#log = new ProgressLog(display.json);
   }
 
   readonly onEvent = (
-    event: (TransferProgress & { ends_with_call?: boolean | undefined }) | PublicationEvent,
+    event: (TransferProgress & { ends_with_call?: boolean | undefined; file_name?: string }) | PublicationEvent,
   ): void => {
-    const { bar, progress, json, warn } = this.#display;
+    const { bar, progress, warn } = this.#display;
     if ('publication' in event) {
       this.#publication = event.publication;
       warn(escapeForTerminal(event.publication));
@@ -76,14 +85,30 @@ export class DownloadEvents {
     }
     const { ends_with_call = false, ...row } = event;
     this.endsWithCommand = ends_with_call;
-    if (progress) printProgress(row, json);
-    else bar.update(row);
+    if (progress) return this.#log.update(row);
+    bar.update(row);
+    if (bar.isShown && row.sources && row.file_name !== undefined) void this.#readPieces(row.file_name);
   };
+
+  /** Returns the lines about a finished download's sources, each after a line break. Older daemons report none. */
+  describeSources({ sources = [] }: { sources?: readonly SourceRow[] | undefined }): string {
+    const lines = receivedLines(sources, performance.now() - this.#beganMs, columnsOf(process.stdout));
+    return lines.map((line) => `\n${line}`).join('');
+  }
 
   /** Returns the result for --json, whose `warning` includes the one that came as an event. */
   withWarning<T extends Report>(result: T): T {
     if (this.#publication === null) return result;
     return { ...result, warning: [this.#publication, result.warning].filter(Boolean).join(' ') };
+  }
+
+  async #readPieces(fileName: string): Promise<void> {
+    const { bar, readPieces } = this.#display;
+    if (!readPieces || this.#isReadingPieces) return;
+    this.#isReadingPieces = true;
+    // The download may have ended meanwhile. Its own call reports every error that matters.
+    bar.pieces = await readPieces(fileName).catch(() => null);
+    this.#isReadingPieces = false;
   }
 }
 

@@ -191,6 +191,12 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'singles.unavailable': 'How many of them have changed or are missing on this disk. Absent if none',
   'rate, upload_rate, download_rate': 'In bytes per second',
   peers: 'How many computers are sending',
+  sources:
+    'Who sent content during this call; in `show_downloads`, since the daemon started. Absent if there is none to show',
+  'sources.user_id':
+    "All of a user's computers count together. null: other guests, or a rejected piece's several senders",
+  'sources.bytes': 'The bytes that it sent and that are verified',
+  rejected_pieces: 'How many of its pieces had a wrong hash',
   newer_version: "The group's newest version; null unless this one is older",
   reason: 'Why it waits or has failed, for people; null if nothing is wrong',
   reason_code: 'The same as a [code](errors.md#why-a-download-waits)',

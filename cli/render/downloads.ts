@@ -1,8 +1,10 @@
 // Formats a download as `[D] [group] file  42% 18.1 MB/s 4 peers`, the form that scripts rely on, followed by the
-// reason if it stalls.
+// reason if it stalls. Its sources follow on an indented line.
+
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { escapeForTerminal } from './escape.ts';
 import { pathOf, withSlashes } from './paths.ts';
+import { sourceLines } from './sources.ts';
 import { truncateText, widthOf, wrap } from './text.ts';
 import { formatRate, percentOf, plural } from './units.ts';
 
@@ -15,9 +17,13 @@ const REASON_INDENT = '    ';
 /**
  * Formats one download.
  * @param columns the terminal's width: a name that is too long is truncated, and the reason moves to lines of its own.
- * Absent: one unbroken line.
+ * Absent: unbroken lines.
  */
 export function downloadLine(row: DownloadRow, columns = Number.POSITIVE_INFINITY): string {
+  return [stateLine(row, columns), ...sourceLines(row.sources ?? [], REASON_INDENT, columns)].join('\n');
+}
+
+function stateLine(row: DownloadRow, columns: number): string {
   const letter = `[${LETTER[row.state] ?? '?'}]`;
   const state = stateOf(row);
   const file = escapeForTerminal(pathOf(row.file_name));

@@ -1,10 +1,13 @@
 // The progress bar of a transfer, on stderr: name, percentage, time left, rate, and below them the reason for a stall.
-// It prints nothing without a terminal or with NO_COLOR.
+// A download adds its pieces and sources. Nothing is printed without a terminal, and nothing moves with NO_COLOR.
 
-import { supportsAnsi } from './colors.ts';
+import type { SourceRow } from '../../codec/control/download-fields.ts';
+import { colorsFor, supportsAnsi } from './colors.ts';
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
+import { type PieceMap, PieceRow } from './piece-row.ts';
 import { terminalWidthOf } from './screen.ts';
+import { ratesText } from './sources.ts';
 import { truncateText, widthOf, wrap } from './text.ts';
 import { formatDuration, formatRate, formatSize, percentOf, plural, timeLeftMs } from './units.ts';
 
@@ -15,6 +18,7 @@ export interface TransferProgress {
   rate?: number | undefined;
   peers?: number;
   reason?: string | null | undefined;
+  sources?: readonly SourceRow[] | undefined;
 }
 
 const BAR_COLUMNS_MIN = 8;
@@ -25,27 +29,53 @@ const GAP = '  ';
 const FULL = '█';
 const EMPTY = '░';
 const FRAME_MS = 125;
+/** A terminal without animation gets a download's lines once for each of this many parts. */
+const STILL_FRAMES = 5;
+/** The interval between the lines of `--progress` in text. */
+const LINE_MS = 1_000;
 
-/** Prints one line of `--progress`: JSON on stdout, or text on stderr. */
-export function printProgress(progress: TransferProgress, asJson: boolean): void {
-  if (asJson) process.stdout.write(`${JSON.stringify(progress)}\n`);
-  else process.stderr.write(`${progressText(progress)}\n`);
+/** Prints the lines of `--progress`: every event as JSON on stdout, or text on stderr. */
+export class ProgressLog {
+  readonly #asJson: boolean;
+  #last: { readonly atMs: number; readonly reason: string | null; readonly isWhole: boolean } | null = null;
+
+  constructor(asJson: boolean) {
+    this.#asJson = asJson;
+  }
+
+  /** As text, prints one line a second, and at once a new reason for a stall or the end. */
+  update(progress: TransferProgress): void {
+    if (this.#asJson) return void process.stdout.write(`${JSON.stringify(progress)}\n`);
+    const now = { atMs: performance.now(), reason: progress.reason ?? null, isWhole: isWhole(progress) };
+    const last = this.#last;
+    const isSameState = last?.reason === now.reason && last.isWhole === now.isWhole;
+    if (isSameState && (now.isWhole || now.atMs - last.atMs < LINE_MS)) return;
+    this.#last = now;
+    process.stderr.write(`${progressText(progress)}\n`);
+  }
 }
 
 export class ProgressBar {
+  /** Whether it prints anything. */
+  readonly isShown: boolean;
+  /** A download's pieces, which the next update draws. */
+  pieces: PieceMap | null = null;
   readonly #title: string;
   readonly #lines: LiveLines | null;
+  readonly #row = new PieceRow(colorsFor(process.stderr));
+  #stillFrame = 0;
   #latest: TransferProgress | null = null;
   #nextFrame: NodeJS.Timeout | null = null;
 
   /** @param quiet disables the bar, even on a terminal. */
   constructor(label: string, quiet: boolean) {
+    this.isShown = !quiet && process.stderr.isTTY === true;
     this.#title = escapeForTerminal(label);
     this.#lines = quiet || !supportsAnsi(process.stderr) ? null : new LiveLines(process.stderr);
   }
 
   update(progress: TransferProgress): void {
-    if (!this.#lines) return;
+    if (!this.#lines) return this.#printStill(progress);
     this.#latest = progress;
     if (this.#nextFrame === null) this.#draw();
   }
@@ -62,9 +92,24 @@ export class ProgressBar {
   #draw(): void {
     this.#nextFrame = null;
     if (this.#latest === null) return;
-    this.#lines!.draw(progressLines(this.#title, this.#latest, terminalWidthOf(process.stderr)));
+    this.#lines!.draw(this.#frame(this.#latest));
     this.#latest = null;
     this.#nextFrame = setTimeout(() => this.#draw(), FRAME_MS).unref();
+  }
+
+  #printStill(progress: TransferProgress): void {
+    const frame = Math.floor((STILL_FRAMES * progress.bytes_done) / progress.size);
+    if (!this.isShown || !progress.sources || isWhole(progress) || frame <= this.#stillFrame) return;
+    this.#stillFrame = frame;
+    process.stderr.write(`${this.#frame(progress).join('\n')}\n`);
+  }
+
+  #frame(progress: TransferProgress): string[] {
+    const columns = terminalWidthOf(process.stderr);
+    const [bar, ...reason] = progressLines(this.#title, progress, columns);
+    const { sources } = progress;
+    const pieces = sources && !isWhole(progress) ? this.#row.lines(sources, this.pieces, columns) : [];
+    return [bar!, ...pieces, ...reason];
   }
 }
 
@@ -98,15 +143,24 @@ export function progressLines(title: string, progress: TransferProgress, columns
 
 /**
  * Formats one line for a log, without the name:
- * `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  4 peers  no seeder online`.
+ * `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  2 peers  from ann 9.1 MB/s, bob 9.0 MB/s`, and the reason for a
+ * stall.
  */
 export function progressText(progress: TransferProgress): string {
   const { percent, amount, rate, left, peers } = partsOf(progress);
   const reason = progress.reason ? escapeForTerminal(progress.reason) : null;
-  return [percent, amount, rate, left, peers, reason].filter((part) => part !== null).join(GAP);
+  const sources = isWhole(progress) ? null : ratesText(progress.sources ?? []);
+  return [percent, amount, rate, left, peers, sources, reason].filter((part) => part !== null).join(GAP);
 }
 
-function partsOf({ bytes_done: done, size, rate, peers }: TransferProgress) {
+function isWhole({ bytes_done, size }: TransferProgress): boolean {
+  return bytes_done >= size;
+}
+
+function partsOf(progress: TransferProgress) {
+  const { bytes_done: done, size } = progress;
+  // Once everything has arrived, the rate and the peers are 0, which would look like a stall.
+  const { rate, peers }: Partial<TransferProgress> = isWhole(progress) ? {} : progress;
   const leftMs = rate === undefined ? null : timeLeftMs(done, size, rate);
   return {
     percent: `${String(percentOf(done, size)).padStart(3)}%`,

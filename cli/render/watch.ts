@@ -1,5 +1,6 @@
 // Implements `show_downloads --watch`: a table of downloads that is updated in place. Without a terminal or with
 // NO_COLOR, it prints the plain lines again whenever they change.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -10,6 +11,7 @@ import { LiveLines } from './live.ts';
 import { pathOf } from './paths.ts';
 import { formatBar } from './progress.ts';
 import { terminalWidthOf } from './screen.ts';
+import { sourceLines } from './sources.ts';
 import { table } from './table.ts';
 import { wrap } from './text.ts';
 import { formatDuration, formatRate, percentOf, plural, timeLeftMs } from './units.ts';
@@ -54,7 +56,8 @@ async function pause(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Formats one row per download, with the reason for a stall below it. If they do not fit, complete downloads are
+ * Formats one row per download, with its sources and the reason for a stall below it.
+ * If they do not fit, complete downloads are
  * dropped first.
  */
 function liveTable(rows: readonly DownloadRow[], height: number, columns: number): string[] {
@@ -65,6 +68,7 @@ function liveTable(rows: readonly DownloadRow[], height: number, columns: number
   const [head, ...lines] = table(titles, byNeed.map(liveRow)).split('\n');
   const blocks = byNeed.map((row, at) => [
     lines[at]!,
+    ...sourceLines(row.sources ?? [], REASON_INDENT, columns),
     ...(row.reason === null ? [] : wrap(`${REASON_INDENT}${escapeForTerminal(row.reason)}`, columns)),
   ]);
   const shown = [head!];

@@ -29,7 +29,7 @@ import { changesApi } from './changes-api.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
 import { kindFields, versionMethods } from './control-versions.ts';
-import { directoryOutcomeFields, placementFields, publicationEventSchema } from './download-fields.ts';
+import { directoryOutcomeFields, placementFields, publicationEventSchema, sourcesField } from './download-fields.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
 import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
@@ -73,6 +73,7 @@ export const downloadRowSchema = v.strictObject({
   ...causeEntries,
   /** How its sources are reached: `relay` if all of them are relayed, null if there is none. Older daemons omit it. */
   via: v.optional(v.nullable(v.picklist(['direct', 'relay']))),
+  ...sourcesField,
 });
 export type DownloadRow = v.InferOutput<typeof downloadRowSchema>;
 
@@ -340,7 +341,7 @@ export const controlApi = {
       /** Members who sent something. */
       users: v.array(idSchema),
       /**
-       * The file in at most PIECE_CELLS_MAX equal parts: -1 missing, 0 present from the start, n sent by
+       * At most PIECE_CELLS_MAX evenly spaced pieces: -1 missing, 0 present from the start, n sent by
        * `users[n - 1]`.
        */
       cells: v.array(v.pipe(v.number(), v.safeInteger())),

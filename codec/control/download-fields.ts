@@ -1,7 +1,7 @@
 // The fields that the control API's three downloads share since protocol 10.
 
 import * as v from 'valibot';
-import { countSchema } from '../ids.ts';
+import { countSchema, idSchema } from '../ids.ts';
 
 export const callerFields = {
   /** The caller's umask, for new files and directories. Absent: the daemon's. */
@@ -31,6 +31,24 @@ const plannedStepSchema = v.strictObject({
 });
 export type PlannedStep = v.InferOutput<typeof plannedStepSchema>;
 
+/** What one user's computers have sent to a download. */
+const sourceRowSchema = v.strictObject({
+  /** null: users that the caller may not see, and rejected pieces that had several senders. */
+  user_id: v.nullable(idSchema),
+  /** Bytes of verified pieces. */
+  bytes: countSchema,
+  /** Bytes per second, averaged over the last few seconds. */
+  rate: v.number(),
+  rejected_pieces: countSchema,
+});
+export type SourceRow = v.InferOutput<typeof sourceRowSchema>;
+
+/**
+ * Since 0.11.0; absent if there is none. A download's events and result count what came during that call, and a listing
+ * what came since the daemon started.
+ */
+export const sourcesField = { sources: v.optional(v.array(sourceRowSchema)) };
+
 export const treeOutcomeFields = {
   /** Nothing had to be written or deleted, and there are no leftovers. */
   up_to_date: v.optional(v.boolean()),
@@ -44,6 +62,7 @@ export const treeOutcomeFields = {
 
 export const directoryOutcomeFields = {
   ...treeOutcomeFields,
+  ...sourcesField,
   /** The first files that stay although the group no longer has them there, and their number. */
   leftovers: v.optional(v.array(v.string())),
   leftovers_count: v.optional(countSchema),

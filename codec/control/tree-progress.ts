@@ -1,6 +1,8 @@
 // The progress event of a subdirectory's or a snapshot's download.
+
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
+import { sourcesField } from './download-fields.ts';
 
 export const treeProgressSchema = v.strictObject({
   /** Verified bytes of the whole tree, including those that the destination already had. */
@@ -11,3 +13,5 @@ export const treeProgressSchema = v.strictObject({
   reason: v.optional(v.nullable(v.string())),
 });
 export type TreeProgressEvent = v.InferOutput<typeof treeProgressSchema>;
+
+export const subdirectoryProgressSchema = v.strictObject({ ...treeProgressSchema.entries, ...sourcesField });

@@ -20,8 +20,8 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   locate_file: ['version'],
   watch_session: ['changed_files', 'changed_groups', 'purged_groups'],
   upload_file: ['version'],
-  download_file: ['version', 'bytes_fetched', 'newer_version'],
-  show_downloads: ['newer_version', 'cause', 'args'],
+  download_file: ['version', 'bytes_fetched', 'newer_version', 'sources'],
+  show_downloads: ['newer_version', 'cause', 'args', 'sources'],
   status: ['outdated', 'only_here', 'only_here_files', 'cause', 'args', 'command'],
 };
 

@@ -130,6 +130,10 @@ test('a topic is printed with its subtopics as plain text, and names the topics 
   ]);
 });
 
+test('mt help piece selection prints that section, not a list of topics', () => {
+  assert.match(manualLines(index, ['piece', 'selection'])![0] as string, '## Piece selection');
+});
+
 test("a page's HTML has no markup from its source, and no style attribute, which the CSP would block", () => {
   const html = pageHtml(index, 'sample', parsePage('docs/start/core.md', SAMPLE));
   assert.match(html, '&lt;script&gt;x');

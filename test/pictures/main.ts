@@ -125,20 +125,25 @@ async function drawFolder(server: Seat, ann: Seat, bob: Seat, laptop: Computer):
   link.save('link');
 }
 
-async function drawSingleFile(ann: Seat, bob: Seat, laptop: Computer): Promise<void> {
+async function drawSingleFile(ann: Seat, bob: Seat, laptop: Computer, eve: Computer): Promise<void> {
   const picture = new Picture('a single file');
   makeFile(laptop.path('talk.mp4'), 96_000_000, 'talk');
   await laptop.ok('create_group', 'talks');
   await new Terminal('mt join_group talks', bob).ended();
   await laptop.ok('accept_request', 'talks', 'bob');
-  await laptop.ok('limits', '--up', '12M');
+  const { code } = await laptop.ok<{ code: string }>('invite', 'talks');
+  await eve.ok('join', code, 'eve', 'correct horse');
   await picture.run(ann, 'mt upload_file talk.mp4 talks');
+  await eve.ok('download_file', 'talks', 'talk.mp4', eve.home);
+  picture.remark('Eve downloads it first');
+  await laptop.ok('limits', '--up', '9M');
+  await eve.ok('limits', '--up', '6M');
   const download = picture.begin(bob, 'mt download_file talks talk.mp4');
-  await download.shows(/ [4-6]\d%.* left.*1 peer/);
+  await download.shows(/ [5-7]\d%.* left.*2 peers[\s\S]*MB\/s\r?\n/);
   picture.show(bob, download.output);
   picture.save('download');
-  await laptop.ok('limits', '--up', '0');
   await download.ended();
+  await laptop.ok('limits', '--up', '0');
 }
 
 async function drawHelp(ann: Seat, bob: Seat): Promise<void> {
@@ -154,7 +159,7 @@ async function drawHelp(ann: Seat, bob: Seat): Promise<void> {
 
   const shell = new Picture('mt shell');
   const terminal = shell.begin(ann, 'mt shell');
-  await terminal.shows(/mt> /);
+  await terminal.shows(/ann> /);
   await terminal.keys('list_v\t');
   await terminal.shows(/list_versions /);
   await terminal.keys('l\t');
@@ -165,7 +170,7 @@ async function drawHelp(ann: Seat, bob: Seat): Promise<void> {
   await terminal.keys('p\t');
   await terminal.shows(/lab \S*plan\.txt $/);
   await terminal.keys('\r');
-  await terminal.shows(/bob[\s\S]*mt> /);
+  await terminal.shows(/bob[\s\S]*ann> /);
   terminal.type('quit\r');
   await terminal.ended();
   shell.show(ann, terminal.output);
@@ -178,7 +183,7 @@ const drawTeam = withComputers(async (add, world) => {
   const ann = seatAt(world, 'ann', 'anns-laptop', laptop.env);
   const bob = seatAt(world, 'bob', 'bobs-laptop', add('bob').env);
   await drawFolder(server, ann, bob, laptop);
-  await drawSingleFile(ann, bob, laptop);
+  await drawSingleFile(ann, bob, laptop, add('eve'));
   await drawHelp(ann, bob);
 });
 

@@ -19,6 +19,7 @@ import type { Scrubber } from '../../transfers/shares/integrity/scrubber.ts';
 import type { ShareMaintenance } from '../../transfers/shares/integrity/share-maintenance.ts';
 import type { Shares } from '../../transfers/shares/registry.ts';
 import type { Uploads } from '../../transfers/shares/upload.ts';
+import type { SourceNames } from './source-names.ts';
 
 /** The daemon's components that the control API's handlers use. */
 export interface ControlContext {
@@ -37,6 +38,7 @@ export interface ControlContext {
   readonly scrubber: Scrubber;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
+  readonly sourceNames: SourceNames;
   readonly reads: DaemonReader;
   readonly settings: SettingsTable;
   readonly about: Reachability & {

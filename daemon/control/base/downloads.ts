@@ -1,11 +1,12 @@
 // What the handlers of `download_file`, `download_subdirectory` and `download_snapshot` share.
 
-import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
+import type { PublicationEvent, SourceRow } from '../../../codec/control/download-fields.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
 import { statOrNull } from '../../folder/subtree/inspect.ts';
 import type { DownloadPorts } from '../../folder/subtree/ports.ts';
+import { SourceTally } from '../../network/flow/source-tally.ts';
 import { type ControlContext, callOptions } from './context.ts';
 import { pathOfCopy } from './local-copy.ts';
 
@@ -27,10 +28,30 @@ export async function downloadPortsOf(
     trees,
     signal,
     transfers: context.dataPlane,
+    tally: new SourceTally(),
     wait: callOptions(request, signal),
     dataDir: context.about.dataDir,
     folderRoots: records.map(({ path }) => path),
     pathOfCopy: (fileName) => pathOfCopy(context, { groupId, fileName }),
+  };
+}
+
+type SourcesField = { sources?: SourceRow[] };
+
+/** Returns the functions that give the field `sources` of a call's events, and of its result. */
+export function sourcesOfCall(
+  { sourceNames }: ControlContext,
+  { tally }: DownloadPorts,
+): { now(): SourcesField; atEnd(): Promise<SourcesField> } {
+  // The query runs beside the transfer, so that the result need not wait for it.
+  void sourceNames.refresh();
+  return {
+    now: () => sourceNames.field(tally.rows()),
+    atEnd: async () => {
+      const rows = tally.rows().filter(({ bytes, rejected_pieces }) => bytes + rejected_pieces > 0);
+      if (rows.length > 0) await sourceNames.refresh();
+      return sourceNames.field(rows.map((row) => ({ ...row, rate: 0 })));
+    },
   };
 }
 

@@ -12,7 +12,7 @@ import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import type { DownloadRequest, DownloadResult, LimitChange, TransferLimits } from '../../network/flow/ports.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
-import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
+import { downloadPortsOf, publicationWarner, sourcesOfCall } from '../base/downloads.ts';
 import { type DownloadStart, DownloadStarts } from './download-starts.ts';
 
 type Methods =
@@ -45,7 +45,7 @@ function remember(settings: SettingsTable, { up, down, scope }: LimitChange): vo
 }
 
 export function transferHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
-  const { dataPlane, settings } = context;
+  const { dataPlane, settings, sourceNames } = context;
   const calls = new Set<DownloadCall>();
   const starts = new DownloadStarts();
   return {
@@ -59,7 +59,11 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
       return await call.result.finally(() => calls.delete(call));
     },
 
-    show_downloads: () => ({ downloads: dataPlane.list() }),
+    show_downloads: async () => {
+      const rows = dataPlane.list();
+      if (rows.some(({ sources }) => sources)) await sourceNames.refresh();
+      return { downloads: rows.map(({ sources, ...row }) => ({ ...row, ...sourceNames.field(sources) })) };
+    },
     show_pieces: (params) => dataPlane.pieces(fileRefOf(params)),
     pause_download: async (params) => {
       const file = fileRefOf(params);
@@ -133,13 +137,18 @@ async function downloadFile(
   // The command itself warns about a copy in the group's own folder.
   const warnAbout = await publicationWarner(context, { ...params, emit }, (groupId) => groupId === params.group_id);
 
+  const sources = sourcesOfCall(context, ports);
   let hasBegun = false;
-  const onProgress = (row: DownloadProgress): void => {
+  const onProgress = ({ sources: _ofAllCalls, ...row }: DownloadProgress): void => {
     if (!hasBegun) warnAbout(row.destination);
     hasBegun = true;
     onBegun();
-    emit(row);
+    emit({ ...row, ...sources.now() });
   };
   const result = await downloadSingle(params, { ...ports, onProgress, isBulk });
-  return { ...result, warning: joinWarnings(warnAbout(result.destination), result.warning) };
+  return {
+    ...result,
+    ...(await sources.atEnd()),
+    warning: joinWarnings(warnAbout(result.destination), result.warning),
+  };
 }

@@ -3,6 +3,7 @@
 
 import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -11,7 +12,7 @@ import { treeError } from '../../folder/subtree/fetch-contents.ts';
 import { listTree } from '../../folder/subtree/list-tree.ts';
 import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
-import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
+import { downloadPortsOf, publicationWarner, sourcesOfCall } from '../base/downloads.ts';
 import { browseHandlers } from './browse.ts';
 
 /** Returns the control handlers that list, browse and download a group's directories. */
@@ -45,9 +46,11 @@ export function treeHandlers(
 
       const isOwnPlace = (group: string, place: string): boolean => group === groupId && place === path;
       const warnAbout = await publicationWarner(context, { ...request, emit }, isOwnPlace);
+      const common = await downloadPortsOf(context, request, signal);
+      const sources = sourcesOfCall(context, common);
       const ports = {
-        ...(await downloadPortsOf(context, request, signal)),
-        onProgress: emit,
+        ...common,
+        onProgress: (event: TreeProgressEvent) => emit({ ...event, ...sources.now() }),
         onDestination: warnAbout,
       };
       const directory = { groupId, fileName: fileNameOfPath(path) };
@@ -55,7 +58,8 @@ export function treeHandlers(
       const fetched = await context.trees.cancellable(directory, signal, download).catch((error: unknown) => {
         throw treeError(error, request.destination);
       });
-      return { fetched: { ...fetched, warning: joinWarnings(warnAbout(fetched.destination), fetched.warning) } };
+      const warning = joinWarnings(warnAbout(fetched.destination), fetched.warning);
+      return { fetched: { ...fetched, ...(await sources.atEnd()), warning } };
     },
   };
 }

@@ -290,6 +290,7 @@ async function fetchBundle(local: HashedCopy | null, staging: string, run: Run):
       peer: request.peer,
       signal,
       onActivity,
+      tally: run.tally,
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(STAGED, bytesDone),
     });

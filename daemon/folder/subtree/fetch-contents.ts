@@ -14,6 +14,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
 import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
 import { inTurn } from '../../network/flow/in-turn.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { Turn } from '../../queue/queue.ts';
 import { hashBytes } from '../../storage/disk/hash-bytes.ts';
 import { AWAITING_TURN } from '../../transfers/fetch/reasons.ts';
@@ -35,6 +36,7 @@ export interface Transfer {
   readonly groupId: string;
   readonly transfers: FolderTransfers;
   readonly progress: TreeProgress;
+  readonly tally?: SourceTally;
   readonly signal: AbortSignal;
   /** Restricts the sources of batches to this user's daemons. */
   readonly peer: string | null;
@@ -71,7 +73,7 @@ export function contentsOf<T extends SubtreeEntry>(all: readonly T[], nameOf: (f
 /** Returns one job for each batch of small contents. */
 export function batchJobs<T extends SubtreeEntry>(
   contents: readonly Content<T>[],
-  { groupId, transfers, progress, signal, peer }: Transfer,
+  { groupId, transfers, progress, signal, peer, tally }: Transfer,
   receiver: BatchReceiver<T>,
 ): Job[] {
   return splitIntoBatches(contents).map((pending) => async (onActivity) => {
@@ -87,7 +89,7 @@ export function batchJobs<T extends SubtreeEntry>(
       const items = [...pending];
       const errors = await transfers.fetchBatch({
         groupId,
-        items,
+        items: items.map((item) => ({ ...item, tally })),
         signal,
         peer,
         onActivity,

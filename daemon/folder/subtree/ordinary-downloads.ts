@@ -87,7 +87,7 @@ async function download(
     progress.advance(file.path, Math.min(row.bytes_done, file.size));
     progress.downloads.set(file.path, row);
   };
-  const options = { ...call, onProgress, placement: { replaces, executable: file.executable } };
+  const options = { ...call, onProgress, tally: run.tally, placement: { replaces, executable: file.executable } };
   const bytesBefore = progress.bytesDone;
   const result = await run.transfers
     .download({ ...params, no_target_directory: true }, options)

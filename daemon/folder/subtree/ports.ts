@@ -1,6 +1,7 @@
 // What one `mt download_file` or `mt download_snapshot` needs of the daemon.
 
 import type { DataPlane } from '../../network/flow/ports.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { Shares } from '../../transfers/shares/registry.ts';
@@ -10,6 +11,8 @@ import type { TreeDownloads } from './tree-downloads.ts';
 export interface DownloadPorts extends Hashing {
   readonly groupId: string;
   readonly transfers: DataPlane;
+  /** Counts who sends content to this command. */
+  readonly tally: SourceTally;
   readonly client: TrackerClient;
   readonly wait: CallSettings;
   readonly copies: LocalCopies;

@@ -96,6 +96,7 @@ export class StagedFiles {
       peer,
       signal,
       onActivity,
+      tally: this.#run.tally,
       onFetched: (bytes) => progress.addFetched(bytes),
       onProgress: (bytesDone) => progress.advance(file.path, bytesDone),
     });

@@ -11,6 +11,7 @@ import type { Activity } from '../../queue/activity.ts';
 import type { FetchQueue } from '../../queue/queue.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { CopyClaim } from '../../storage/local-content/holder.ts';
+import type { SourceTally } from './source-tally.ts';
 
 /** One version of a group's file. */
 export interface WantedContent {
@@ -20,6 +21,8 @@ export interface WantedContent {
   readonly sizeBytes: number;
   /** The manifest hash of a similar content on this computer, for a delta transfer. */
   readonly basis: string | null;
+  /** Counts who sends it. */
+  readonly tally?: SourceTally | undefined;
 }
 
 /** The manifest and attributes that come with a folder's download. */

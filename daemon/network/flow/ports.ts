@@ -21,6 +21,7 @@ import type { Sha1StateCache } from '../../storage/disk/sha1-state-cache.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
 import type { FolderTransfers, NamedFolderFiles, ProofTransfers, TransferMeters } from './folder-ports.ts';
+import type { SourceTally } from './source-tally.ts';
 
 export type DownloadRequest = InferOutput<ControlApi['download_file']['params']>;
 export type DownloadResult = Result<ControlApi, 'download_file'>;
@@ -38,6 +39,8 @@ export interface DownloadCallOptions {
   readonly placement?: Placement;
   /** The download is one of many that a command starts. */
   readonly isBulk?: boolean;
+  /** Counts what arrives while the call waits. */
+  readonly tally?: SourceTally;
 }
 
 /** Transfer limits in bytes a second; 0 = none. */
@@ -130,6 +133,7 @@ export interface FetchRequest {
   readonly peer?: string | null;
   /** Reports why the fetch is stalled; null when it is not. */
   readonly onStall: (why: string | null) => void;
+  readonly tally?: SourceTally;
 }
 
 /** The part of a daemon that transfers content to and from peers. */

@@ -13,6 +13,7 @@ import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { diskAnswers, requireAnswer } from '../../base/system/network-disks.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
+import { SourceTally } from '../../network/flow/source-tally.ts';
 import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
@@ -66,6 +67,7 @@ export class Download {
   /** When it last had a source or was connecting, by performance.now(). */
   #hopefulAtMs = 0;
   readonly waiters = new Waiters();
+  readonly tally = new SourceTally();
 
   /**
    * @param bytesKnown the verified bytes according to the resume map.
@@ -85,6 +87,7 @@ export class Download {
       record: () => this.record,
       wake: () => this.#then(() => this.#run()),
       fill: (bytes) => this.#fill(bytes),
+      tally: this.tally,
     });
   }
 
@@ -205,6 +208,7 @@ export class Download {
       ...(open?.sourcesNow ?? { peers: 0, via: null }),
       reason: this.reason(),
       newerVersion: newerVersion(this.record, this.#context.ports.shares),
+      tally: this.tally,
     });
   }
 
@@ -330,7 +334,7 @@ export class Download {
 
     const open = await OpenDownload.open(
       this.#context,
-      swarmRequestOf(this.record, mapPath(this.record)),
+      swarmRequestOf(this.record, mapPath(this.record), this.tally),
       this.manifest,
       events,
       {

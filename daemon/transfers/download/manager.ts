@@ -20,6 +20,7 @@ import type {
   LocatedFile,
   VersionStatus,
 } from '../../network/flow/ports.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import { FEW_FILES_MAX } from '../../queue/queue.ts';
 import type { Placement } from '../../storage/database/download-table.ts';
 import { verifiedBytes } from '../../storage/disk/resume.ts';
@@ -56,7 +57,11 @@ const REMOVALS = { total: 8, each: 8 };
 
 type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
 
-type Request = DownloadRequest & { readonly placement: Placement | undefined; readonly isBulk: boolean };
+type Request = DownloadRequest & {
+  readonly placement: Placement | undefined;
+  readonly isBulk: boolean;
+  readonly tally: SourceTally | undefined;
+};
 
 interface Started {
   readonly download: Download;
@@ -109,13 +114,14 @@ export class DownloadManager implements Managed {
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     const unchanged = request.update && (await answerIfUpToDate(this.#context, request, options.signal));
     if (unchanged) return unchanged;
-    const placed = { ...request, placement: options.placement, isBulk: options.isBulk ?? false };
+    const tally = request.detach ? undefined : options.tally;
+    const placed = { ...request, placement: options.placement, isBulk: options.isBulk ?? false, tally };
     if (request.dry_run) return await this.#preview(placed);
 
     const { download, isJoined } = await this.#startOnce(placed);
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);
-    const answer = await this.#follow(download, options);
+    const answer = await this.#follow(download, options).finally(() => tally && download.tally.followers.delete(tally));
     if (typeof request.version === 'number') return requireVersion(answer, request.version);
     // A download that had all its pieces when it was joined may have missed a newer version, which this caller wants.
     const isOld = isJoined && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
@@ -265,6 +271,7 @@ export class DownloadManager implements Managed {
     const verdict = await this.#check(key, request);
     if (verdict instanceof Download) {
       if (request.placement) verdict.setPlacement(request.placement);
+      if (request.tally) verdict.tally.followers.add(request.tally);
       verdict.resume(request.force || verdict.record.force);
       return { download: verdict, isJoined: true };
     }
@@ -365,6 +372,7 @@ export class DownloadManager implements Managed {
     });
 
     const download = new Download(this.#context, record, 0, located);
+    if (request.tally) download.tally.followers.add(request.tally);
     this.#add(download);
     // Ids are never reused, but a crash may have left a map under this one.
     await rm(this.#context.mapPath(record), { force: true });

@@ -1,10 +1,12 @@
 // What follows from a download's stored record: its request to the swarm, why it is stalled, and what has changed
 // while it was closed.
+
 import { lstat } from 'node:fs/promises';
 import { type ErrorCode, MtError, nullOn } from '../../../codec/errors.ts';
 import { exists } from '../../base/system/exists.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
 import type { StallReason } from '../fetch/reasons.ts';
@@ -14,8 +16,8 @@ import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 const LOCATE_MS_MAX = 10_000;
 
 /** Converts a download's stored record to the request that fetches it from the swarm. */
-export function swarmRequestOf(record: DownloadRecord, mapPath: string): SwarmRequest {
-  return { ...record, mapPath, versionRef: versionRef(record), kind: record.isEarlier ? 'earlier' : 'newest' };
+export function swarmRequestOf(record: DownloadRecord, mapPath: string, tally: SourceTally): SwarmRequest {
+  return { ...record, mapPath, tally, versionRef: versionRef(record), kind: record.isEarlier ? 'earlier' : 'newest' };
 }
 
 /**

@@ -10,6 +10,7 @@ import { hasCause } from '../../../codec/causes/causes.ts';
 import { FairQueue } from '../../../codec/service/fair-queue.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DataPlanePorts, LocatedFile } from '../../network/flow/ports.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { Activity } from '../../queue/activity.ts';
 import { FEW_FILES_MAX, SMALL_FETCH_BYTES_MAX, type Turn } from '../../queue/queue.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
@@ -61,6 +62,7 @@ export class Scheduler {
 }
 
 interface Applicant {
+  readonly tally: SourceTally;
   record(): DownloadRecord;
   /** Makes the download call `request` again. */
   wake(): void;
@@ -186,7 +188,7 @@ export class Admission {
   /** Queries the trackers without a slot. The swarm reports their errors. */
   async #locate(): Promise<void> {
     const { ports, locates } = this.#scheduler;
-    const { versionRef } = swarmRequestOf(this.#applicant.record(), '');
+    const { versionRef } = swarmRequestOf(this.#applicant.record(), '', this.#applicant.tally);
     this.#locating = new AbortController();
     const { signal } = this.#locating;
     const query = async (): Promise<LocatedFile | null> =>
@@ -227,7 +229,7 @@ export class Admission {
       this.#enqueue(isFilled ? 'filled' : 'short');
       if (!this.isWaiting) this.#applicant.wake();
     };
-    const batched = { record, deliver };
+    const batched = { record, deliver, tally: this.#applicant.tally };
     this.#batched = batched;
     this.#scheduler.small.add(this.lane, batched);
   }

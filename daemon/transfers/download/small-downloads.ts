@@ -7,6 +7,7 @@ import { getOrInsert } from '../../../codec/maps.ts';
 import { openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { FolderTransfers } from '../../network/flow/folder-ports.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { Turn } from '../../queue/queue.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
@@ -19,6 +20,7 @@ export type Transfers = Pick<FolderTransfers, 'queue' | 'fetchBatch'>;
 
 export interface SmallDownload {
   readonly record: DownloadRecord;
+  readonly tally: SourceTally;
   /** Receives the verified content, or null if none came. It must not reject. */
   deliver(bytes: Uint8Array | null): Promise<void>;
 }
@@ -87,11 +89,12 @@ export class SmallDownloads {
     const batch = this.#transfers.fetchBatch({
       groupId: records[0]!.groupId,
       peer: records[0]!.peer,
-      items: records.map(({ fileName, manifestHash, sizeBytes }) => ({
+      items: records.map(({ fileName, manifestHash, sizeBytes }, index) => ({
         fileName,
         hash: hexOf(manifestHash),
         sizeBytes,
         basis: null,
+        tally: contents[index]![0]!.tally,
       })),
       signal: lane.abort.signal,
       onActivity: turn.report,

@@ -3,6 +3,7 @@
 import type { Logger } from 'pino';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { PeerPorts, SharePort, VersionRef } from '../../network/flow/ports.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { Dialler } from '../../network/peer/dial.ts';
 import type { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
@@ -45,4 +46,5 @@ export interface SwarmRequest extends FetchTarget {
   readonly mapPath: string;
   /** Restricts the sources to this user's daemons; null allows all. */
   readonly peer: string | null;
+  readonly tally: SourceTally;
 }

@@ -69,6 +69,7 @@ export async function fetchInto(
       ...resources,
       file,
       have: have.toBytes(),
+      tally: request.tally,
       // There is no whole-file hash for a subset of the pieces.
       hash: { onVerified: (_piece, _slot, done) => done() },
       events: {

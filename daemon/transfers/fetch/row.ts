@@ -2,6 +2,7 @@
 
 import { pickCause } from '../../../codec/causes/causes.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { StallReason } from './reasons.ts';
 
@@ -14,6 +15,7 @@ export interface DownloadProgress {
   /** Why it is stalled; null if it is not. */
   readonly reason: StallReason | null;
   readonly newerVersion: number | null;
+  readonly tally: SourceTally;
 }
 
 type Listed = Pick<DownloadRecord, 'groupId' | 'fileName' | 'destination' | 'phase' | 'sizeBytes'>;
@@ -21,6 +23,7 @@ type Listed = Pick<DownloadRecord, 'groupId' | 'fileName' | 'destination' | 'pha
 export function downloadRow(record: Listed, seen: DownloadProgress): DownloadRow {
   const { groupId, fileName, destination, phase, sizeBytes } = record;
   const isRunning = phase === 'downloading' || phase === 'finishing';
+  const sources = seen.tally.rows().map((source) => (isRunning ? source : { ...source, rate: 0 }));
   return {
     group_id: groupId,
     file_name: fileName,
@@ -35,5 +38,6 @@ export function downloadRow(record: Listed, seen: DownloadProgress): DownloadRow
     reason_code: seen.reason?.code ?? null,
     ...(seen.reason && pickCause(seen.reason)),
     via: isRunning ? seen.via : null,
+    ...(sources.length > 0 && { sources }),
   };
 }

@@ -84,7 +84,8 @@ test('ends with three equal copies after a leader was killed in the middle, and 
     assert.ok(found >= 0, `"${mark}" should come next:\n${text.slice(at)}`);
     at = found;
   }
-  assert.match(text, /[1-9]\d?%.*2 peers/, 'progress from two peers');
+  assert.match(text, /[1-9]\d?%.*2 peers {2}from (alice|bob) \S+ \S+\/s, /, 'progress from two peers');
+  assert.match(text, /^Received 100\.0 MB in .* from (alice|bob) \S+ %, (alice|bob) \S+ %\.$/m);
   const sums = [...text.matchAll(/^([0-9a-f]{40}) {2}\S/gm)].map((match) => match[1]);
   assert.is(sums.length, 3);
   assert.is(new Set(sums).size, 1);

@@ -93,28 +93,34 @@ test(
 );
 
 test(
-  "the core's documented commands need only mt to start three trackers and two daemons, and to transfer a file",
+  "the core's documented commands need only mt to start three trackers and three daemons, fetch from two and survive a killed leader",
   withComputers(async (add, world) => {
     const computer = add('trial');
     const inOwnNet = (text: string): string => text.replaceAll('127.0.0.1', hostIn(world, 1));
     const shell = new Shell(world, computer);
     await shell.type('rm bin/npx bin/mt-peerd bin/mt-trackerd');
-    const [starting, sharing] = blocksOf('## Try it on one computer', 'docs/start/core.md');
+    const [starting, sharing, killing] = blocksOf('## Try it on one computer', 'docs/start/core.md');
 
     for (const line of starting!) await shell.type(inOwnNet(line));
-    await until('all five are ready', () => shell.stdout.match(/ ready on /g)?.length === 5, PATIENT);
-    const end = sharing!.pop()!;
+    await until('all six are ready', () => shell.stdout.match(/ ready on /g)?.length === 6, PATIENT);
     for (const line of sharing!) await shell.type(line);
+    assert.match(shell.stdout, /^Received 57\.2 MB in .* from (ann|bob) \d+ %, (ann|bob) \d+ %\.$/m);
+    const end = killing!.pop()!;
+    const [status, kill, afterwards] = killing!;
+    assert.not.match(await shell.type(status!), 'unreachable');
+    await shell.type(kill!);
+    assert.match(await shell.type(afterwards!), 'unreachable');
 
-    const [login, upload, download] = blocksOf('## The core')[0]!;
-    await shell.type('ann logout && echo report > report.pdf && mkdir bob');
+    const readme = readFileSync(`${PROJECT}/README.md`, 'utf8');
+    const [login, upload, download] = [...readme.matchAll(/^\w+\$ (mt [^#\n]*)/gm)].map(([, line]) => line!);
+    await shell.type('ann logout && echo talk > talk.mp4 && mkdir bob');
     await shell.type(`echo ann-secret | MT_SOCKET=$T/ann.sock ${login} --password-stdin`);
     await shell.type(`MT_SOCKET=$T/ann.sock ${upload}`);
-    await shell.type(`(cd bob && MT_SOCKET=$T/bob.sock ${download}) && cmp report.pdf bob/report.pdf`);
+    await shell.type(`(cd bob && MT_SOCKET=$T/bob.sock ${download}) && cmp talk.mp4 bob/talk.mp4`);
 
     await shell.type(end);
     await shell.type('wait');
-    await shell.type('cmp $T/notes.txt $T/copy.txt');
+    await shell.type('cmp $T/data.bin $T/eve.bin');
     assert.not(existsSync(computer.state()), "the trial leaves the user's own data alone");
   }),
 );

@@ -11,6 +11,14 @@ export interface SwarmNeighbour {
   aliveReportedAtMs: number;
   /** When it last sent content. */
   contentAtMs: number;
+  /** The content received since `aliveReportedAtMs`. */
+  unreportedBytes: number;
 }
 /** The initial fields of a swarm neighbour that has no connection. */
-export const DISCONNECTED = { download: null, upload: null, aliveReportedAtMs: 0, contentAtMs: -Infinity };
+export const DISCONNECTED = {
+  download: null,
+  upload: null,
+  aliveReportedAtMs: 0,
+  contentAtMs: -Infinity,
+  unreportedBytes: 0,
+};

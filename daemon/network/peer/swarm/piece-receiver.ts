@@ -2,6 +2,7 @@
 // written once their hash matches. Larger ones are written block by block and hashed from the file. The policy decides
 // which blocks are wanted (`wants`). A piece that comes in one frame gets a slot of its own, so that its sender cannot
 // overwrite the blocks of another source, who would be blamed.
+
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../../codec/limits.ts';
 import type { BlockClaim, TransferEvent } from '../../../pieces/types.ts';
@@ -10,9 +11,11 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { PieceJobResult } from '../../../storage/disk/piece-jobs.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/slots.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
+import type { SourceTally } from '../../flow/source-tally.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
 import type { PeerConnection } from '../connection/peer-connection.ts';
 import type { SocketReader } from '../connection/socket-reader.ts';
+import { PieceSenders } from './piece-senders.ts';
 
 /**
  * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this,
@@ -41,6 +44,7 @@ export interface PieceReceiverOptions {
   readonly pool: SlotPool;
   readonly hash: Pick<WholeHash, 'onVerified'>;
   readonly sha1Chain?: Pick<WholeHash, 'stepOf'> | null | undefined;
+  readonly tally: SourceTally | undefined;
   readonly wants: (connection: PeerConnection, claim: BlockClaim) => boolean;
   readonly report: (event: TransferEvent) => void;
   /** Called when a complete block has arrived. `kept`: it was stored. */
@@ -50,8 +54,7 @@ export interface PieceReceiverOptions {
 }
 
 export class PieceReceiver {
-  /** Piece → the user who sent its last block. */
-  readonly suppliers = new Map<number, string>();
+  readonly senders: PieceSenders;
   readonly #options: PieceReceiverOptions;
   readonly #isAssembled: boolean;
   /** The buffers of incomplete pieces, if pieces fit a slot. */
@@ -64,6 +67,7 @@ export class PieceReceiver {
 
   constructor(options: PieceReceiverOptions) {
     this.#options = options;
+    this.senders = new PieceSenders(options.tally);
     this.#isAssembled = options.file.content.manifest.pieceSize <= SLOT_SIZE_MAX;
   }
 
@@ -93,7 +97,7 @@ export class PieceReceiver {
     if (incoming.size > BLOCK_SIZE) return this.#onPiece(incoming);
     const { piece, block, size, wanted } = incoming;
     if (incoming.slot) this.#writeBlock(incoming);
-    if (wanted) this.suppliers.set(piece, connection.userId);
+    if (wanted) this.senders.onKept(piece, connection.userId, size);
     this.#options.onBlock(connection, { piece, offset: block * BLOCK_SIZE, size }, wanted);
   }
 
@@ -106,7 +110,8 @@ export class PieceReceiver {
       this.#redirect(piece);
       unused = this.#slots.get(piece) ?? null;
       this.#slots.set(piece, slot!);
-      this.suppliers.set(piece, connection.userId);
+      this.senders.onDiscarded(piece);
+      this.senders.onKept(piece, connection.userId, size);
     }
     this.#options.onBlock(connection, claim, isKept);
     this.#give(unused);
@@ -153,9 +158,14 @@ export class PieceReceiver {
       const piece = first + i;
       const slot = slots[i]!;
       if (ok) {
+        this.senders.onVerified(piece, file.locate(piece).size);
         file.noteWritten(piece);
         hash.onVerified(piece, slot, () => this.#give(slot), matchesSha1Step);
-      } else this.#give(slot);
+      } else {
+        if (error) this.senders.onDiscarded(piece);
+        else this.senders.onRejected(piece);
+        this.#give(slot);
+      }
       if (error) onDiskError(error);
       if (!isAllRight) report({ type: ok ? 'verified' : error ? 'write-failed' : 'rejected', piece });
     }
@@ -164,6 +174,7 @@ export class PieceReceiver {
 
   /** Releases the piece's slot. */
   discard(piece: number): void {
+    this.senders.onDiscarded(piece);
     this.#redirect(piece);
     const slot = this.#slots.get(piece) ?? null;
     this.#slots.delete(piece);

@@ -1,5 +1,6 @@
 // The I/O shell around the transfer policy (daemon/pieces/) for one file. It numbers the neighbours, feeds connection,
 // disk and timer events to the policy, and performs its actions. One swarm both serves and downloads.
+
 import { LRUCache } from 'lru-cache';
 import type { MtError } from '../../../../codec/errors.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
@@ -10,6 +11,7 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { ScopedLimiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
+import type { SourceTally } from '../../flow/source-tally.ts';
 import { DownloadBudget } from '../connection/download-budget.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
 import type { ConnectionOwner, PeerConnection } from '../connection/peer-connection.ts';
@@ -52,6 +54,8 @@ export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'back
   readonly hash: Pick<WholeHash, 'onVerified'> | null;
   /** Set for a download that checks the whole-file SHA-1. */
   readonly sha1Chain?: Pick<WholeHash, 'wantsStates' | 'states' | 'offerStates' | 'stepOf'> | null;
+  /** Counts what each source of a download sends. */
+  readonly tally?: SourceTally | undefined;
   readonly events: SwarmEvents;
 }
 
@@ -118,6 +122,7 @@ export class Swarm implements ConnectionOwner {
         pool: options.pool,
         hash: options.hash,
         sha1Chain: options.sha1Chain,
+        tally: options.tally,
         wants: (connection, claim) => {
           const neighbour = this.#byKey.get(connection.neighbourKey);
           const mayBeAhead = connection.socketCount > 1;
@@ -253,11 +258,14 @@ export class Swarm implements ConnectionOwner {
     if (!neighbour) return;
     const nowMs = performance.now();
     neighbour.contentAtMs = nowMs;
+    neighbour.unreportedBytes += bytes;
     this.meter.add(bytes, nowMs);
     this.#options.downMeter.add(bytes, nowMs);
     this.#budget.charge(connection, bytes);
     if (nowMs - neighbour.aliveReportedAtMs < ALIVE_REPORT_MS) return;
     neighbour.aliveReportedAtMs = nowMs;
+    this.#options.tally?.noteReceived(neighbour.userId, neighbour.unreportedBytes);
+    neighbour.unreportedBytes = 0;
     this.step({ type: 'alive', neighbour: neighbour.id });
   }
 

@@ -385,7 +385,9 @@ export class BatchRound {
     if (this.#isOver || wanted.isDone) return;
 
     const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
+    const { tally } = wanted.item;
     if (!manifest) {
+      if (file) tally?.noteRejected(user);
       if (!complete) return preferred!.replace(fingerprint, file ? 'failed' : 'absent');
       wanted.reason = withCause(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
         user,
@@ -394,6 +396,8 @@ export class BatchRound {
     }
 
     wanted.isDone = true;
+    tally?.noteReceived(user, file.bytes.length);
+    tally?.noteVerified(user, file.bytes.length);
     try {
       onContent(wanted.item, file.bytes, { manifest, attributes: file.attributes });
       preferred?.passOn(wanted.item.hash, file);

@@ -86,11 +86,12 @@ async function reuseOne(
   const isAlone = located !== null && !hasPeers(located, context.ports.identity);
   if (isAlone && Buffer.compare(share.manifest, request.manifest) === 0) giveUp();
   signal.addEventListener('abort', giveUp, { once: true });
-  const patcher = new Patcher({ deltaClient, old, file, disk, pool, signal });
+  const { tally } = request;
+  const patcher = new Patcher({ deltaClient, old, file, disk, pool, signal, tally });
 
   let bytesFetched = 0;
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
-    const probe = { ...wanted, pieces, partPath: request.partPath, signal, onStall: () => {} };
+    const probe = { ...wanted, pieces, partPath: request.partPath, signal, tally, onStall: () => {} };
     try {
       bytesFetched += await fetchInto(file, context, probe, STALL_MS_MAX);
       return true;

@@ -1,5 +1,6 @@
 // Rebuilds changed pieces from the basis. A peer sends a piece's chunk signatures, matching chunks are copied from near
 // their old position, and only the remaining byte ranges are fetched.
+
 import {
   type Chunk,
   DELTA_PIECE_SIZE_MAX,
@@ -9,6 +10,7 @@ import {
   matchesChunk,
 } from '../../../../codec/content/chunk-signatures.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
+import type { SourceTally } from '../../../network/flow/source-tally.ts';
 import type { PieceRanges } from '../../../network/peer/connection/peer-messages.ts';
 import type { BasisRun } from '../../../pieces/guesses.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
@@ -48,6 +50,7 @@ export interface PatcherDeps {
   readonly disk: PieceDisk;
   readonly pool: SlotPool;
   readonly signal: AbortSignal;
+  readonly tally: SourceTally;
 }
 
 /** Where a piece's first and last matching chunks are in the basis, relative to their new positions. */
@@ -89,7 +92,7 @@ export class Patcher {
    * @returns the rebuilt pieces of which the basis has at least half.
    */
   async patch(pieces: readonly number[], runs: readonly BasisRun[], onGained: OnPieceVerified): Promise<number[]> {
-    const { deltaClient } = this.#deps;
+    const { deltaClient, tally } = this.#deps;
     this.#farSearches = FAR_SEARCHES_MAX;
     const similar: number[] = [];
     await this.#forEach(pieces, async (piece, into) => {
@@ -100,9 +103,13 @@ export class Patcher {
       if (!isSimilar) this.#newBytesLeft -= bytesOf(missing);
       if (!isSimilar && this.#newBytesLeft < 0) return;
 
-      if (missing.length > 0 && !(await deltaClient.receive(piece, into, missing))) return;
+      const sender = missing.length > 0 ? await deltaClient.receive(piece, into, missing) : null;
+      if (missing.length > 0 && !sender) return;
+      if (sender) tally.noteReceived(sender.userId, bytesOf(missing));
+      const isRight = await this.#keep(piece, into, onGained);
+      if (sender && isRight) tally.noteVerified(sender.userId, bytesOf(missing));
       // A wrong result has no single culprit: the signatures, the ranges or the basis may be wrong.
-      const isKept = (await this.#keep(piece, into, onGained)) || (await this.#fetchWhole(piece, into, onGained));
+      const isKept = isRight || (await this.#fetchWhole(piece, into, onGained));
       if (isKept && isSimilar) similar.push(piece);
     });
     return similar;
@@ -128,11 +135,16 @@ export class Patcher {
 
   /** Fetches a whole piece, and bans each source that sends a wrong one. @returns false if no source is left. */
   async #fetchWhole(piece: number, into: Buffer, onGained: OnPieceVerified): Promise<boolean> {
-    const { deltaClient } = this.#deps;
+    const { deltaClient, tally } = this.#deps;
     for (;;) {
       const sender = await deltaClient.receive(piece, into, [[0, into.length]]);
       if (!sender) return false;
-      if (await this.#keep(piece, into, onGained)) return true;
+      tally.noteReceived(sender.userId, into.length);
+      if (await this.#keep(piece, into, onGained)) {
+        tally.noteVerified(sender.userId, into.length);
+        return true;
+      }
+      tally.noteRejected(sender.userId);
       deltaClient.ban(sender);
     }
   }

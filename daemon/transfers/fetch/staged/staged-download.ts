@@ -10,6 +10,7 @@ import type { FileRef } from '../../../../codec/ids.ts';
 import { fileError, isErrno } from '../../../base/system/disk-error.ts';
 import type { StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
 import type { LocatedFile } from '../../../network/flow/ports.ts';
+import { SourceTally } from '../../../network/flow/source-tally.ts';
 import { BasisChanged } from '../../../storage/disk/referenced-content.ts';
 import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
@@ -52,6 +53,7 @@ export class StagedDownload {
   readonly #context: OpenContext;
   readonly #files: StagingFiles;
   readonly #stop = new AbortController();
+  readonly #tally = new SourceTally();
   /** null until the trackers have responded. */
   #wanted: SwarmRequest | null = null;
   #open: OpenDownload | null = null;
@@ -72,6 +74,7 @@ export class StagedDownload {
     this.#files = files;
     this.userId = userId;
     this.request = request;
+    if (request.tally) this.#tally.followers.add(request.tally);
     const onAbort = () => this.stop(new MtError('CANCELLED', 'The download was stopped'));
     request.signal.addEventListener('abort', onAbort, { once: true });
     if (request.signal.aborted) onAbort();
@@ -126,6 +129,7 @@ export class StagedDownload {
         ...(open?.sourcesNow ?? { peers: 0, via: null }),
         reason: open?.stallReason() ?? null,
         newerVersion: null,
+        tally: this.#tally,
       },
     );
   }
@@ -149,6 +153,7 @@ export class StagedDownload {
         sizeBytes,
         publisher,
         kind: 'staged',
+        tally: this.#tally,
         peer: this.request.peer ?? null,
         destination,
         partPath: destination + PART_SUFFIX,

@@ -175,7 +175,7 @@ export class OpenDownload {
   /** Returns which pieces are present, and who sent them. */
   pieceMap(): PieceMap {
     const { bitfield, stats, pieceReceiver } = this.swarm;
-    return makePieceMap(bitfield, stats.piecesTotal, pieceReceiver!.suppliers);
+    return makePieceMap(bitfield, stats.piecesTotal, pieceReceiver!.senders.suppliers);
   }
 
   /** Checks the names in a directory's tree document, once it has arrived. @throws MtError INVALID_NAME, INTEGRITY */
@@ -297,6 +297,7 @@ export class OpenDownload {
       file: this.file,
       have: have.toBytes(),
       sha1Chain: this.hash,
+      tally: request.tally,
       hash: {
         onVerified: (piece, slot, done, matchesStep) => {
           if (this.hash) this.hash.onVerified(piece, slot, done, matchesStep);

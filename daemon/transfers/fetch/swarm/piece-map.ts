@@ -12,7 +12,8 @@ export interface PieceMap {
 }
 
 /**
- * Groups the pieces into cells.
+ * Groups the pieces into cells, each of which shows its first piece. Pieces arrive in any order, so few cells may be
+ * complete before the end.
  * @param have the bitfield of verified pieces.
  * @param suppliers piece → the user who sent its last block.
  */
@@ -22,8 +23,7 @@ export function makePieceMap(have: Uint8Array, pieceCount: number, suppliers: Re
   const users: string[] = [];
   const cells = Array.from({ length: Math.ceil(pieceCount / perCell) }, (_, cell) => {
     const first = cell * perCell;
-    const end = Math.min(first + perCell, pieceCount);
-    for (let piece = first; piece < end; piece++) if (!field.has(piece)) return -1;
+    if (!field.has(first)) return -1;
     const user = suppliers.get(first);
     if (user === undefined) return 0;
     if (!users.includes(user)) users.push(user);

@@ -1,5 +1,6 @@
 // The table of faulty sources against the four ways to fetch, between real data planes. The good holder is held back
 // until the faulty source has been asked for content, so that every case meets its fault.
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { mock } from 'node:test';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WantedContent } from '../../../../daemon/network/flow/folder-ports.ts';
+import { SourceTally } from '../../../../daemon/network/flow/source-tally.ts';
 import { BatchConnection } from '../../../../daemon/transfers/fetch/batch/batch-connection.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
 import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
@@ -59,10 +61,11 @@ async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
   const requests = mock.method(BatchConnection.prototype, 'request');
   try {
     const { contents, basis } = prepare(way, receiver);
+    const tally = new SourceTally();
     const items = contents.map((content, index) => {
       faulty.sync(`f${index}`, content);
       if (fault === 'lying') faulty.folder.put(`f${index}`, corrupted(content), manifestOf(content));
-      return { ...good.sync(`f${index}`, content), basis };
+      return { ...good.sync(`f${index}`, content), basis, tally };
     });
     if (fault === 'slow') faulty.plane.limits({ up: SLOW_BYTES_PER_S, down: null });
     if (fault === 'trickling') faulty.plane.limits({ up: TRICKLE_BYTES_PER_S, down: null });
@@ -85,6 +88,12 @@ async function fetchBesideFault({ way, fault, role }: Case): Promise<void> {
     // Halving the rest once a second would take five requests.
     if (role === 'holder' && fault === 'slow')
       assert.ok(requests.mock.callCount() <= 4, `${requests.mock.callCount()} batch requests`);
+    if (fault === 'lying' && way !== 'reader') {
+      const rows = tally.rows();
+      const rejected = rows.filter(({ rejected_pieces }) => rejected_pieces > 0).map(({ user_id }) => user_id);
+      assert.ok(rejected.includes('faulty') && !rejected.includes('good'), JSON.stringify(rows));
+      assert.ok(rows[0]!.user_id === 'good' && rows[0]!.bytes > 0.7 * NEW_BYTES, JSON.stringify(rows));
+    }
     if (fault !== 'lying') assert.equal(world.reported, []);
     else if (way !== 'batch') assert.equal(world.reported, ['faulty: corrupt']);
   } finally {

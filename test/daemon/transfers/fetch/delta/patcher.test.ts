@@ -1,10 +1,12 @@
 // Pieces are made of the basis and the few bytes that differ, whether or not they fit the memory for arriving content.
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeSignatures } from '../../../../../codec/content/chunk-signatures.ts';
+import { SourceTally } from '../../../../../daemon/network/flow/source-tally.ts';
 import type { PieceRanges } from '../../../../../daemon/network/peer/connection/peer-messages.ts';
 import { PieceDisk } from '../../../../../daemon/storage/disk/piece-disk.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../../../../daemon/storage/disk/slots.ts';
@@ -54,13 +56,13 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
           // No receive slot waits for a source.
           assert.is.not(into.buffer, pool.memory);
           for (const [offset, size] of parts) received += bytesOf(piece).copy(into, offset, offset, offset + size);
-          return true;
+          return { userId: 'ann' };
         },
       } as never;
       const gained: number[] = [];
       try {
         const { signal } = new AbortController();
-        const patcher = new Patcher({ deltaClient: links, old, file, disk, pool, signal });
+        const patcher = new Patcher({ deltaClient: links, old, file, disk, pool, signal, tally: new SourceTally() });
         const onGained: OnPieceVerified = (piece, _slot, done) => {
           gained.push(piece);
           done();

@@ -1,0 +1,70 @@
+// Draws a download's pieces in one row, each marked by its sender's letter, above a legend with the senders' rates:
+//
+//   aab·a··bba·a·b··aa·b
+//   a ann 9.1 MB/s   b bob 6.2 MB/s
+//
+// The letters carry the meaning, and colour only repeats it.
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { SourceRow } from '../../codec/control/download-fields.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import type { colorsFor } from './colors.ts';
+import { fillLines, OTHERS } from './sources.ts';
+import { formatRate } from './units.ts';
+
+export type PieceMap = Result<ControlApi, 'show_pieces'>;
+
+/** As many users get a mark of their own as there are colours. The rest share OTHER_MARK. */
+const COLOURS = ['cyan', 'magenta', 'yellow', 'green', 'blue', 'red'] as const;
+const OTHER_MARK = '+';
+const HERE_MARK = '=';
+const MISSING_MARK = '·';
+const GAP = '   ';
+
+export class PieceRow {
+  readonly #colours: ReturnType<typeof colorsFor>;
+  /** A user keeps its mark for the whole download. */
+  readonly #marks = new Map<string, string>();
+  readonly #letters = new Set<string>();
+
+  constructor(colours: ReturnType<typeof colorsFor>) {
+    this.#colours = colours;
+  }
+
+  /** @param map null if there is none, as for a subdirectory. The legend then has no marks. */
+  lines(sources: readonly SourceRow[], map: PieceMap | null, columns: number): string[] {
+    // Only `sources` supplies names, since it leaves out those that a guest may not see.
+    for (const { user_id } of sources) if (user_id !== null) this.#assignMark(user_id);
+    const row = map ? this.#row(map, columns) : [];
+    const entry = (mark: string, text: string): string => (row.length > 0 ? `${mark} ${text}` : text);
+
+    const legend = [...this.#marks].map(([user, mark]) => {
+      const rate = sources.find(({ user_id }) => user_id === user)?.rate ?? 0;
+      return entry(mark, `${user} ${formatRate(rate)}`);
+    });
+    const others = sources.filter(({ user_id }) => user_id === null || !this.#marks.has(user_id));
+    const othersRate = others.reduce((sum, { rate }) => sum + rate, 0);
+    if (othersRate > 0 || row.includes(OTHER_MARK))
+      legend.push(entry(OTHER_MARK, `${OTHERS} ${formatRate(othersRate)}`));
+    if (row.includes(HERE_MARK)) legend.push(entry(HERE_MARK, 'here already'));
+    return [...(row.length > 0 ? [row.join('')] : []), ...fillLines(legend, GAP, columns)];
+  }
+
+  /** Returns one mark for each column. If the pieces do not fit, evenly spaced ones stand for the rest. */
+  #row({ users, cells }: PieceMap, columns: number): string[] {
+    const length = Math.min(cells.length, columns);
+    return Array.from({ length }, (_, column) => {
+      const cell = cells[Math.floor((column * cells.length) / length)]!;
+      if (cell < 0) return this.#colours.dim(MISSING_MARK);
+      return cell === 0 ? HERE_MARK : (this.#marks.get(users[cell - 1]!) ?? OTHER_MARK);
+    });
+  }
+
+  /** Gives a user the first letter of its name that is free, or else a digit. */
+  #assignMark(user: string): void {
+    const colour = COLOURS[this.#marks.size];
+    if (colour === undefined || this.#marks.has(user)) return;
+    const letter = `${user}123456`.match(/[a-z\d]/gi)!.find((candidate) => !this.#letters.has(candidate))!;
+    this.#letters.add(letter);
+    this.#marks.set(user, this.#colours[colour](letter));
+  }
+}
