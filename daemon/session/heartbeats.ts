@@ -7,7 +7,7 @@ import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.t
 import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
-import { nextTick } from '../base/system/ticks.ts';
+import { nextTick, timerDelayMs } from '../base/system/ticks.ts';
 import type { Downloads } from '../network/flow/ports.ts';
 import type { TrackerClient } from '../network/trackers/client.ts';
 import type { Shares } from '../transfers/shares/registry.ts';
@@ -61,11 +61,12 @@ export class Heartbeats {
   async untilDue(signal: AbortSignal): Promise<void> {
     const either = AbortSignal.any([signal, this.#early.signal]);
     for (let left = this.#pace; left > 0; left--) {
-      await this.#wait(HEARTBEAT_MS, either);
+      await this.#wait(timerDelayMs(HEARTBEAT_MS), either);
       if (left > 1 && (either.aborted || this.#hadPieces || this.#hasPieces())) break;
     }
     // Debounces changes, so that a burst of them causes one heartbeat.
-    if (this.#early.signal.aborted) await sleep(BEAT_SOON_MS, null, { signal, ref: false }).catch(() => {});
+    if (this.#early.signal.aborted)
+      await sleep(timerDelayMs(BEAT_SOON_MS), null, { signal, ref: false }).catch(() => {});
     this.#early = new AbortController();
   }
 

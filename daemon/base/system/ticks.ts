@@ -9,6 +9,26 @@ export interface Ticker {
 /** A timer may fire slightly early, and must not fire again for the same multiple. */
 const EARLY_MS = 2;
 
+let speed = 1;
+
+/**
+ * Makes debounces, periodic checks and heartbeats faster by this factor, for daemons that start later in this process.
+ * Timeouts keep their length. Only tests call it: no option or variable leads here.
+ */
+export function speedUpSchedules(factor: number): void {
+  speed = factor;
+}
+
+/** Reads the monotonic clock of debounces and periodic checks. Outside tests it equals `performance.now()`. */
+export function scheduleNowMs(): number {
+  return performance.now() * speed;
+}
+
+/** Converts a duration on that clock to a timer's delay. */
+export function timerDelayMs(scheduleMs: number): number {
+  return scheduleMs / speed;
+}
+
 /** Returns the delay until the monotonic clock's next multiple of the interval. */
 export function msUntilTick(intervalMs: number): number {
   return Math.ceil(intervalMs + EARLY_MS - ((performance.now() + EARLY_MS) % intervalMs));

@@ -8,6 +8,7 @@ import { isMtError, nullOn, toMtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { scheduleNowMs, timerDelayMs } from '../../base/system/ticks.ts';
 import type { FolderTransfers, ProofTransfers, TransferMeters } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
@@ -202,7 +203,7 @@ function realClock(client: TrackerClient, onPause: () => Promise<void>): Clock {
   return {
     wallMs: () => Date.now(),
     lowerBoundMs: () => client.clock.lowerBoundMs(),
-    monotonicMs: () => performance.now(),
+    monotonicMs: scheduleNowMs,
     isSliceOver: () => performance.now() > sliceEndMs,
     pause: async () => {
       await nextTurn();
@@ -210,7 +211,7 @@ function realClock(client: TrackerClient, onPause: () => Promise<void>): Clock {
       sliceEndMs = performance.now() + SLICE_MS;
     },
     at: (atMs, run) => {
-      const timer = setTimeout(run, Math.max(0, Math.ceil(atMs - performance.now()))).unref();
+      const timer = setTimeout(run, Math.max(0, Math.ceil(timerDelayMs(atMs - scheduleNowMs())))).unref();
       return { cancel: () => clearTimeout(timer) };
     },
   };

@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { networkDiskAt } from '../../base/system/network-disks.ts';
-import { every, type Ticker } from '../../base/system/ticks.ts';
+import { every, type Ticker, timerDelayMs } from '../../base/system/ticks.ts';
 import { isInPlace } from '../disk/root.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { FolderSettings } from '../rules/settings.ts';
@@ -37,7 +37,7 @@ export class FolderTicker {
     if (this.#isStopped || intervalMs === this.#intervalMs) return;
     this.#intervalMs = intervalMs;
     this.#timer?.stop();
-    this.#timer = every(intervalMs, () => this.#setInterval(this.#tick() ? RESTING_TICK_MS : TICK_MS));
+    this.#timer = every(timerDelayMs(intervalMs), () => this.#setInterval(this.#tick() ? RESTING_TICK_MS : TICK_MS));
   }
 }
 

@@ -7,6 +7,7 @@ import { userFileKey } from '../../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { fileArgument, shellWord } from '../../../codec/system/base/shell-word.ts';
+import { scheduleNowMs } from '../../base/system/ticks.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../storage/database/share-table.ts';
 import { compareUnlessSilent } from '../../storage/disk/tree/tree-index.ts';
@@ -21,7 +22,7 @@ const REPORT_DELAY_MS = 2_000;
 
 export class ShareFiles {
   readonly #problems = new Map<string, FileProblem>();
-  /** When files were first missed, on the clock of performance.now(). */
+  /** When files were first missed, on the clock of scheduleNowMs(). */
   readonly #goneAtMs = new Map<string, number>();
   /** A note on what is being done about each damaged share. */
   readonly #notes = new Map<string, string>();
@@ -69,7 +70,7 @@ export class ShareFiles {
     if (problem) this.#problems.set(key, problem);
     else this.#problems.delete(key);
     if (problem !== 'missing') this.#goneAtMs.delete(key);
-    else if (!this.#goneAtMs.has(key)) this.#goneAtMs.set(key, performance.now());
+    else if (!this.#goneAtMs.has(key)) this.#goneAtMs.set(key, scheduleNowMs());
   }
 
   /** Reports whether any of it may be served now. */
@@ -145,7 +146,7 @@ export class ShareFiles {
     for (const record of suspects.size === 0 ? damagedAmong(records) : records) {
       if ((!record.corrupt && !suspects.has(record.fileName)) || !isWanted(record)) continue;
       const goneAtMs = this.#goneAtMs.get(userFileKey(record.userId, record)) ?? 0;
-      if (goneAtMs > 0 && performance.now() - goneAtMs < REPORT_DELAY_MS) continue;
+      if (goneAtMs > 0 && scheduleNowMs() - goneAtMs < REPORT_DELAY_MS) continue;
       const pieces = this.servablePieceCount(record);
       if (pieces !== null) rows.push({ group_id: record.groupId, file_name: record.fileName, pieces });
       if (rows.length === SHORTFALLS_MAX) break;

@@ -2,7 +2,7 @@
 // seconds. It reads no content.
 
 import type { Logger } from 'pino';
-import { every, type Ticker } from '../../../base/system/ticks.ts';
+import { every, scheduleNowMs, type Ticker, timerDelayMs } from '../../../base/system/ticks.ts';
 import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { statUnchanged } from '../bulk-stat.ts';
 import type { Shares } from '../registry.ts';
@@ -29,7 +29,7 @@ export interface PeriodicCheckDeps {
 export class PeriodicCheck {
   readonly #deps: PeriodicCheckDeps;
   readonly #timer: Ticker;
-  /** When each directory is checked next, on the clock of performance.now(). */
+  /** When each directory is checked next, on the clock of scheduleNowMs(). */
   readonly #restUntilMs = new WeakMap<ShareRecord, number>();
   #next = 0;
   #copiesAtMs = 0;
@@ -37,7 +37,7 @@ export class PeriodicCheck {
 
   constructor(deps: PeriodicCheckDeps) {
     this.#deps = deps;
-    this.#timer = every(TICK_MS, () => {
+    this.#timer = every(timerDelayMs(TICK_MS), () => {
       if (this.#isWalking) return;
       this.#isWalking = true;
       this.#walk()
@@ -54,10 +54,10 @@ export class PeriodicCheck {
 
   async #walk(): Promise<void> {
     const { shares, finder, nowMs } = this.#deps;
-    if (performance.now() >= this.#copiesAtMs) {
-      const beganMs = performance.now();
+    if (scheduleNowMs() >= this.#copiesAtMs) {
+      const beganMs = scheduleNowMs();
       for (const copy of await shares.versions.check(nowMs())) void finder.recheckCopy(copy);
-      this.#copiesAtMs = beganMs + Math.max(COPIES_MS, (performance.now() - beganMs) / CHECK_TIME_FRACTION);
+      this.#copiesAtMs = beganMs + Math.max(COPIES_MS, (scheduleNowMs() - beganMs) / CHECK_TIME_FRACTION);
     }
 
     const records = shares.records();
@@ -71,13 +71,13 @@ export class PeriodicCheck {
     const intact = await statUnchanged(due.filter((record) => shares.isUntroubled(record)));
     for (const record of due) {
       if (intact.has(record)) continue;
-      const beganMs = performance.now();
+      const beganMs = scheduleNowMs();
       if (beganMs < (this.#restUntilMs.get(record) ?? 0)) continue;
       const problem = await shares.checkFile(record);
       if (problem === 'silent') continue;
       // A directory takes a stat for each file, so its next check waits in proportion to this one's duration.
-      if (record.tree) this.#restUntilMs.set(record, beganMs + (performance.now() - beganMs) / CHECK_TIME_FRACTION);
-      if (problem) void finder.searchIfDue(record, problem, performance.now());
+      if (record.tree) this.#restUntilMs.set(record, beganMs + (scheduleNowMs() - beganMs) / CHECK_TIME_FRACTION);
+      if (problem) void finder.searchIfDue(record, problem, scheduleNowMs());
       else finder.forget(record);
     }
   }
