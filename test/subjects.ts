@@ -47,6 +47,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     'private-mutants': ['folder/private-mutants.ts', 'known leaks, which the stories must catch'],
     queue: ['queue/main.ts', 'the order of fetches'],
     swarm: ['swarm/main.ts', 'the choice of pieces; with --sites, of sources'],
+    whole: ['whole/main.ts', 'stories across all features, on real daemons'],
   },
   soak: {
     cluster: ['cluster/main.ts', 'real trackers under faults'],

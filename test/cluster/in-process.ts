@@ -10,6 +10,7 @@ import { Tracker, type TrackerConfig } from '../../cluster/node/tracker.ts';
 import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
 import { openArchive } from '../../cluster/persistence/archive.ts';
 import { replayLatest } from '../../cluster/persistence/replay.ts';
+import type { Command } from '../../cluster/state/log/types.ts';
 import {
   makeClusterKeyPem,
   makeDaemonIdentity,
@@ -21,6 +22,8 @@ import { HAS_CHEAP_SCRYPT } from '../harness/lean.ts';
 import { TestClient } from './harness.ts';
 
 if (HAS_CHEAP_SCRYPT) await import('../harness/cheap-scrypt.cjs');
+
+type AdminChange<T extends Command['type']> = Pick<Extract<Command, { type: T }>, 'type' | 'payload'>;
 
 export class LocalCluster {
   readonly dir = mkdtempSync(join(tmpdir(), 'mt-local-'));
@@ -45,15 +48,15 @@ export class LocalCluster {
     const cluster = new LocalCluster(await freePorts(count), snapshots, more);
     await Promise.all(cluster.#ports.map((_, at) => cluster.startOne(at + 1)));
     await Promise.all([...cluster.trackers.values()].map((tracker) => tracker.ready));
-    await cluster.#allowManyGroups();
+    // Tests make more groups for one user than people do.
+    await cluster.administer({ type: 'set_limits', payload: { groups_per_user: 999_999, files_per_user: 100_000 } });
     return cluster;
   }
 
-  /** Tests make more groups for one user than people do. */
-  async #allowManyGroups(): Promise<void> {
-    const payload = { groups_per_user: 999_999, files_per_user: 100_000 };
+  /** Logs a command of the cluster's administrator. */
+  async administer(change: AdminChange<'set_limits'> | AdminChange<'store_code'>): Promise<void> {
     const actor = { fingerprint: null, session: null };
-    const command = { type: 'set_limits', clientId: null, seq: 0, acked: 0, actor, payload } as const;
+    const command = { ...change, clientId: null, seq: 0, acked: 0, actor };
     await this.trackers.get(1)!.engine!.propose(command, { timeoutMs: 60_000 });
   }
 

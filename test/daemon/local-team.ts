@@ -3,7 +3,7 @@
 import { cpSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import pino from 'pino';
+import pino, { type Logger } from 'pino';
 import { SNAPSHOTS_DEFAULT } from '../../cluster/node/base/settings.ts';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { type Params, RpcConnection } from '../../codec/wire/rpc.ts';
@@ -106,11 +106,16 @@ export class LocalTeam {
   }
 
   async #start(name: string, dataDir: string): Promise<LocalMember> {
-    const args = ['127.0.0.1:0', join(this.dir, 'trackers.txt'), '--data-dir', dataDir, '--socket', join(dataDir, 's')];
-    const daemon = await startDaemon(parseArguments(args, {}), pino({ level: process.env.MT_TEST_LOG ?? 'silent' }));
+    const member = await this.startWhole(name, dataDir, pino({ level: process.env.MT_TEST_LOG ?? 'silent' }));
     // It would search for the files that tests move, and find another member's copies.
-    await daemon.context.maintenance.close();
-    return new LocalMember(this, name, daemon);
+    await member.daemon.context.maintenance.close();
+    return member;
+  }
+
+  /** Starts a daemon that also checks its shares periodically. The test closes it. */
+  async startWhole(name: string, dataDir: string, log: Logger): Promise<LocalMember> {
+    const args = ['127.0.0.1:0', join(this.dir, 'trackers.txt'), '--data-dir', dataDir, '--socket', join(dataDir, 's')];
+    return new LocalMember(this, name, await startDaemon(parseArguments(args, {}), log));
   }
 
   /** Begins a new group with empty directories, so that tests can share the daemons. The first member owns it. */

@@ -1,0 +1,66 @@
+// A command that succeeds has done what it says, and every version that has a seeder can be downloaded.
+import { hash as digest } from 'node:crypto';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Computer } from '../world/computer.ts';
+import { fileNamed } from '../world/group.ts';
+import type { World } from '../world/world.ts';
+
+/** Long enough for a download on a busy machine. */
+const DOWNLOAD_MS_MAX = 20_000;
+
+/** Runs a command. @returns its result, and the group's files unless they have changed meanwhile. */
+export async function withTree<T>(world: World, run: () => Promise<T>): Promise<[T, Map<string, string> | null]> {
+  const before = world.group.stamp();
+  const result = await run();
+  await world.group.read();
+  world.scan();
+  return [result, world.group.stamp() === before ? world.group.tree() : null];
+}
+
+/** Checks that a command has left these files in a directory. */
+export function checkTree(
+  world: World,
+  computer: Computer,
+  directory: string,
+  wanted: Iterable<readonly [string, string]>,
+): void {
+  const { disks } = world;
+  for (const [name, hash] of wanted) {
+    const path = join(directory, name);
+    const found = disks.at(computer.name, path)?.hash;
+    if (found === hash || !disks.contents.has(hash)) continue;
+    world.report('wrong-answer', `${computer.name}/${path} has ${disks.nameOf(found)}, not ${disks.nameOf(hash)}`);
+  }
+}
+
+/** Downloads each version that has a seeder. Call it at rest, with everybody online. */
+export async function checkServed(world: World): Promise<void> {
+  const { eve, group, disks } = world;
+  const directory = join(eve.home, '..', 'downloads');
+  mkdirSync(directory);
+  const tried = new Set<string>();
+  for (const name of group.names) {
+    for (const { version, sha1, seeders } of await group.versionsOf(name)) {
+      if (seeders === 0 || tried.has(sha1)) continue;
+      const about = `${name}@${version}=${disks.nameOf(sha1)}`;
+      const destination = join(directory, String(tried.add(sha1).size));
+      const request = {
+        ...fileNamed(name),
+        destination,
+        version: group.files.get(name)?.sha1 === sha1 ? null : version,
+      };
+      if (!(await world.run(eve, 'download_file', request, DOWNLOAD_MS_MAX))) return await explainFailure(world, about);
+      if (disks.contents.has(sha1) && digest('sha1', readFileSync(destination)) !== sha1)
+        world.report('wrong-answer', `eve's download of ${about} has other bytes`);
+    }
+  }
+}
+
+/** A download that is only slow is no violation. */
+async function explainFailure(world: World, about: string): Promise<void> {
+  const { downloads } = await world.eve.call('show_downloads', {});
+  const reason =
+    world.refusal === 'CANCELLED' ? downloads.find((row) => row.reason_code === 'NO_SEEDERS')?.reason : world.refusal;
+  if (reason) world.report('unserved', `${about} has a seeder, and its download says: ${reason}`);
+}

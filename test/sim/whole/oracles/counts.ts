@@ -1,0 +1,147 @@
+// Once things are quiet, the counted copies are the intact ones that the daemons offer. The disks give the upper bound.
+// The lower bound is what was uploaded or downloaded and not touched since, and the current files of running folders.
+import { existsSync } from 'node:fs';
+import { getOrInsert } from '../../../../codec/maps.ts';
+import type { Computer } from '../world/computer.ts';
+import type { DiskFile } from '../world/disks.ts';
+import type { Version } from '../world/group.ts';
+import type { World } from '../world/world.ts';
+import type { Violation } from './violation.ts';
+
+/** A copy that a command has uploaded or downloaded. */
+interface Share {
+  readonly who: string;
+  readonly name: string;
+  readonly hash: string;
+  readonly path: string;
+  readonly files: readonly DiskFile[];
+  /** Its disk was unplugged, and its daemon may not have seen it return. */
+  isAway: boolean;
+}
+
+export class Counts {
+  readonly #world: World;
+  #shares: Share[] = [];
+  /** For each computer, the contents that it has had, and whose end it may not have reported. */
+  readonly #unreported = new Map<string, Set<string>>();
+  /** The `who/name` of each share that its user has stopped. */
+  readonly #stopped = new Set<string>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Records that a command has shared the file or item at a path. A folder has no single shares. */
+  onShared(computer: Computer, { name, hash, path }: { name: string; hash: string; path: string }): void {
+    const { disks } = this.#world;
+    const files = disks.below(computer.name, path);
+    const isIntact = `${files.map((file) => file.hash).sort()}` === `${disks.partsOf(hash).sort()}`;
+    if (!isIntact || this.#world.folderAround(computer, path)) return;
+    this.#shares.push({ who: computer.name, name, hash, path, files, isAway: false });
+  }
+
+  /** Ends the expectation of some shares. */
+  release(isEnded: (share: Share) => boolean): void {
+    this.#shares = this.#shares.filter((share) => !isEnded(share));
+  }
+
+  onStopped(who: string, name: string): void {
+    this.#stopped.add(`${who}/${name}`);
+  }
+
+  /** Called before a command that may share any of this computer's files again. */
+  onSharing(who: string): void {
+    for (const key of this.#stopped) if (key.startsWith(`${who}/`)) this.#stopped.delete(key);
+  }
+
+  onScan(): void {
+    const { disks } = this.#world;
+    for (const { who, hash } of disks.files.values()) getOrInsert(this.#unreported, who, () => new Set()).add(hash);
+
+    const all = [...disks.files.values()];
+    const find = ({ who, path, hash, stamp }: DiskFile): DiskFile | undefined =>
+      all.find((file) => file.who === who && file.path === path && file.hash === hash && file.stamp === stamp);
+    const isUnchanged = ({ who, path, files }: Share): boolean =>
+      files.every(find) && disks.below(who, path).length <= files.length;
+    this.#shares = this.#shares.filter(isUnchanged);
+    for (const share of this.#shares) share.isAway ||= share.files.some((file) => find(file)!.isUnplugged);
+  }
+
+  /** Returns what is wrong with the counts now. */
+  async inspect(): Promise<Violation[]> {
+    const { group, disks, computers } = this.#world;
+    for (const share of this.#shares) {
+      const isBack = share.files.every(({ who, path }) => disks.at(who, path));
+      if (isBack && computers.get(share.who)!.isOnline) share.isAway = false;
+    }
+
+    const names = [...group.names];
+    const lists = await Promise.all(names.map((name) => group.versionsOf(name)));
+    const rows = names.flatMap((name, at) => lists[at]!.map((version) => ({ name, version })));
+    for (const { version } of rows) for (const hash of disks.partsOf(version.sha1)) this.#markPublished(hash);
+    const violations = rows.flatMap(({ name, version }) => this.#inspectVersion(name, version));
+    if (violations.length > 0) return violations;
+
+    // A count that the certain holders explain proves that the others have reported.
+    const unexplained = rows.filter(({ name, version }) => version.copies > this.#certainHolders(name, version).length);
+    const doubtful = new Set(unexplained.flatMap(({ version }) => disks.partsOf(version.sha1)));
+    for (const [who, hashes] of this.#unreported) {
+      if (!this.#isReporting(computers.get(who)!)) continue;
+      for (const hash of hashes) if (!doubtful.has(hash) && !disks.has(who, hash)) hashes.delete(hash);
+    }
+    return [];
+  }
+
+  /** Returns the members that may count as holders of a content. */
+  possibleHolders(hash: string): string[] {
+    const { group, disks, computers } = this.#world;
+    return [...group.members].filter((who) => {
+      if (disks.has(who, hash)) return true;
+      const unreported = this.#unreported.get(who);
+      return !this.#isReporting(computers.get(who)!) && disks.partsOf(hash).every((part) => unreported?.has(part));
+    });
+  }
+
+  #inspectVersion(name: string, version: Version): Violation[] {
+    const { disks, computers } = this.#world;
+    const { sha1, copies, seeders } = version;
+    if (!disks.isKnown(sha1)) return [];
+    const about = `${name}@${version.version}=${disks.nameOf(sha1)} counts ${copies} copies and ${seeders} seeders`;
+
+    const possible = this.possibleHolders(sha1).filter((who) => !this.#stopped.has(`${who}/${name}`));
+    if (copies > possible.length) {
+      const isMissing = (computer: Computer): boolean =>
+        computer.folders.some(({ path }) => !existsSync(computer.at(`${path}/.mt-kept`)));
+      const kind = [...computers.values()].some(isMissing) ? 'missing-folder' : 'overcounted';
+      return [{ kind, message: `${about}. Only [${possible}] can offer it` }];
+    }
+
+    const certain = this.#certainHolders(name, version);
+    const online = certain.filter((who) => computers.get(who)!.isOnline);
+    if (copies >= certain.length && seeders >= online.length) return [];
+    return [{ kind: 'uncounted', message: `${about}. [${certain}] have it, and [${online}] are online` }];
+  }
+
+  #certainHolders(name: string, { sha1 }: Version): string[] {
+    const { group, disks, computers } = this.#world;
+    return [...group.members].filter((who) => {
+      const computer = computers.get(who)!;
+      if (this.#shares.some((one) => one.who === who && one.name === name && one.hash === sha1 && !one.isAway))
+        return true;
+      const folder = this.#world.receiverOf(computer);
+      const isRunning = folder && this.#isReporting(computer) && computer.isFolderUpToDate;
+      return (
+        isRunning && group.files.get(name)?.sha1 === sha1 && disks.at(who, `${folder.path}/${name}`)?.hash === sha1
+      );
+    });
+  }
+
+  #isReporting(computer: Computer): boolean {
+    return computer.isOnline && !computer.isPaused;
+  }
+
+  #markPublished(hash: string): void {
+    const content = this.#world.disks.contents.get(hash);
+    if (content) content.isPublished = true;
+  }
+}

@@ -1,0 +1,89 @@
+// Folders converge: each equals the group, apart from what its status names. No file holds bytes that nobody wrote.
+import type { ControlApi } from '../../../../codec/control/control-api.ts';
+import { nullOn } from '../../../../codec/errors.ts';
+import type { Result } from '../../../../codec/wire/rpc.ts';
+import type { Computer, Folder } from '../world/computer.ts';
+import { isWithin } from '../world/disks.ts';
+import { GROUP, IN_GROUP } from '../world/group.ts';
+import type { World } from '../world/world.ts';
+import type { Violation } from './violation.ts';
+
+type Status = Result<ControlApi, 'show_folder'>;
+
+/** Returns what is wrong with the folders now. */
+export async function inspectFolders(world: World): Promise<Violation[]> {
+  const { disks, computers } = world;
+  const found = await Promise.all([...computers.values()].map((computer) => inspectComputer(world, computer)));
+  const strange = [...disks.files].filter(([, { hash }]) => !disks.contents.has(hash));
+  const messages = [...found.flat(), ...strange.map(([key]) => `nobody wrote what ${key} has`)];
+  return messages.map((message) => ({ kind: 'diverged', message }));
+}
+
+async function inspectComputer(world: World, computer: Computer): Promise<string[]> {
+  computer.isFolderUpToDate = false;
+  const folder = world.receiverOf(computer);
+  if (!computer.isOnline || !world.group.members.has(computer.name)) return [];
+  const unpublished = await inspectWatch(world, computer);
+  if (!folder) return unpublished;
+  const status = await computer.call('show_folder', { ...IN_GROUP, brief: true }).catch(nullOn());
+  if (!status) return [`${computer.name} cannot show its folder`];
+  computer.isFolderUpToDate = status.status === 'up_to_date';
+
+  const { troubles, waiting = [] } = status;
+  const causes = troubles.map(({ file, cause }) => `${file}: ${cause}`);
+  const about = `${computer.name}'s ${folder.mode} folder is ${status.status} [${causes}]`;
+  const isStopped = status.status === 'attention' && troubles.some(({ file }) => file === null);
+  if (status.status === 'paused' || isStopped) return unpublished;
+  const isUnexplained = status.status !== 'up_to_date' && troubles.length + waiting.length === 0;
+  if (isUnexplained || status.status === 'offline') return [about];
+
+  const hasSource = (name: string): boolean =>
+    [...world.computers.values()].every(({ isRunning }) => isRunning) && Boolean(world.group.files.get(name)?.seeders);
+  if (troubles.some(({ file, cause }) => cause === 'no_source' && hasSource(file!))) return [`${about}, with a seeder`];
+  return [
+    ...unpublished,
+    ...differencesOf(world, computer, folder, status).map((difference) => `${about}: ${difference}`),
+  ];
+}
+
+/** A watch is at rest once nothing waits. The other oracles judge what it has published. */
+async function inspectWatch(world: World, computer: Computer): Promise<string[]> {
+  if (!computer.folders.some(({ group, mode }) => group === GROUP && mode === 'send')) return [];
+  const { watches } = await computer.call('list_watches', {});
+  const isBusy = watches.some(({ waiting, problem, failed }) => waiting > 0 && problem === null && failed.length === 0);
+  return isBusy && !computer.isPaused && world.group.members.has(computer.name)
+    ? [`${computer.name}'s watch has files that wait`]
+    : [];
+}
+
+function differencesOf({ group, disks }: World, computer: Computer, folder: Folder, status: Status): string[] {
+  const wanted = group.tree();
+  const present = disks.treeAt(computer.name, folder.path);
+  const named = [
+    ...status.troubles.flatMap(({ file }) => file ?? []),
+    ...(status.waiting ?? []).map(({ path }) => path),
+  ];
+  const isNamed = (path: string): boolean => named.some((other) => isWithin(path, other) || isWithin(other, path));
+  const isInUnknownItem = (path: string): boolean =>
+    [...wanted].some(([name, hash]) => isWithin(path, name) && !disks.contents.has(hash));
+
+  const differs = (path: string): boolean => {
+    if (present.get(path) === wanted.get(path) || path.endsWith('.key') || isNamed(path) || isInUnknownItem(path))
+      return false;
+    if (!wanted.has(path)) return folder.mode === 'two-way';
+    return isSelected(status, path) && !(computer.hasQuota && status.state !== 'complete');
+  };
+  return [...new Set([...wanted.keys(), ...present.keys()])]
+    .filter(differs)
+    .map(
+      (path) =>
+        `${path} is ${disks.nameOf(present.get(path))} there, and ${disks.nameOf(wanted.get(path))} in the group`,
+    );
+}
+
+/** The most specific entry of the selection decides. */
+function isSelected({ only, skip, pinned = [] }: Status, path: string): boolean {
+  const depthIn = (list: readonly string[]): number =>
+    Math.max(-2, ...list.filter((entry) => isWithin(path, entry)).map((entry) => entry.length));
+  return Math.max(depthIn([...only, ...pinned]), only.length > 0 ? -2 : -1) > depthIn(skip);
+}

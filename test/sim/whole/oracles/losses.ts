@@ -1,0 +1,100 @@
+// The product destroys no content, unless a documented rule allows it.
+import { type DiskFile, isInternal, isWithin } from '../world/disks.ts';
+import type { World } from '../world/world.ts';
+
+/** A command that may replace files at its destination (docs/reference/downloads.md). */
+interface Download {
+  readonly who: string;
+  readonly path: string;
+  /** `force`: a single file with `--force`. `whole`: a snapshot or an item, which is replaced as a whole. */
+  readonly kind: 'update' | 'force' | 'whole';
+  /** Whether it has ended without a warning, although the counts were right when it began. */
+  isSilent: boolean;
+}
+
+export class Losses {
+  /** Whether a purge or a keeper's quota may have deleted earlier versions from the folders. */
+  mayDropEarlier = false;
+  readonly #world: World;
+  /** The latest download to each destination. */
+  readonly #downloads = new Map<string, Download>();
+  /** The copy of each content that was the latest to vanish, unless a user deleted it. */
+  readonly #gone = new Map<string, DiskFile>();
+  /** The group's contents when the current step began, if only that step can have changed them since. */
+  #current: ReadonlySet<string> = new Set();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Records a download that begins. The caller sets `isSilent`. */
+  onDownload(who: string, path: string, kind: Download['kind']): Download {
+    const { group, wasAtRest } = this.#world;
+    // Deleting a last copy can take its file out of the group, which would hide the loss.
+    if (wasAtRest) this.#current = new Set(group.tree().values());
+    const download = { who, path, kind, isSilent: false };
+    this.#downloads.set(`${who}/${path}/${kind}`, download);
+    return download;
+  }
+
+  onStep(): void {
+    this.#current = new Set();
+  }
+
+  onGone(file: DiskFile, isByHand: boolean): void {
+    if (isByHand) this.#gone.delete(file.hash);
+    else if (this.#world.disks.contents.has(file.hash)) this.#gone.set(file.hash, file);
+  }
+
+  /** Judges each content that is on no disk any more. */
+  check(): void {
+    const { disks } = this.#world;
+    if (this.#gone.size === 0) return;
+    // A scan can miss a file that a daemon's thread is moving.
+    const present = new Set<string>();
+    for (let scans = 0; scans < 2; scans++) {
+      for (const { hash } of disks.files.values()) present.add(hash);
+      this.#world.scan();
+    }
+    for (const [hash, file] of this.#gone) {
+      const reason = present.has(hash) ? null : this.#objectionTo(file);
+      const kind = this.#isUpdated(file) && disks.contents.get(hash)!.isPublished ? 'unwarned' : 'lost';
+      if (reason) this.#world.report(kind, `${disks.nameOf(hash)} was last at ${file.who}/${file.path}. ${reason}`);
+      if (!present.has(hash) || disks.has(file.who, hash)) this.#gone.delete(hash);
+    }
+  }
+
+  /** Returns why this last copy had to stay, or null if a rule allows its end. */
+  #objectionTo(file: DiskFile): string | null {
+    const { who, path, hash } = file;
+    const { disks, computers } = this.#world;
+    const downloads = this.#downloadsAround(file);
+    // A download's own temporary file, which ends with it.
+    if (isInternal(path) && !path.includes('.mt-kept')) return null;
+    if (downloads.some((download) => download.kind === 'force' && download.path === path)) return null;
+    if (!disks.contents.get(hash)!.isPublished) return 'The group never received it';
+    if (downloads.some(({ kind }) => kind === 'whole')) return null;
+
+    const need = this.#needFor(hash);
+    if (this.#isUpdated(file)) return downloads.every(({ isSilent }) => isSilent) ? need : null;
+    if (need) return need;
+    const isInFolder = path.includes('.mt-kept') || this.#world.folderAround(computers.get(who)!, path) !== undefined;
+    if (downloads.length > 0 && !path.includes('.mt-kept')) return null;
+    return isInFolder && this.mayDropEarlier ? null : 'No rule lets it be deleted';
+  }
+
+  #downloadsAround({ who, path }: DiskFile): Download[] {
+    return [...this.#downloads.values()].filter((download) => download.who === who && isWithin(path, download.path));
+  }
+
+  #isUpdated(file: DiskFile): boolean {
+    return this.#downloadsAround(file).length > 0 && this.#world.disks.at(file.who, file.path) !== undefined;
+  }
+
+  #needFor(hash: string): string | null {
+    const { group } = this.#world;
+    if (this.#current.has(hash) || [...group.tree().values()].includes(hash)) return 'It is a current file';
+    const snapshot = [...group.snapshots].find(([, files]) => files && [...files.values()].includes(hash));
+    return snapshot ? `The snapshot ${snapshot[0]} has it` : null;
+  }
+}

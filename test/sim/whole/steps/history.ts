@@ -1,0 +1,118 @@
+// Removing, restoring, rewinding and purging, and snapshots.
+import { checkTree, withTree } from '../oracles/answers.ts';
+import { isWithin } from '../world/disks.ts';
+import { fileNamed, IN_GROUP } from '../world/group.ts';
+import { prepareDestination } from './downloads.ts';
+import { type StepKinds, step, waitMsFor, withOne } from './step-kind.ts';
+
+export const HISTORY_STEPS: StepKinds = {
+  remove: step({
+    feature: 'restores',
+    weight: 2.5,
+    draw: ({ world, random }) => withOne(random, world.group.files.keys(), (name) => ({ name })),
+    run: (world, me, { name }) => world.run(me, 'remove_file', fileNamed(name)),
+  }),
+
+  remove_directory: step({
+    feature: 'restores',
+    weight: 0.4,
+    draw: ({ has }) => has('sync') && { name: 'd' },
+    run: (world, me, { name }) => world.run(me, 'remove_directory', { ...IN_GROUP, path: name }),
+  }),
+
+  restore: step({
+    feature: 'restores',
+    weight: 4,
+    keepsFiles: true,
+    draw({ world: { group }, random }) {
+      const names = [...group.names].filter((name) => group.files.get(name)?.version !== 1);
+      return withOne(random, names, (name) => {
+        const newest = group.files.get(name)?.version;
+        return { name, version: newest && random.int(1, newest - 1) };
+      });
+    },
+    async run(world, me, { name, version = null }) {
+      const { group, disks, counts } = world;
+      const wanted = (await group.versionsOf(name)).find((row) => row.version === version)?.sha1;
+      const result = await world.run(me, 'restore_file', { ...fileNamed(name), version });
+      if (!result || !wanted || !world.wasAtRest) return;
+      const restored = (await group.versionsOf(name)).find((row) => row.version === result.version)?.sha1;
+      if (restored !== wanted)
+        world.report('wrong-answer', `restore_file gave ${disks.nameOf(restored)}, not ${disks.nameOf(wanted)}`);
+      if (disks.isKnown(wanted) && counts.possibleHolders(wanted).length === 0)
+        world.report('wrong-answer', `restore_file made ${disks.nameOf(wanted)} current, which nobody has`);
+    },
+  }),
+
+  restore_directory: step({
+    feature: 'restores',
+    weight: 0.6,
+    keepsFiles: true,
+    draw: ({ random, has }) => has('sync') && { name: random.pick(['d', '']) },
+    run: (world, me, { name }) => world.run(me, 'restore_directory', { ...IN_GROUP, path: name }),
+  }),
+
+  rewind: step({
+    feature: 'rewind',
+    weight: 2,
+    draw: ({ random, n }) => n > 4 && { back: random.int(2, Math.min(n - 1, 10)) },
+    run(world, me, { back }) {
+      const to = { at: world.stepTimes.at(-back) ?? world.stepTimes[0]! };
+      return world.run(me, 'rewind', { ...IN_GROUP, path: null, to, by: null, until: null, dry_run: false });
+    },
+  }),
+
+  purge: step({
+    feature: 'purge',
+    weight: 3,
+    keepsFiles: true,
+    draw({ world: { group }, random }) {
+      const removed = [...group.names].filter((name) => !group.files.has(name));
+      return withOne(random, removed, (name) => ({ name }));
+    },
+    async run(world, _, { name }) {
+      world.losses.mayDropEarlier = true;
+      world.counts.release((share) => isWithin(share.name, name));
+      await world.run(world.eve, 'purge', { ...IN_GROUP, path: name });
+    },
+  }),
+
+  snapshot: step({
+    feature: 'snapshots',
+    weight: 3,
+    keepsFiles: true,
+    draw: ({ world: { group }, n }) => group.files.size > 0 && group.snapshots.size < 2 && { label: `s${n}` },
+    async run(world, me, { label }) {
+      const [result, tree] = await withTree(world, () => world.run(me, 'snapshot', { ...IN_GROUP, name: label }));
+      if (result) world.group.snapshots.set(label, tree);
+    },
+  }),
+
+  remove_snapshot: step({
+    feature: 'snapshots',
+    weight: 0.4,
+    keepsFiles: true,
+    draw: ({ world, random }) => withOne(random, world.group.snapshots.keys(), (label) => ({ label })),
+    async run(world, _, { label }) {
+      world.group.snapshots.delete(label);
+      await world.run(world.eve, 'remove_snapshot', { ...IN_GROUP, name: label });
+    },
+  }),
+
+  checkout: step({
+    feature: 'checkouts',
+    weight: 2,
+    keepsFiles: true,
+    draw: ({ world, random }) =>
+      withOne(random, world.group.snapshots.keys(), (label) => ({ label, force: random.chance(0.3) })),
+    async run(world, me, { label, force }) {
+      if (!prepareDestination(world, me, 'snap')) return;
+      const files = world.group.snapshots.get(label);
+      world.losses.onDownload(me.name, 'snap', 'whole');
+      const request = { ...IN_GROUP, name: label, directory: me.at('snap'), update: true, force: force === true };
+      const result = await world.run(me, 'download_snapshot', request, waitMsFor(world, files?.values() ?? []));
+      world.scan();
+      if (result && files) checkTree(world, me, 'snap', files);
+    },
+  }),
+};

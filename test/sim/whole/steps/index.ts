@@ -1,0 +1,23 @@
+// Every kind of step. A new feature declares its steps in a file of this directory, and adds them here.
+import { COMPUTER_STEPS } from './computers.ts';
+import { DOWNLOAD_STEPS } from './downloads.ts';
+import { FILE_STEPS } from './files.ts';
+import { FOLDER_STEPS } from './folders.ts';
+import { HISTORY_STEPS } from './history.ts';
+import { MEMBER_STEPS } from './members.ts';
+import { MIRROR_STEPS } from './mirrors.ts';
+import { PRIVACY_STEPS } from './privacy.ts';
+import { SHARE_STEPS } from './shares.ts';
+import type { StepKinds } from './step-kind.ts';
+
+export const STEPS: StepKinds = {
+  ...COMPUTER_STEPS,
+  ...DOWNLOAD_STEPS,
+  ...FILE_STEPS,
+  ...FOLDER_STEPS,
+  ...HISTORY_STEPS,
+  ...MEMBER_STEPS,
+  ...MIRROR_STEPS,
+  ...PRIVACY_STEPS,
+  ...SHARE_STEPS,
+};

@@ -1,0 +1,105 @@
+// Who is in the group and may write: members, roles, locks and the server's store.
+
+import { HOUR_MS } from '../../../../codec/time.ts';
+import type { OnlyCopy } from '../../../../codec/tracker/computer-rpc.ts';
+import { IN_GROUP } from '../world/group.ts';
+import type { World } from '../world/world.ts';
+import { BRIEF_MS, type StepKinds, step, withOne } from './step-kind.ts';
+
+export const MEMBER_STEPS: StepKinds = {
+  leave: step({
+    feature: 'members',
+    weight: 0.8,
+    draw: () => ({}),
+    run: (world, me) => depart(world, me.name, () => world.run(me, 'leave_group', IN_GROUP)),
+  }),
+
+  be_removed: step({
+    feature: 'members',
+    weight: 0.8,
+    isOffline: true,
+    draw: () => ({}),
+    run: (world, { name }) =>
+      depart(world, name, () => world.run(world.eve, 'remove_member', { ...IN_GROUP, user_id: name })),
+  }),
+
+  be_added: step({
+    feature: 'members',
+    weight: 12,
+    isOffline: true,
+    draw: ({ world, me }) => !world.group.members.has(me.name) && {},
+    run: (world, { name }) =>
+      admit(world, name, () => world.run(world.eve, 'add_member', { ...IN_GROUP, user_id: name, role: 'member' })),
+  }),
+
+  role: step({
+    feature: 'roles',
+    weight: 2,
+    isOffline: true,
+    draw: ({ random }) => ({ reader: random.chance(0.4) }),
+    run: (world, { name }, { reader }) =>
+      world.run(world.eve, 'change_role', { ...IN_GROUP, user_id: name, role: reader ? 'reader' : 'member' }),
+  }),
+
+  lock: step({
+    feature: 'locks',
+    weight: 2,
+    keepsFiles: true,
+    draw: ({ world, random }) => withOne(random, world.group.files.keys(), (name) => ({ name })),
+    run: (world, me, { name }) => world.run(me, 'lock', { ...IN_GROUP, path: name, life_ms: HOUR_MS }, BRIEF_MS),
+  }),
+
+  unlock: step({
+    feature: 'locks',
+    weight: 2,
+    draw: ({ world, random }) => withOne(random, world.group.files.keys(), (name) => ({ name })),
+    run: (world, _, { name }) => world.run(world.eve, 'unlock', { ...IN_GROUP, path: name, force: true }),
+  }),
+
+  store_on: step({
+    feature: 'store',
+    weight: 3,
+    keepsFiles: true,
+    draw: ({ world }) => !world.group.members.has('store') && {},
+    async run(world) {
+      await world.addStore();
+      await admit(world, 'store', () => world.run(world.eve, 'store_group', { ...IN_GROUP, on: true }));
+    },
+  }),
+
+  store_off: step({
+    feature: 'store',
+    weight: 1.5,
+    draw: ({ world, random }) => world.group.members.has('store') && { force: random.chance(0.3) },
+    run: (world, _, { force }) =>
+      depart(world, 'store', () =>
+        world.run(world.eve, 'store_group', { ...IN_GROUP, on: false, force: force === true }),
+      ),
+  }),
+};
+
+async function admit(world: World, who: string, run: () => Promise<unknown>): Promise<void> {
+  world.leaks.admitMembers(who);
+  await run();
+  await world.group.readMembers();
+}
+
+/** Runs a departure, which must name each current file that is counted only there. */
+async function depart(
+  world: World,
+  who: string,
+  run: () => Promise<{ only_copies?: OnlyCopy[] | null | undefined } | null>,
+): Promise<void> {
+  const { group, counts, disks } = world;
+  const isOnlyThere = (hash: string): boolean => disks.isKnown(hash) && `${counts.possibleHolders(hash)}` === who;
+  const lost = [...group.files]
+    .filter(([, { sha1, copies }]) => copies === 1 && isOnlyThere(sha1))
+    .map(([name]) => name);
+  const result = await run();
+  await group.readMembers();
+  if (!group.members.has(who)) counts.release((share) => share.who === who);
+  if (!result || result.only_copies === null || !world.wasAtRest) return;
+  const unnamed = lost.filter((name) => !result.only_copies?.some(({ path }) => path === name));
+  if (unnamed.length > 0)
+    world.report('wrong-answer', `the departure of ${who} does not name the last copy of ${unnamed}`);
+}

@@ -1,0 +1,108 @@
+// Single shares: upload_file, stop_share, relocate and scrub.
+import { basename, dirname } from 'node:path';
+import { pathOfFileName } from '../../../../codec/group-path.ts';
+import type { Computer } from '../world/computer.ts';
+import { fileNamed, GROUP, IN_GROUP } from '../world/group.ts';
+import type { World } from '../world/world.ts';
+import { isUnplugged, ownFiles, type StepKinds, step, withOne } from './step-kind.ts';
+
+export const SHARE_STEPS: StepKinds = {
+  publish: step({
+    feature: 'singles',
+    weight: 8,
+    draw({ random, paths, n, has }) {
+      const path = `${random.pick(['src', 'src', 'src2', 'dl'])}/${basename(random.pick(paths))}`;
+      return {
+        path,
+        n,
+        inPlace: random.chance(0.5),
+        large: has('large') && random.chance(0.3),
+        force: random.chance(0.8),
+      };
+    },
+    async run(world, me, args) {
+      if (isUnplugged(world, me, args.path)) return;
+      world.byHand(me, [args.path], () => world.disks.write(me, args.path, args));
+      await upload(world, me, args);
+    },
+  }),
+
+  publish_item: step({
+    feature: 'items',
+    weight: 4,
+    draw: ({ random, n }) => ({
+      path: `src/${random.pick(['d', 'i'])}/${random.pick(['a', 'c'])}`,
+      n,
+      force: random.chance(0.8),
+    }),
+    async run(world, me, args) {
+      if (isUnplugged(world, me, args.path)) return;
+      world.byHand(me, [args.path], () => world.disks.write(me, args.path, args));
+      await upload(world, me, { ...args, path: dirname(args.path) });
+    },
+  }),
+
+  upload: step({
+    feature: 'singles',
+    weight: 2,
+    draw(draw) {
+      const files = ownFiles(draw).filter((path) => draw.has('nesting') || !draw.world.folderAround(draw.me, path));
+      return withOne(draw.random, files, (path) => ({ path, force: draw.random.chance(0.5) }));
+    },
+    run: upload,
+  }),
+
+  stop_share: step({
+    feature: 'stop_share',
+    weight: 3,
+    draw: ({ world, me, random }) =>
+      me.folders.length === 0 && withOne(random, world.group.files.keys(), (name) => ({ name })),
+    async run(world, me, { name }) {
+      if (me.folders.length > 0) return;
+      const { downloads } = await me.call('show_downloads', {});
+      world.counts.release((share) => share.who === me.name && share.name === name);
+      const isStopped = await world.run(me, 'stop_share', fileNamed(name));
+      if (isStopped && downloads.every(({ state }) => state === 'complete')) world.counts.onStopped(me.name, name);
+    },
+  }),
+
+  relocate: step({
+    feature: 'moves',
+    weight: 0.5,
+    keepsFiles: true,
+    draw: ({ random, has }) => has('singles') && { path: random.pick(['src', 'dl', 'dl2', 'out']) },
+    run: (world, me, { path }) => world.run(me, 'relocate', { ...IN_GROUP, path: me.at(path) }),
+  }),
+
+  scrub: step({
+    feature: 'singles',
+    weight: 0.3,
+    keepsFiles: true,
+    draw: ({ world, random }) => withOne(random, world.group.files.keys(), (name) => ({ name })),
+    run: (world, me, { name }) => world.run(me, 'scrub', fileNamed(name)),
+  }),
+};
+
+async function upload(world: World, me: Computer, { path, force }: { path: string; force: boolean }): Promise<void> {
+  const { disks, group } = world;
+  const files = disks.treeAt(me.name, path);
+  const hash = disks.at(me.name, path)?.hash;
+  world.leaks.expose(me, path, GROUP);
+  world.counts.onSharing(me.name);
+  const result = await world.run(me, 'upload_file', {
+    ...IN_GROUP,
+    path: me.at(path),
+    replace: true,
+    force: force === true,
+  });
+  // A folder, or a download that was running, may have replaced the file.
+  world.scan();
+  if (!result || world.folderAround(me, path) || disks.at(me.name, path)?.hash !== hash) return;
+
+  const name = pathOfFileName(result.file_name);
+  if (hash === undefined && !disks.items.has(result.sha1)) disks.items.set(result.sha1, files);
+  const isListed = (await group.versionsOf(name)).some(({ sha1 }) => sha1 === (hash ?? result.sha1));
+  if (!isListed && world.wasAtRest)
+    world.report('wrong-answer', `${name} has no version with the uploaded ${disks.nameOf(hash)}`);
+  world.counts.onShared(me, { name, hash: result.sha1, path });
+}

@@ -1,0 +1,102 @@
+// One user's computer: a real daemon that can stop and start, and the folders that it has.
+import { mkdirSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import pino from 'pino';
+import type { ControlApi } from '../../../../codec/control/control-api.ts';
+import type { FolderRoot } from '../../../../codec/control/folder-api.ts';
+import type { Params, Result } from '../../../../codec/wire/rpc.ts';
+import type { LocalMember, LocalTeam } from '../../../daemon/local-team.ts';
+
+export type Method = keyof ControlApi;
+
+export interface Folder {
+  readonly group: string;
+  /** Relative to the home. */
+  readonly path: string;
+  readonly mode: FolderRoot['mode'];
+}
+
+export class Computer {
+  readonly name: string;
+  /** Its parent has nothing else, since a daemon searches for moved files there too. */
+  readonly home: string;
+  folders: readonly Folder[] = [];
+  /** The destination of each download that its command left running or paused, by the file's path in the group. */
+  readonly unfinished = new Map<string, string>();
+  isLoggedIn = false;
+  /** Whether its folder of the main group is paused. */
+  isPaused = false;
+  /** Whether that folder is a keeper's, with a quota. */
+  hasQuota = false;
+  /** Whether that folder's status said so at the last inspection. */
+  isFolderUpToDate = false;
+  readonly #team: LocalTeam;
+  readonly #onError: (line: string) => void;
+  #member: LocalMember | null = null;
+
+  /** @param onError receives each error that the daemon logs. */
+  constructor(team: LocalTeam, name: string, onError: (line: string) => void) {
+    this.name = name;
+    this.home = join(team.dir, 'computers', name, 'home');
+    this.#team = team;
+    this.#onError = onError;
+    mkdirSync(this.home, { recursive: true });
+  }
+
+  get isRunning(): boolean {
+    return this.#member !== null;
+  }
+
+  get isOnline(): boolean {
+    return this.isRunning && this.isLoggedIn;
+  }
+
+  /** Whether the daemon has no report to send and no round to run. */
+  get isIdle(): boolean {
+    if (!this.isOnline) return true;
+    const { client, outbox, folders } = this.#member!.daemon.context;
+    return Boolean(client.connection) && outbox.size === 0 && !folders.all.some(({ engine }) => engine.isBusy);
+  }
+
+  at(path: string): string {
+    return join(this.home, path);
+  }
+
+  async start(): Promise<void> {
+    const write = (line: string): void => {
+      if (process.env.MT_TEST_LOG) process.stderr.write(line);
+      if (JSON.parse(line).level >= pino.levels.values.error!) this.#onError(line);
+    };
+    const log = pino({ level: process.env.MT_TEST_LOG ?? 'error', base: { name: this.name } }, { write });
+    this.#member = await this.#team.startWhole(this.name, join(this.#team.dir, `${this.name}-data`), log);
+  }
+
+  async stop(): Promise<void> {
+    const member = this.#member;
+    this.#member = null;
+    await member?.daemon.close();
+  }
+
+  async login(): Promise<void> {
+    await this.#member!.login();
+    this.isLoggedIn = true;
+  }
+
+  /** @throws MtError the daemon's refusal. */
+  call<M extends Method>(
+    method: M,
+    params: Params<ControlApi, M>,
+    signal?: AbortSignal,
+  ): Promise<Result<ControlApi, M>> {
+    return this.#member!.call(method, params, signal && { signal });
+  }
+
+  async readFolders(): Promise<void> {
+    const { folders } = await this.call('list_folder_roots', {});
+    this.folders = folders.map(({ group_id, path, mode }) => ({
+      group: group_id,
+      path: relative(this.home, path),
+      mode,
+    }));
+  }
+}
