@@ -58,6 +58,32 @@ test('the progress bar shows per cent, bytes, peers, and the reason for a stall'
   assert.ok(stdout.lastIndexOf('\x1b[?25h') > stdout.lastIndexOf('\x1b[?25l'), 'the cursor is shown again');
 });
 
+test('with NO_COLOR, a terminal shows the pieces by sender and the shares, without escape sequences', async () => {
+  const sources = [{ user_id: 'ann', bytes: 25 * MB, rate: 5 * MB, rejected_pieces: 0 }];
+  const daemon = await ControlServer.start({
+    show_pieces: () => ({ users: ['ann'], cells: [1, -1, 1] }),
+    download_file: async (_params, { emit }) => {
+      // A second read shows that the first one's result has arrived.
+      daemon.calls.length = 0;
+      await until('the pieces were read twice', () => {
+        emit({ ...row, sources });
+        return daemon.calls.length >= 2;
+      });
+      emit({ ...row, bytes_done: 50 * MB, sources });
+      return { ...result, state: 'complete', warning: null, sources };
+    },
+  });
+  try {
+    const running = new RunningMt(WORDS, { socket: daemon.socketPath, terminal: true, env: { NO_COLOR: '1' } });
+    const { stdout } = await running.done;
+    assert.match(stdout, /a·a\r?\na ann 5\.0 MB\/s/);
+    assert.match(stdout, /Received 25\.0 MB in .* from ann\./);
+    assert.not.match(stdout, '\x1b');
+  } finally {
+    await daemon.stop();
+  }
+});
+
 test('Ctrl-C on a terminal: the cursor comes back and the download goes on', async () => {
   const running = new RunningMt(WORDS, { socket: server.socketPath, terminal: true });
   await running.shows('no seeder online');
