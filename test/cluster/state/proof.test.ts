@@ -7,6 +7,7 @@ import { locateHolders } from '../../../cluster/state/queries/proof-queries.ts';
 import { changes, checkContents, listDevices } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult, Cursor, FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import { stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { hashHex, ok, refused, restoreFrom, StateWorld, snapshotOf } from './world.ts';
 
@@ -258,6 +259,27 @@ test('earlier rules get no field of a step that rules 5 brought', () => {
     { op: 'mkdir', path: 'd', expect: 0, contents: { entries: 1, files: 1, pieces: 1 } },
   ];
   assert.equal(stepsBeforeRules5(steps), [put, remove, { op: 'mkdir', path: 'd', expect: 0 }]);
+});
+
+test("a download may rely on a watch, except for a snapshot's content, and its eviction survives a restart", () => {
+  const { world, alice } = team(RULES_SINCE.downloadEvictions);
+  alice.commit([alice.put('a')]);
+  ok(attempt(world, alice, { folder: { ...alice.params([]).folder, mode: 'send' } }));
+  const listed = (for_download: boolean) => {
+    const { holders } = locateHolders(world.state, world.actor('bob'), { ...G, hashes: [hashOf('a')], for_download });
+    return holders.map(({ items, archived_items }) => ({ items, archived_items }));
+  };
+  assert.equal(listed(false), []);
+  assert.equal(listed(true), [{ items: [0], archived_items: [] }]);
+
+  const proof = { asked_at: world.index, confirmers: [world.actor('alice').fingerprint!] };
+  const { reply } = ok(world.run('bob', 'evict_downloads', { ...G, evict: [{ hash: hashOf('a'), by: [0] }], proof }));
+  assert.equal(reply, { ok: true, result: { kept: [] } });
+  const [restored] = restoreFrom(snapshotOf(world.state)).users.get('bob')!.daemons.values();
+  assert.is(restored!.evictedAt, world.index);
+
+  ok(world.run('alice', 'create_snapshot', { ...G, name: 's' }));
+  assert.equal(listed(true), [{ items: [], archived_items: [0] }]);
 });
 
 test.run();

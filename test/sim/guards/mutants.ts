@@ -338,7 +338,14 @@ export const MUTANTS: readonly GuardMutant[] = [
 
   // Deletions by downloads.
   {
-    name: '--delete ignores a refused eviction',
+    name: 'a mirror acts on an expired proof',
+    file: 'daemon/folder/subtree/last-copies.ts',
+    find: 'refused.has(index) || isExpired',
+    replace: 'refused.has(index)',
+    test: [LAST_COPIES, 'proof has expired'],
+  },
+  {
+    name: 'a mirror ignores a refused eviction',
     file: 'daemon/folder/subtree/last-copies.ts',
     find: 'refused.has(index) || isExpired',
     replace: 'isExpired',
@@ -387,7 +394,7 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [LAST_COPIES, 'nothing for a folder'],
   },
   {
-    name: '--delete relies on trackers that order no evictions',
+    name: 'a mirror relies on trackers that order no evictions',
     file: 'daemon/folder/subtree/last-copies.ts',
     find: 'by.length > 0 ? index : []',
     replace: '[]',

@@ -132,6 +132,25 @@ test('--delete keeps a removed file that is restored just before its eviction', 
   safety.ok(has(bob));
 });
 
+test('--delete asks again if its proof has expired during the eviction', async () => {
+  await shareElsewhere();
+  const { now } = Date;
+  let aheadMs = 0;
+  Date.now = () => now() + aheadMs;
+  using _slow = interceptEviction(bob, async (send) => {
+    const result = await send();
+    rmSync(ann.path('other'));
+    // The clock is ahead only for this turn, so that no session expires.
+    aheadMs = 61_000;
+    setImmediate(() => {
+      aheadMs = 0;
+    });
+    return result;
+  });
+  await clean(bob).finally(() => Object.assign(Date, { now }));
+  safety.ok(has(bob));
+});
+
 test('with trackers that order no evictions, --delete removes only what the group does not need', async () => {
   await shareElsewhere();
   await group.publish('set/new', 'new');
