@@ -176,23 +176,21 @@ export interface Holders {
   readonly own: readonly Daemon[];
   /** The copies on this user's retired computers count as their own. */
   readonly leaver?: User | undefined;
+  /** They are about to go, and so would take their away copies with them. */
+  readonly isDeparting?: boolean;
   /** Reports whether another daemon's copies count. */
   readonly counts: (other: Daemon) => boolean;
 }
 
 /** Reports whether one of the `own` daemons has at least part of the file, and no other daemon has all of it. */
-function isAlone(
-  state: State,
-  file: File,
-  { own, leaver, counts }: Holders,
-  servablePiecesOf: ServablePiecesOf,
-): boolean {
+function isAlone(state: State, file: File, holders: Holders, servablePiecesOf: ServablePiecesOf): boolean {
+  const { own, counts } = holders;
   const isHeld = ({ complete, daemon }: Sharer): boolean =>
     complete && !isReleasing(state, file.group, daemon, file.content.manifestHash);
   const shares = file.sharers.values().filter(isHeld);
   const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
   return (
-    (isRetiredHolder(file.sharers, leaver) ||
+    (hasUnreadableCopy(file.sharers, holders) ||
       shares.some((share) => isOwn(share) && remainingPiecesOf(file, share, servablePiecesOf) !== 0)) &&
     !shares.some(
       (share) => !isOwn(share) && counts(share.daemon) && remainingPiecesOf(file, share, servablePiecesOf) === null,
@@ -202,8 +200,7 @@ function isAlone(
 
 /** Reports whether the `own` daemons have a complete copy, and no other copy counts. */
 export function isOnlyCopyOn(sharers: SharerSet, holders: Holders): boolean {
-  const hasCopy =
-    holders.own.some((daemon) => sharers.get(daemon)?.complete) || isRetiredHolder(sharers, holders.leaver);
+  const hasCopy = holders.own.some((daemon) => sharers.get(daemon)?.complete) || hasUnreadableCopy(sharers, holders);
   return hasCopy && !hasOtherCopy(sharers, holders);
 }
 
@@ -212,8 +209,10 @@ export function hasOtherCopy(sharers: SharerSet, { own, counts }: Holders): bool
   return sharers.values().some(({ daemon, complete }) => complete && !own.includes(daemon) && counts(daemon));
 }
 
-function isRetiredHolder({ retiredHolders }: SharerSet, user: User | undefined): boolean {
-  return user !== undefined && retiredHolders.includes(user.id);
+/** Reports whether a departure takes a copy with it that nobody can read now: an away one, or a retired computer's. */
+function hasUnreadableCopy(sharers: SharerSet, { own, leaver, isDeparting }: Holders): boolean {
+  if (isDeparting && own.some((daemon) => sharers.get(daemon)?.away)) return true;
+  return leaver !== undefined && sharers.retiredHolders.includes(leaver.id);
 }
 
 function placeOf({ group, name }: File): { group_id: string; file_name: string } {

@@ -26,12 +26,12 @@ export function countedHolders(holders: readonly Daemon[], group: Group): readon
 }
 
 /**
- * Returns a holder for each copy that users are shown. If no holder counts, the first stands for a single copy, because
- * clients take 0 to mean that a content cannot be fetched or restored.
+ * Returns a holder for each copy that users are shown. If none counts, one that can serve stands for a single copy,
+ * because clients take 0 to mean that a content cannot be fetched or restored.
  */
 export function shownHolders(holders: readonly Daemon[], group: Group): readonly Daemon[] {
   const counted = countedHolders(holders, group);
-  return counted.length > 0 ? counted : holders.slice(0, 1);
+  return counted.length > 0 ? counted : holders.filter((holder) => !isFolderMissing(holder, group)).slice(0, 1);
 }
 
 /** Returns the holder of the only copy that users are shown; undefined if there are none or several. */
@@ -42,7 +42,7 @@ export function soleHolderOf(sharers: SharerSet, group: Group): Daemon | undefin
 
 /** Counts the copies that users are shown. */
 export function countCopiesOn(sharers: SharerSet, group: Group): number {
-  return sharers.completeCount < 2 ? sharers.completeCount : shownHolders(completeHolders(sharers), group).length;
+  return sharers.completeCount === 0 ? 0 : shownHolders(completeHolders(sharers), group).length;
 }
 
 export function completeHolders(sharers: SharerSet): Daemon[] {

@@ -152,10 +152,10 @@ function holdersIn(state: State, departure: Departure): Holders {
   if (state.isApplying) {
     const isMissingKeeper = (other: Daemon): boolean =>
       state.keepers.get(group, other) !== undefined && isFolderMissing(other, group);
-    return { own, leaver, counts: (other) => !isGuestComputer(other) && !isMissingKeeper(other) };
+    return { own, leaver, isDeparting: true, counts: (other) => !isGuestComputer(other) && !isMissingKeeper(other) };
   }
   const unreliable = new Set(unreliableDownloaders(state, departure));
-  return { own, leaver, counts: (other) => isCounted(other, group) && !unreliable.has(other) };
+  return { own, leaver, isDeparting: true, counts: (other) => isCounted(other, group) && !unreliable.has(other) };
 }
 
 /** Returns the versions of which some daemon may have a missing or changed share. */

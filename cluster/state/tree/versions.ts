@@ -13,8 +13,9 @@ import type { EntryChange, Place } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { Entry, NO_STAMP } from '../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../model/records.ts';
-import { isHolder, stateOf } from '../model/sharers.ts';
+import { isHolder, type Sharer, stateOf } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
+import { isFolderMissing } from './folders.ts';
 import { isNeededBySnapshot } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
 
@@ -113,9 +114,13 @@ function newestWith(files: readonly File[], manifestHash: string): File | undefi
   return files.filter(({ content }) => content.manifestHash === manifestHash).at(-1);
 }
 
-/** Reports whether any of these versions has a complete copy of the file's content. */
-export function hasCopies(files: readonly File[], { content }: File): boolean {
-  return files.some((file) => file.content.manifestHash === content.manifestHash && file.completeCount > 0);
+/** Reports whether any of these versions has a complete copy of the file's content, on a disk that is present. */
+export function hasCopies(state: State, files: readonly File[], { content, group }: File): boolean {
+  const isPresent = ({ complete, daemon }: Sharer): boolean =>
+    complete && (state.version < RULES_SINCE.copyReports || !isFolderMissing(daemon, group));
+  return files.some(
+    (file) => file.content.manifestHash === content.manifestHash && file.sharers.values().some(isPresent),
+  );
 }
 
 /**

@@ -120,7 +120,7 @@ function describeShares({ gauge, gaugeBy }: Metrics, { scrubber, shares }: Contr
   gauge(
     'mt_peer_shares_lost',
     'Shared files that are missing, changed or damaged',
-    () => shares.files.shortfalls(shares.records(), (record) => !shares.folders.has(record)).length,
+    () => shares.shortfalls({ includesAway: true }).length,
   );
   gauge('mt_peer_scrub_bytes_total', 'Content that the scrub has verified', () => scrubber.counters().bytes_checked);
   gaugeBy(

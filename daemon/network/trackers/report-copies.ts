@@ -4,6 +4,8 @@ import type { CopyReport, ReportResult } from '../../../codec/tracker/copy-repor
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { CommandSettings, TrackerClient } from './client.ts';
 
+const DROPS_AT_ONCE = 16;
+
 export interface ReportOutcome extends ReportResult {
   /** False with older trackers, which know no away copies. Only heartbeats tell them of those. */
   readonly hasRecordedAway: boolean;
@@ -25,10 +27,10 @@ export async function reportCopies(
 
   const refusals = await recordByName(client, report, settings);
   // Release 0.1.0 lacks the command, and has no earlier versions either.
-  for (const copy of report.release)
-    await client
-      .command('drop_copy', { group_id: report.group_id, ...copy }, settings)
-      .catch(nullOn('PROTOCOL_VERSION'));
+  const drop = (copy: CopyReport['release'][number]): Promise<unknown> =>
+    client.command('drop_copy', { group_id: report.group_id, ...copy }, settings).catch(nullOn('PROTOCOL_VERSION'));
+  for (let from = 0; from < report.release.length; from += DROPS_AT_ONCE)
+    await Promise.all(report.release.slice(from, from + DROPS_AT_ONCE).map(drop));
   return { ...refusals, hasRecordedAway: false };
 }
 

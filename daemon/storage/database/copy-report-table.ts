@@ -14,8 +14,11 @@ export interface CopyReportRow extends NamedContent {
   isDue: boolean;
   /** Its last report was `away`. */
   isAway: boolean;
-  /** Why it is not reported as held: the trackers have `refused` it, or `stop_share` has `withdrawn` it. */
-  exclusion: 'refused' | 'withdrawn' | null;
+  /**
+   * Why it is not reported as held: the trackers have `refused` it, or `stop_share` has `withdrawn` it. An `unverified`
+   * one is from a release that did not store withdrawals.
+   */
+  exclusion: 'refused' | 'withdrawn' | 'unverified' | null;
 }
 
 type Row = Omit<CopyReportRow, 'isDue' | 'isAway'> & { isDue: number; isAway: number };

@@ -189,8 +189,8 @@ const MIGRATIONS: readonly string[] = [
    CREATE TRIGGER share_ended AFTER DELETE ON shares BEGIN ${dropUnusedSpares('OLD')} END;
    CREATE TRIGGER share_replaced AFTER INSERT ON shares BEGIN ${dropUnusedSpares('NEW')} END;
    CREATE TRIGGER earlier_copy_ended AFTER DELETE ON earlier_copies BEGIN ${dropUnusedSpares('OLD')} END;`,
-  // Reports of single copies. An earlier copy without a share may have been withdrawn by `stop_share`, so it counts as
-  // withdrawn unless the trackers turn out to record it.
+  // Reports of single copies. An earlier copy without a share may have been withdrawn by `stop_share`, so it is not
+  // reported as held unless the trackers turn out to record it.
   `CREATE TABLE copy_reports (
      user_id       TEXT NOT NULL,    -- who shares it
      group_id      TEXT NOT NULL,    -- in which group
@@ -198,10 +198,10 @@ const MIGRATIONS: readonly string[] = [
      manifest_hash BLOB NOT NULL,    -- SHA-256: which version
      is_due        INTEGER NOT NULL, -- 1: it has changed since its last report
      is_away       INTEGER NOT NULL, -- 1: it was last reported as unreadable
-     exclusion     TEXT,             -- refused or withdrawn: why it is not reported as held; null: it is
+     exclusion     TEXT,             -- why it is not reported as held (copy-report-table.ts); null: it is
      PRIMARY KEY (user_id, group_id, file_name, manifest_hash)
    ) STRICT, WITHOUT ROWID;
-   INSERT INTO copy_reports SELECT user_id, group_id, file_name, manifest_hash, 0, 0, 'withdrawn' FROM earlier_copies
+   INSERT INTO copy_reports SELECT user_id, group_id, file_name, manifest_hash, 0, 0, 'unverified' FROM earlier_copies
      WHERE NOT unanswered AND (user_id, group_id, file_name) NOT IN (SELECT user_id, group_id, file_name FROM shares);`,
 ];
 

@@ -208,12 +208,10 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
    * counts. A row names no version, so a file that is being replaced is left out: the trackers would apply the row to
    * the new version. So is a share that the log has as away, since its row would apply to the earlier copies.
    */
-  shortfalls(): ReturnType<ShareFiles['shortfalls']> {
+  shortfalls({ includesAway = false } = {}): ReturnType<ShareFiles['shortfalls']> {
     const isReported = (file: FileRef): boolean => !this.folders.has(file) && !this.versions.isReplacing(file);
-    return [
-      ...this.files.shortfalls(this.records(), (record) => !this.reports.isAway(record)),
-      ...this.versions.shortfalls(),
-    ]
+    const isWanted = (content: NamedContent): boolean => includesAway || !this.reports.isAway(content);
+    return [...this.files.shortfalls(this.records(), isWanted), ...this.versions.shortfalls(isWanted)]
       .filter(({ group_id, file_name }) => isReported({ groupId: group_id, fileName: file_name }))
       .slice(0, SHORTFALLS_MAX);
   }
@@ -232,7 +230,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const { userId } = this.#requireSession();
     const record = newShareRecord(share, { userId, published: false, announced: null });
     // The outbox flushes before it sends anything.
-    const row = this.#write(() => {
+    const row = this.#write([share], () => {
       // Trackers record the first content under a name from `share_file` alone.
       if (this.#put(record, share).length > 0) this.reports.mark([share]);
       else this.reports.markIfTracked(share);
@@ -255,7 +253,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const { userId } = this.#requireSession();
     const record = newShareRecord(share, { userId, published: true, announced: session });
     // No fsync: after a power loss, the record from before publishing restores it.
-    const marks = this.#write(() => [...this.#put(record, share), ...this.reports.mark([share])]);
+    const marks = this.#write([share], () => [...this.#put(record, share), ...this.reports.mark([share])]);
     this.#deps.onStopped(share, share.manifestHash); // others may be fetching it already
     this.folders.onShared(share.groupId, share.path);
     return marks;
@@ -285,11 +283,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.#put(newShareRecord(share, { userId, published: true, announced: null }), share);
       return this.reports.announce([share]);
     };
-    return this.#write(() => downloaded.flatMap(add));
+    return this.#write(downloaded, () => downloaded.flatMap(add));
   }
 
   #addBeside(copy: ServableShare): Mark[] {
-    return this.#write(() => {
+    return this.#write([copy], () => {
       // It may have overwritten another version on disk.
       this.reports.mark(this.contentsOf(copy));
       this.reports.readmit(copy);
@@ -320,14 +318,22 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return marks;
   }
 
-  /** Runs one transaction, without an fsync. */
-  #write<T>(work: () => T): T {
-    return withoutFsync(this.#deps.db, this.#deps.db.transaction(work));
+  /** Changes the copies of these names in one transaction, without an fsync. If it fails, memory is rolled back too. */
+  #write<T>(files: readonly FileRef[], work: () => T): T {
+    const before = files.flatMap((file) => this.record(file) ?? []);
+    try {
+      return withoutFsync(this.#deps.db, this.#deps.db.transaction(work));
+    } catch (error) {
+      for (const record of files.flatMap((file) => this.record(file) ?? [])) this.#records.delete(record);
+      for (const record of before) this.#records.set(record);
+      this.versions.reload();
+      throw error;
+    }
   }
 
   /** As `markAnnounced`, in one transaction. It needs no fsync, since announcing again is harmless. */
   markAllAnnounced(records: readonly ShareRecord[], session: string): void {
-    this.#write(() => {
+    this.#write(records, () => {
       for (const record of records) if (record.announced !== session) this.markAnnounced(record, session);
     });
   }
@@ -346,6 +352,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     // Another version may have taken the name during the verification.
     if (!record || !sameBytes(record.manifestHash, file.manifestHash)) return;
     this.#move(record, { path, ...identity, tree, ...verifiedScrubState() });
+    // A verified path is no disk that comes and goes, so it counts at once.
+    if (this.reports.isAway(record)) this.reports.mark([record]);
     this.folders.onShared(file.groupId, path);
   }
 
@@ -368,6 +376,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (!record && !wasInFolder) throw notSharedHere(file);
     const row = this.#deps.db.transaction(() => {
       this.reports.withdraw(this.versions.named(file));
+      // With a folder, the trackers may count the content under other names too.
+      if (record && this.folders.hasAny(file.groupId)) this.reports.mark([record]);
       if (record) this.#deps.table.delete(record.userId, record);
       return this.#enqueue('stop_share', file, null);
     })();

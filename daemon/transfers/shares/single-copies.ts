@@ -14,6 +14,7 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
     exists: (content) => shares.shareOf(content) !== null || shares.versions.conditionOf(content) !== null,
     isShare: (content) => shares.shareOf(content) !== null,
     isReplacing: (file) => shares.versions.isReplacing(file),
+    twinsOf: (content) => twinsOf(shares, content),
     damaged: () => damagedAmong(shares.records()),
     onGroupLeft: (groupId) => shares.dropGroup(groupId),
 
@@ -23,13 +24,10 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
     },
 
     factsOf(content, { needsAllPieces }) {
-      const { groupId, manifestHash } = content;
       const own = conditionOf(shares, content, needsAllPieces);
       // Nothing else matters then, and nearly every copy is readable.
       if (own === 'readable') return { own, inFolders: 'unknown', twins: [] };
-      const twins = shares
-        .namesOf(groupId, manifestHash)
-        .flatMap((fileName) => conditionOf(shares, { groupId, fileName, manifestHash }, needsAllPieces) ?? []);
+      const twins = twinsOf(shares, content).flatMap((twin) => conditionOf(shares, twin, needsAllPieces) ?? []);
       return { own, inFolders: holdingOf(shares.folders, content), twins };
     },
 
@@ -58,17 +56,21 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
   };
 }
 
-/** Returns the state of a share or earlier copy at its last check, or null if there is neither. */
+/** Returns the state of a share or earlier copy at its last check, or null if the daemon offers neither. */
 function conditionOf(shares: Shares, content: NamedContent, needsAllPieces: boolean): Condition | null {
   const record = shares.shareOf(content);
-  if (!record) return shares.versions.conditionOf(content);
+  if (!record) return shares.reports.isWithdrawn(content) ? null : shares.versions.conditionOf(content);
   if (!record.published) return 'unpublished';
   const isUnreadable = shares.files.problemOf(record) || isSilent(record.path) || (needsAllPieces && record.corrupt);
   return isUnreadable ? 'unreadable' : 'readable';
 }
 
+function twinsOf(shares: Shares, { groupId, fileName, manifestHash }: NamedContent): NamedContent[] {
+  const names = shares.folders.hasAny(groupId) ? shares.namesOf(groupId, manifestHash) : [];
+  return names.filter((name) => name !== fileName).map((name) => ({ groupId, fileName: name, manifestHash }));
+}
+
 function holdingOf(folders: FolderPort, { groupId, manifestHash }: NamedContent): FolderHolding {
   if (folders.holds(groupId, manifestHash)) return 'held';
-  if (!folders.isReconciled(groupId)) return 'unknown';
-  return folders.hasAny(groupId) ? 'lacked' : 'no_folder';
+  return folders.isReconciled(groupId) ? 'lacked' : 'unknown';
 }

@@ -21,7 +21,7 @@ export interface VersionsOwner extends SpareSource {
   record(file: FileRef): ShareRecord | null;
   copyOf(file: FileRef): ServableShare | null;
   becomeVersion(share: ServableShare, session: string): unknown;
-  readonly reports: Pick<CopyReporter, 'mark' | 'markIfTracked' | 'observe' | 'isWithdrawn' | 'isAway'>;
+  readonly reports: Pick<CopyReporter, 'mark' | 'markIfTracked' | 'observe' | 'isWithdrawn'>;
 }
 
 /** No running fetch can be unaware of a replacement that is older than this. */
@@ -54,7 +54,14 @@ export class ShareVersions {
   constructor(owner: VersionsOwner, table: EarlierCopyTable) {
     this.#owner = owner;
     this.#table = table;
-    for (const copy of table.all()) this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), copy);
+    this.reload();
+  }
+
+  /** Reads the copies from the database, at the start and after a transaction has failed. */
+  reload(): void {
+    this.#copies.clear();
+    this.#unreadable.clear();
+    for (const copy of this.#table.all()) this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), copy);
   }
 
   /** Records the group's current version of a file. */
@@ -241,9 +248,9 @@ export class ShareVersions {
   }
 
   /** Returns, for heartbeats, the removed files that this daemon cannot serve now. Older trackers need it. */
-  shortfalls(): { group_id: string; file_name: string; pieces: number }[] {
+  shortfalls(isWanted: (copy: EarlierCopy) => boolean): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
-    const copies = this.#own().filter((copy) => !this.#owner.record(copy) && !this.#owner.reports.isAway(copy));
+    const copies = this.#own().filter((copy) => !this.#owner.record(copy) && isWanted(copy));
     const readable = new Set(copies.filter((copy) => !this.#unreadable.has(copy)).map((copy) => userFileKey('', copy)));
     const lacking = new Map(copies.map((copy) => [userFileKey('', copy), copy]));
     return [...lacking]

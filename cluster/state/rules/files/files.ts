@@ -141,15 +141,7 @@ export const fileRules = {
     requireEditor(listed ?? target ?? newest, daemon, 'bring a version back');
     if (target === undefined) throw noSuchVersion(newest, version);
     if (listed && target.content.manifestHash === listed.content.manifestHash) return { version: listed.version };
-    if (!hasCopies(all, target)) {
-      throw fileRefusal(
-        'NO_SEEDERS',
-        withCause(`Nobody has version ${target.version} of "${file_name}" any more`, 'version_lost', {
-          group: group.id,
-          file: file_name,
-        }),
-      );
-    }
+    if (!hasCopies(tx.state, all, target)) throw noCopy(all, target, file_name);
 
     const { publisher } = listed ?? target;
     requireMetadataQuota(tx.state, publisher, target.content, listed);
@@ -441,6 +433,18 @@ function nameTaken({ group, name, by }: File): MtError {
       file: name,
     }),
   );
+}
+
+function noCopy(all: readonly File[], { group, version, content }: File, name: string): MtError {
+  if (all.some((file) => file.content.manifestHash === content.manifestHash && file.hasHolder)) {
+    return new MtError(
+      'NO_SEEDERS',
+      `Nobody can read version ${version} of "${name}" now: it was moved, changed or deleted, or its disk is missing`,
+      'If a member can bring that file or disk back, try again then.',
+    );
+  }
+  const message = `Nobody has version ${version} of "${name}" any more`;
+  return fileRefusal('NO_SEEDERS', withCause(message, 'version_lost', { group: group.id, file: name }));
 }
 
 function noSuchVersion({ group, name, version }: File, requested: number | null): MtError {

@@ -12,7 +12,7 @@ export interface Mark extends CopyReportRow {
   isAnnouncement: boolean;
   /** The last attempt could not decide. Nobody waits for such a report. */
   isPostponed: boolean;
-  /** When the copy was first found unreadable, on the clock of performance.now(); null if it is readable. */
+  /** When the copy was first found unreadable, on the clock of `scheduleNowMs`; null if it is readable. */
   unreadableSinceMs: number | null;
   /** Why the last report was not recorded. */
   error: MtError | null;

@@ -17,9 +17,11 @@ export interface SingleCopies {
   /** Reports whether a new version of the file waits for the trackers' response. */
   isReplacing(file: FileRef): boolean;
   /** @param needsAllPieces a share with corrupt pieces counts as unreadable. */
-  factsOf(content: NamedContent, options: { needsAllPieces: boolean }): Omit<CopyFacts, 'isWithdrawn'>;
+  factsOf(content: NamedContent, options: { needsAllPieces: boolean }): CopyFacts;
   /** Reports whether heartbeats can tell the trackers all that they need to know about this unreadable copy. */
   fitsHeartbeats(content: NamedContent): boolean;
+  /** Returns the copies of this content under other names, if a folder makes the trackers record it by content. */
+  twinsOf(content: NamedContent): NamedContent[];
   /** Returns the shares with corrupt pieces. */
   damaged(): readonly NamedContent[];
   /** Checks a share or earlier copy on disk, if there is one. */

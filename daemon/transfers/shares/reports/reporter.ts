@@ -3,6 +3,7 @@
 // order, and repeating one is harmless. sender.ts sends them.
 
 import type { MtError } from '../../../../codec/errors.ts';
+import { scheduleNowMs } from '../../../base/system/ticks.ts';
 import { CopyReportTable, type NamedContent } from '../../../storage/database/copy-report-table.ts';
 import { decide, type Verdict } from './decide.ts';
 import { keyOf, type Mark, Marks } from './marks.ts';
@@ -76,7 +77,7 @@ export class CopyReporter {
   /** Ends a withdrawal, because the user shares that content again, or the trackers still record it. */
   readmit(content: NamedContent): void {
     const mark = this.#markOf(content);
-    if (mark?.exclusion !== 'withdrawn') return;
+    if (!mark || !mayBeWithdrawn(mark)) return;
     mark.exclusion = null;
     if (!mark.isDue) this.#marks.settle(mark);
     this.#marks.save([mark]);
@@ -121,9 +122,9 @@ export class CopyReporter {
     return verdict !== 'postpone';
   }
 
-  /** Returns a test for the copies that are withdrawn now, and are not withdrawn again before the test. */
+  /** Returns a test for the copies that may be withdrawn now, and have not changed by the time of the test. */
   withdrawnNow(): (content: NamedContent) => boolean {
-    const withdrawn = this.#marks.of(this.#userId).filter(({ exclusion }) => exclusion === 'withdrawn');
+    const withdrawn = this.#marks.of(this.#userId).filter((mark) => mayBeWithdrawn(mark) && !mark.isDue);
     const revisions = new Map(withdrawn.map((mark) => [mark, mark.revision]));
     return (content) => {
       const mark = this.#markOf(content);
@@ -138,9 +139,9 @@ export class CopyReporter {
     this.#marks.save(marks);
   }
 
-  /** Sends the due reports, unless that is running. */
+  /** Sends the due reports at once, as `wait` does. Otherwise they are gathered for a second. */
   kick(): void {
-    this.#sender.kick();
+    this.#sender.kick({ isUrgent: true });
   }
 
   /**
@@ -185,7 +186,7 @@ export class CopyReporter {
     if (!this.#copies.session()) return [];
     const marks = contents.map((content) => this.#marks.ensure(this.#userId, content));
     for (const mark of marks) this.#marks.setDue(mark);
-    if (marks.length > 0) this.kick();
+    if (marks.length > 0) this.#sender.kick({ isUrgent: false });
     return marks;
   }
 
@@ -200,7 +201,7 @@ export class CopyReporter {
   }
 
   #onUnreadable(mark: Mark): void {
-    mark.unreadableSinceMs ??= performance.now();
+    mark.unreadableSinceMs ??= scheduleNowMs();
     if (!mark.isAway && !mark.isDue && this.#verdictOf(mark) === 'away') this.#setDue([mark]);
   }
 
@@ -214,7 +215,7 @@ export class CopyReporter {
 
   /** Counts a return, unless the copy has returned too often. */
   #mayReturn(mark: Mark): boolean {
-    const nowMs = performance.now();
+    const nowMs = scheduleNowMs();
     if (nowMs - this.#returns.sinceMs > AWAY_DELAY_MS) this.#returns = { sinceMs: nowMs, counts: new Map() };
     const key = keyOf(mark.userId, mark);
     const count = this.#returns.counts.get(key) ?? 0;
@@ -227,19 +228,26 @@ export class CopyReporter {
     const verdict = this.#decide(mark);
     if (verdict === 'hold' && mark.exclusion === 'refused' && !mark.isAway) return 'none';
     if (verdict !== 'away') return verdict;
-    return mark.isAway || !this.#sender.mayReportAway || this.#isLeftToHeartbeats(mark) ? 'none' : 'away';
+    // The trackers may have been upgraded since, and there is no later chance.
+    const mayReport = this.#sender.mayReportAway || this.#isLeaving;
+    return mark.isAway || !mayReport || this.#isLeftToHeartbeats(mark) ? 'none' : 'away';
   }
 
   #decide(content: NamedContent): Verdict {
     // Heartbeats offer the intact pieces of a damaged share. Without them, it would count as a whole copy.
     const facts = this.#copies.factsOf(content, { needsAllPieces: this.#isLeaving });
-    return decide({ ...facts, isWithdrawn: this.isWithdrawn(content) });
+    const verdict = decide(facts);
+    return verdict === 'hold' && this.#markOf(content)?.exclusion === 'unverified' ? 'none' : verdict;
   }
 
   /** Reports whether an unreadable copy needs no log entry yet. */
   #isLeftToHeartbeats(mark: Mark): boolean {
-    const nowMs = performance.now();
+    const nowMs = scheduleNowMs();
     const isRecent = nowMs - (mark.unreadableSinceMs ?? nowMs) < AWAY_DELAY_MS;
     return isRecent && !this.#isLeaving && this.#copies.fitsHeartbeats(mark);
   }
+}
+
+function mayBeWithdrawn({ exclusion }: Mark): boolean {
+  return exclusion === 'withdrawn' || exclusion === 'unverified';
 }

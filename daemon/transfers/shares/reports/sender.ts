@@ -6,6 +6,7 @@ import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { rowsOfName } from '../../../../codec/ids.ts';
 import { type CopyReport, REPORTED_COPIES_MAX } from '../../../../codec/tracker/copy-reports.ts';
 import { isDiskFull } from '../../../base/system/disk-error.ts';
+import { timerDelayMs } from '../../../base/system/ticks.ts';
 import type { TrackerClient } from '../../../network/trackers/client.ts';
 import { notAcceptedInTime } from '../../../network/trackers/errors.ts';
 import type { Outbox } from '../../../network/trackers/outbox.ts';
@@ -17,6 +18,8 @@ import type { Mark, Marks } from './marks.ts';
 import type { SingleCopies } from './ports.ts';
 
 const RETRY_MS = { minMs: 50, maxMs: 2_000 };
+/** How long the findings of a periodic check are gathered, so that a disk's many files share their log entries. */
+const GATHER_MS = 1_000;
 /** How long older trackers are assumed to stay so. New log rules take effect without a new connection. */
 const OLDER_TRACKERS_MS = 60_000;
 
@@ -44,6 +47,8 @@ export class ReportSender {
   #running: Promise<void> | null = null;
   /** Ends the pause between two rounds. */
   #kicked = Promise.withResolvers<void>();
+  /** Whether a report is due that a command may be waiting for. */
+  #isUrgent = false;
   /** Resolves when marks have been settled or postponed. */
   #progress = Promise.withResolvers<void>();
   #lastError: MtError | null = null;
@@ -60,8 +65,9 @@ export class ReportSender {
     return performance.now() >= this.#olderUntilMs;
   }
 
-  kick(): void {
-    this.#kicked.resolve();
+  kick({ isUrgent }: { isUrgent: boolean }): void {
+    this.#isUrgent ||= isUrgent;
+    if (isUrgent) this.#kicked.resolve();
     if (this.#running || this.#closing.signal.aborted || this.#dueMarks().next().done) return;
     // In a later microtask, so that the caller's change and all of its marks come first.
     this.#running = Promise.resolve().then(() => this.#run());
@@ -69,6 +75,7 @@ export class ReportSender {
 
   /** See `CopyReporter.wait`. */
   async wait(marks: readonly Mark[], signal: AbortSignal): Promise<MtError | null> {
+    this.kick({ isUrgent: true });
     const wake = (): void => this.#notify();
     signal.addEventListener('abort', wake);
     let error: MtError | null = null;
@@ -90,17 +97,24 @@ export class ReportSender {
   }
 
   async #run(): Promise<void> {
-    for (let idleRounds = 0; !this.#closing.signal.aborted && !this.#dueMarks().next().done; ) {
-      this.#kicked = Promise.withResolvers();
-      const hasSent = await this.#round();
+    for (let idleRounds = 0; !this.#dueMarks().next().done; ) {
+      const pauseMs = idleRounds > 0 ? backoffMs(RETRY_MS, idleRounds) * (0.5 + Math.random()) : GATHER_MS;
+      if (!this.#isUrgent) await this.#pause(pauseMs);
+      if (this.#closing.signal.aborted) break;
+      this.#isUrgent = false;
+      idleRounds = (await this.#round()) ? 0 : idleRounds + 1;
       this.#notify();
-      idleRounds = hasSent ? 0 : idleRounds + 1;
-      if (hasSent || this.#dueMarks().next().done) continue;
-      const timer = setTimeout(this.#kicked.resolve, backoffMs(RETRY_MS, idleRounds) * (0.5 + Math.random())).unref();
-      await this.#kicked.promise;
-      clearTimeout(timer);
     }
     this.#running = null;
+  }
+
+  /** Waits, unless an urgent report becomes due or the sender closes. */
+  async #pause(durationMs: number): Promise<void> {
+    if (this.#closing.signal.aborted) return;
+    this.#kicked = Promise.withResolvers();
+    const timer = setTimeout(this.#kicked.resolve, timerDelayMs(durationMs)).unref();
+    await this.#kicked.promise;
+    clearTimeout(timer);
   }
 
   /** Tries each due mark once. Never rejects. @returns whether the trackers have accepted a report. */
@@ -128,7 +142,7 @@ export class ReportSender {
 
   #onFailure({ token }: StoredSession, groupId: string, error: MtError): void {
     this.#lastError = error;
-    if (!isMtError(error, 'NOT_LOGGED_IN', 'FORBIDDEN', 'NOT_MEMBER', 'NO_SUCH_GROUP')) return;
+    if (!isMtError(error, 'NOT_LOGGED_IN', 'FORBIDDEN')) return;
     // Repeating it would only fill the log. The marks stay for the next login.
     if (this.#refused.token !== token) this.#refused = { token, groups: new Map() };
     this.#refused.groups.set(groupId, error);
@@ -146,14 +160,15 @@ export class ReportSender {
 
   /** Takes marks from `queue` for one command, and sends it. @returns whether there was anything to send. */
   async #sendBatch(session: StoredSession, groupId: string, queue: Mark[]): Promise<boolean> {
-    const { db, client, copies } = this.#parts;
+    const { db, client, copies, marks } = this.#parts;
     const taken = takeBatch(queue);
-    for (const mark of taken) if (mark.isDue && !mark.isAnnouncement) await copies.recheck(mark);
+    for (const mark of taken) if (mark.isDue && !mark.isAnnouncement && !mark.isPostponed) await copies.recheck(mark);
     if (copies.session() !== session) return false;
     const batch = this.#decide(groupId, taken);
     if (batch.revisions.size === 0) return false;
 
-    // A copy that the trackers count must not lose its row, or its mark, in a power cut.
+    // After a crash or a power cut, a held copy must still have its row, and an away one the mark that brings it back.
+    marks.save(batch.away);
     await syncDatabase(db);
     const settings = { session: session.token, signal: this.#closing.signal };
     try {
@@ -170,7 +185,7 @@ export class ReportSender {
 
   /** Sorts marks by their verdicts, and settles those that need no report. */
   #decide(groupId: string, taken: readonly Mark[]): Batch {
-    const { copies, marks, outbox, verdictOf } = this.#parts;
+    const { copies, outbox, verdictOf } = this.#parts;
     const batch: Batch = { hold: [], away: [], release: [], revisions: new Map() };
     const queued = outbox.pendingNames(groupId);
     const settled: Mark[] = [];
@@ -185,10 +200,7 @@ export class ReportSender {
         batch.revisions.set(mark, mark.revision);
       }
     }
-    for (const mark of settled) {
-      if (copies.exists(mark)) marks.settle(mark);
-      else marks.clear(mark);
-    }
+    for (const mark of settled) this.#settle(mark);
     this.#save(settled);
 
     const { current = [], earlier = [] } = Object.groupBy(batch.hold, (mark) =>
@@ -202,7 +214,9 @@ export class ReportSender {
     const { copies, marks } = this.#parts;
     const isUnchanged = (mark: Mark): boolean => batch.revisions.get(mark) === mark.revision;
     if (!outcome.hasRecordedAway) this.#olderUntilMs = performance.now() + OLDER_TRACKERS_MS;
-    for (const mark of batch.away) mark.isAway = outcome.hasRecordedAway;
+    // The trackers apply `away` to the content's other names too, and each of those may be the first to return.
+    const twins = batch.away.flatMap((mark) => copies.twinsOf(mark)).map((twin) => marks.ensure(session.userId, twin));
+    for (const mark of [...batch.away, ...twins]) mark.isAway = outcome.hasRecordedAway;
     for (const mark of [...batch.hold, ...batch.release]) mark.isAway = false;
 
     const unlisted: Mark[] = [];
@@ -210,16 +224,24 @@ export class ReportSender {
     for (const [index, mark] of batch.hold.entries()) {
       if (!isUnchanged(mark)) continue;
       mark.error = refusalOf(outcome, index, mark);
-      mark.exclusion = mark.error && 'refused';
+      // One that is over the limit is tried again by the next comparison.
+      mark.exclusion = outcome.unknown.includes(index) ? 'refused' : null;
       const isListed = !outcome.unknown.includes(index) && !outcome.removed.includes(index);
       if (!isListed && mark.isAnnouncement) unlisted.push(mark);
       else if (!mark.error) recorded.push(mark);
     }
 
     for (const mark of [...batch.hold, ...batch.away].filter(isUnchanged)) marks.settle(mark);
-    for (const mark of batch.release.filter(isUnchanged)) marks.clear(mark);
-    this.#save([...batch.revisions.keys()]);
+    for (const mark of batch.release.filter(isUnchanged)) this.#settle(mark);
+    this.#save([...batch.revisions.keys(), ...twins]);
     this.#unlessDiskFull(() => copies.onReported(session, { recorded, unlisted, released: batch.release }));
+  }
+
+  /** Ends a mark's report. Its state stays only as long as its copy. */
+  #settle(mark: Mark): void {
+    const { copies, marks } = this.#parts;
+    if (copies.exists(mark)) marks.settle(mark);
+    else marks.clear(mark);
   }
 
   #save(marks: readonly Mark[]): void {

@@ -257,13 +257,19 @@ test('a copy of a removed file outlives a disk that is away, new inode numbers a
   const check = () => versions.check(Date.now());
   renameSync(place, `${place}.away`);
   assert.equal({ check: await check(), isKept: isKept() }, { check: [], isKept: true });
-  assert.equal(versions.shortfalls(), [{ group_id: 'g', file_name: 'file.bin', pieces: 0 }]);
+  assert.equal(
+    versions.shortfalls(() => true),
+    [{ group_id: 'g', file_name: 'file.bin', pieces: 0 }],
+  );
   mkdirSync(place);
   assert.equal({ check: await check(), isKept: isKept() }, { check: [], isKept: true }, 'an empty place for a mount');
   rmdirSync(place);
   renameSync(`${place}.away`, place);
   await check();
-  assert.equal(versions.shortfalls(), []);
+  assert.equal(
+    versions.shortfalls(() => true),
+    [],
+  );
 
   execFileSync('cp', ['-p', shared.path, `${shared.path}.backup`]);
   renameSync(`${shared.path}.backup`, shared.path);
@@ -271,7 +277,7 @@ test('a copy of a removed file outlives a disk that is away, new inode numbers a
   assert.equal({ renumbered: renumbered.length, isKept: isKept() }, { renumbered: 1, isKept: true });
   versions.recordMove(renumbered[0]!, shared.path, identityOf(lstatSync(shared.path, { bigint: true })));
   assert.equal(
-    { check: await check(), shortfalls: versions.shortfalls(), isKept: isKept() },
+    { check: await check(), shortfalls: versions.shortfalls(() => true), isKept: isKept() },
     { check: [], shortfalls: [], isKept: true },
   );
 

@@ -1,8 +1,11 @@
 // What the trackers count of a daemon's single copies, through whole daemons and a real tracker.
 import { renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { mock } from 'node:test';
+import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { closing } from '../../../../../codec/closing.ts';
 import { compareRecordIfDue } from '../../../../../daemon/transfers/shares/record-comparison.ts';
 import { failsWith } from '../../../../harness/fails-with.ts';
 import { safety } from '../../../../harness/safety.ts';
@@ -29,6 +32,7 @@ const plugIn = (directory) => renameSync(bob.path(`${directory}.away`), bob.path
 async function check() {
   for (const record of shares.records()) await shares.checkFile(record);
   await shares.versions.check(Date.now());
+  shares.reports.kick();
   await until('the reports are sent', () => shares.reports.pendingCount === 0);
 }
 
@@ -165,6 +169,85 @@ test('a deleted copy is not released until every folder is reconciled', async ()
   safety.equal(await copies(), [1, 2]);
   reconciled.mock.restore();
   await until('it is released', async () => (await copies())[0] === 0);
+});
+
+test('a copy that stop_share withdraws while its report is under way does not count afterwards', async () => {
+  await ann.publish('plan', 'one');
+  await fetchTo('a');
+  await ann.publish('plan', 'two');
+  const command = client.command.bind(client);
+  const commands = mock.method(client, 'command', async (method, ...rest) => {
+    if (method !== 'report_copies') return await command(method, ...rest);
+    commands.mock.restore();
+    await bob.call('stop_share', plan());
+    return await command(method, ...rest);
+  });
+  await fetchTo('b');
+  await check();
+  safety.equal(await copies(), [0, 1]);
+});
+
+test('an away report is stored before it is sent, so that a later process reports the return', async () => {
+  await bobHasBoth();
+  const stored = [];
+  const command = client.command.bind(client);
+  mock.method(client, 'command', (...call) => {
+    using db = closing(new Database(join(team.dir, 'bob-data', 'peerd.sqlite'), { readonly: true }));
+    stored.push(db.prepare('SELECT is_due FROM copy_reports WHERE group_id = ?').pluck().all(team.groupId));
+    return command(...call);
+  });
+  unplug('a');
+  await check();
+  safety.equal(stored, [[1]]);
+});
+
+test("the preview of a member's removal names a file whose only copy is away", async () => {
+  await bob.publish('a/plan', 'only here');
+  unplug('a');
+  await check();
+  await bob.call('logout', {});
+  const preview = await ann.call('list_last_copies', { group_id: team.groupId, user_id: 'bob' });
+  await bob.login();
+  safety.equal(preview.only_copies, ['plan']);
+});
+
+test('an upload that cannot be stored leaves no share, so that it can be repeated', async () => {
+  const full = Object.assign(new Error('database or disk is full'), { code: 'SQLITE_FULL' });
+  mock.method(
+    bob.daemon.context.outbox,
+    'add',
+    () => {
+      throw full;
+    },
+    { times: 1 },
+  );
+  bob.write('plan', 'one');
+  await failsWith('DISK_FULL', bob.upload('plan'));
+  await bob.upload('plan');
+  assert.equal(await copies(), [1]);
+});
+
+test("with a folder, a content's copy counts under every name while one of them is readable", async () => {
+  const group = { group_id: team.groupId };
+  await bob.call('sync', { ...group, path: bob.path('folder') });
+  await bob.call('wait_for_folder', { ...group, user_id: null, everyone: false });
+  await bob.call('unsync', group);
+  for (const name of ['plan', 'twin']) await ann.publish(name, 'same');
+  await fetchTo('a');
+  await bob.download('twin', { destination: `${bob.path('b')}/` });
+  for (const directory of ['a', 'b']) unplug(directory);
+  await check();
+  safety.equal(await copies(), [1]);
+  plugIn('a');
+  await check();
+  assert.equal(await copies(), [2]);
+
+  plugIn('b');
+  await ann.publish('plan', 'new');
+  await fetchTo('a', { update: true });
+  await bob.call('stop_share', { ...group, file_name: 'twin' });
+  await check();
+  safety.equal(await copies(), [0, 2]);
 });
 
 test('a comparison corrects a record that is too high and one that is too low, and then sends nothing', async () => {
