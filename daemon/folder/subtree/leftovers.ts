@@ -10,6 +10,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import type { NoProofReason } from '../../transfers/proof/gather.ts';
+import { reportDeletedCopies } from '../../transfers/shares/bulk-shares.ts';
 import { hashesAmong, isSameSignature, type Removal, type Signature } from '../core/download-plan.ts';
 import type { GroupHistory } from '../core/group-history.ts';
 import { readPast } from '../service/compare.ts';
@@ -198,7 +199,7 @@ async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promis
     );
   } finally {
     // Others must no longer count on the copies of removed files.
-    run.shares.versions.check(0).catch(() => {});
+    await reportDeletedCopies(run.shares);
   }
 }
 

@@ -1,4 +1,4 @@
-// Registers many downloaded files as shares, with one transaction for hundreds of them.
+// What a directory's download does to the shares: it registers many files at once, and reports those that it deletes.
 
 import { REPORTED_COPIES_MAX } from '../../../codec/tracker/copy-reports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
@@ -15,4 +15,11 @@ export async function shareDownloaded(shares: Shares, downloaded: readonly Serva
     if (error) warning = unrecordedDownloadWarning(error);
   }
   return warning;
+}
+
+/** Reports the earlier copies that a download has just deleted, so that no later restore relies on them. */
+export async function reportDeletedCopies({ versions, reports }: Shares): Promise<void> {
+  // A check that is under way may have passed them already. If one fails, the periodic check repeats it.
+  for (let round = 0; round < 2; round++) await versions.check(0).catch(() => {});
+  await reports.flush(AbortSignal.timeout(RECORD_MS_MAX));
 }

@@ -20,7 +20,7 @@ const MUTANTS: readonly Mutant[] = [
     name: "a removal does not name a retired computer's copies",
     start: 20_000_000,
     file: 'cluster/state/queries/copy-queries.ts',
-    find: ' || isRetiredHolder(sharers, holders.leaver)',
+    find: ' || hasUnreadableCopy(sharers, holders)',
     replace: '',
   },
   {

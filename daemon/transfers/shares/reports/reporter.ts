@@ -152,6 +152,11 @@ export class CopyReporter {
     return this.#sender.wait(marks, signal);
   }
 
+  /** Waits for all reports that are due now. */
+  async flush(signal: AbortSignal): Promise<void> {
+    await this.wait(this.#pending(), signal);
+  }
+
   /** Reports what only heartbeats have said so far. Call it before a logout or a shutdown. */
   async beforeOffline(): Promise<void> {
     if (!this.#copies.session()) return;
@@ -160,7 +165,7 @@ export class CopyReporter {
     this.#isLeaving = true;
     try {
       this.#setDue([...unreadable, ...damaged].filter((content) => !this.isAway(content)));
-      await this.wait(this.#pending(), AbortSignal.timeout(LAST_REPORT_MS_MAX));
+      await this.flush(AbortSignal.timeout(LAST_REPORT_MS_MAX));
     } finally {
       this.#isLeaving = false;
     }

@@ -10,6 +10,7 @@ import { SnapshotSummary } from '../../../../cluster/state/queries/snapshot-summ
 import { storeProblemField } from '../../../../cluster/state/queries/store-problem.ts';
 import { directoryTotals } from '../../../../cluster/state/queries/totals.ts';
 import { listDeleted } from '../../../../cluster/state/queries/trash.ts';
+import { listVersions } from '../../../../cluster/state/queries/version-queries.ts';
 import { storeLossError } from '../../../../cluster/state/rules/groups/store.ts';
 import { mayConfirm } from '../../../../cluster/state/tree/confirmers.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
@@ -17,7 +18,7 @@ import { lossLines } from '../../../../codec/tracker/loss-text.ts';
 import { MISSING_CONTENTS_MAX } from '../../../../codec/tracker/losses.ts';
 import { safety } from '../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../folder.ts';
-import { ALL, fingerprintOf, ok, StateWorld, sha256 } from '../world.ts';
+import { ALL, fingerprintOf, ok, refused, StateWorld, sha256 } from '../world.ts';
 
 const test = suite('cluster/state losses');
 const G = { group_id: 'g' };
@@ -259,6 +260,24 @@ test('a snapshot that one edit would destroy refuses the departure of the store'
   bob.commit([]);
   ann.commit([ann.put('a', 'second')]);
   assert.is(refusal(), undefined, 'nobody edits an archive');
+});
+
+test('a folder whose disk is missing is no copy, no seeder and no source for a restore', () => {
+  const { world, ann, bob } = firm();
+  ann.commit([ann.put('a', 'first')]);
+  ann.commit([ann.put('a', 'second')], { release: ['first'] });
+  bob.commit([], { hold: ['first'] });
+  const file = { ...G, file_name: 'a' };
+  const restore = () => world.run('ann', 'restore_file', { ...file, version: 1 });
+
+  bob.state = 'missing';
+  bob.commit([]);
+  const { copies, seeders } = listVersions(world.state, world.actor('ann'), file).versions.at(-1);
+  safety.equal({ copies, seeders }, { copies: 0, seeders: 0 });
+  refused(restore(), 'NO_SEEDERS');
+  bob.state = 'up_to_date';
+  bob.commit([]);
+  ok(restore());
 });
 
 test('previews, counts and senders agree on whose files are no copies', () => {

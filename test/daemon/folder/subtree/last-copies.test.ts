@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { fileNameOfPath, fileNameOfPath } from '../../../../codec/group-path.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
 import { safety } from '../../../harness/safety.ts';
 import { type LocalMember, LocalTeam } from '../../local-team.ts';
@@ -95,6 +95,13 @@ test("--delete removes a snapshot's file from one mirror, and keeps it in the la
   assert.is((await clean(bob)).deleted, 1);
   assert.equal((await clean(cat)).leftovers, ['file']);
   safety.ok(has(cat));
+});
+
+test('a copy that --delete has removed does not count once the command returns', async () => {
+  await leaveTwoMirrors();
+  await clean(bob);
+  const { versions } = await ann.call('list_versions', { group_id: team.groupId, file_name: fileNameOfPath('set/file') });
+  safety.is(versions[0].copies, 1);
 });
 
 test('of two mirrors that have confirmed to each other, only one deletes', async () => {

@@ -208,7 +208,10 @@ test("the preview of a member's removal names a file whose only copy is away", a
   await bob.call('logout', {});
   const preview = await ann.call('list_last_copies', { group_id: team.groupId, user_id: 'bob' });
   await bob.login();
-  safety.equal(preview.only_copies, ['plan']);
+  safety.equal(
+    preview.only_copies.map(({ path }) => path),
+    ['plan'],
+  );
 });
 
 test('an upload that cannot be stored leaves no share, so that it can be repeated', async () => {
