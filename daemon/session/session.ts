@@ -170,7 +170,7 @@ export class Session {
    */
   async logout(timeoutMs?: number): Promise<void> {
     const { db, settings, outbox, log } = this.#deps;
-    if (this.#presenceEpoch !== null) await this.#deps.shares.reports.beforeOffline();
+    await this.#deps.shares.reports.beforeOffline();
     // A session that another cluster refused is still valid in its own cluster.
     const session = this.#current ?? settings.get('session');
     if (!session) throw notLoggedIn();

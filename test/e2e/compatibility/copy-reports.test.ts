@@ -213,6 +213,8 @@ test(
     await ann.fails('NO_SEEDERS', 'restore_file', 'lab', 'report', '--version', '1');
     await untilCopies(ann, 'notes', [0, 1, 3]);
     await untilCopies(ann, 'photo', [1]);
+    await bob.ok('logout');
+    safety.equal(await copiesOf(ann, 'photo'), [1]);
   }, 1),
 );
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
-import { fileNameOfPath, fileNameOfPath } from '../../../../codec/group-path.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
 import { safety } from '../../../harness/safety.ts';
 import { type LocalMember, LocalTeam } from '../../local-team.ts';
