@@ -5,12 +5,12 @@ import { isGuestComputer } from '../access/guest-rights.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import { editsInPlace, receiversOf } from '../tree/confirmers.ts';
-import { isFolderMissing, isOnWriteBack } from '../tree/folders.ts';
+import { hasMissingCopies, isOnWriteBack } from '../tree/folders.ts';
 
 /** Returns why a daemon's files of the group are no copies; null if they are. */
 export function whyUncounted(daemon: Daemon, group: Group): 'guest' | 'missing' | 'write_back' | null {
   if (isGuestComputer(daemon)) return 'guest';
-  if (isFolderMissing(daemon, group)) return 'missing';
+  if (hasMissingCopies(daemon, group)) return 'missing';
   return isOnWriteBack(daemon, group) ? 'write_back' : null;
 }
 
@@ -31,7 +31,7 @@ export function countedHolders(holders: readonly Daemon[], group: Group): readon
  */
 export function shownHolders(holders: readonly Daemon[], group: Group): readonly Daemon[] {
   const counted = countedHolders(holders, group);
-  return counted.length > 0 ? counted : holders.filter((holder) => !isFolderMissing(holder, group)).slice(0, 1);
+  return counted.length > 0 ? counted : holders.filter((holder) => !hasMissingCopies(holder, group)).slice(0, 1);
 }
 
 /** Returns the holder of the only copy that users are shown; undefined if there are none or several. */

@@ -28,7 +28,7 @@ import type { Entry, File } from '../model/entry.ts';
 import { addressOf, type Daemon, type Group, keyOfDaemon, type Member, type User } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { isFolderMissing } from '../tree/folders.ts';
+import { hasMissingCopies } from '../tree/folders.ts';
 import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { countCopiesOn, shownHolders } from './counted-copies.ts';
 import { FilePage } from './file-pages.ts';
@@ -337,7 +337,7 @@ function standingOf(group: Group, user: User): GroupStanding {
 export function seedersOnline(file: File, servablePiecesOf: ServablePiecesOf): number {
   let count = 0;
   for (const share of file.sharers.values()) {
-    const isServing = share.complete && share.daemon.session?.online && !isFolderMissing(share.daemon, file.group);
+    const isServing = share.complete && share.daemon.session?.online && !hasMissingCopies(share.daemon, file.group);
     if (isServing && remainingPiecesOf(file, share, servablePiecesOf) === null) count++;
   }
   return count;

@@ -21,6 +21,16 @@ export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
   return session?.gateway?.kind === 'spool' || folders.some((folder) => folder.group === group);
 }
 
+/**
+ * Reports whether the daemon's copies of the group's files cannot be relied on, because of a missing directory. The
+ * record does not say which folder has a content, and a receiving folder has the most.
+ */
+export function hasMissingCopies(daemon: Daemon, group: Group): boolean {
+  const isMissingReceiver = (folder: Folder): boolean =>
+    folder.group === group && isReceivingMode(folder.mode) && folder.state === 'missing';
+  return daemon.folders.some(isMissingReceiver) || isFolderMissing(daemon, group);
+}
+
 /** Reports whether the directories of all of the daemon's active folders of the group are missing. */
 export function isFolderMissing(daemon: Daemon, group: Group): boolean {
   const folders = foldersIn(daemon, group);

@@ -15,7 +15,7 @@ import { Entry, NO_STAMP } from '../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../model/records.ts';
 import { isHolder, type Sharer, stateOf } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { isFolderMissing } from './folders.ts';
+import { hasMissingCopies } from './folders.ts';
 import { isNeededBySnapshot } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
 
@@ -117,7 +117,7 @@ function newestWith(files: readonly File[], manifestHash: string): File | undefi
 /** Reports whether any of these versions has a complete copy of the file's content, on a disk that is present. */
 export function hasCopies(state: State, files: readonly File[], { content, group }: File): boolean {
   const isPresent = ({ complete, daemon }: Sharer): boolean =>
-    complete && (state.version < RULES_SINCE.copyReports || !isFolderMissing(daemon, group));
+    complete && (state.version < RULES_SINCE.copyReports || !hasMissingCopies(daemon, group));
   return files.some(
     (file) => file.content.manifestHash === content.manifestHash && file.sharers.values().some(isPresent),
   );

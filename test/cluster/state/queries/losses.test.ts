@@ -270,6 +270,8 @@ test('a folder whose disk is missing is no copy, no seeder and no source for a r
   const file = { ...G, file_name: 'a' };
   const restore = () => world.run('ann', 'restore_file', { ...file, version: 1 });
 
+  const watch = Object.assign(new TestFolder(world, 'bob'), { id: 'e'.repeat(32), mode: 'send', state: 'up_to_date' });
+  watch.commit([]);
   bob.state = 'missing';
   bob.commit([]);
   const { copies, seeders } = listVersions(world.state, world.actor('ann'), file).versions.at(-1);

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
+import { reportDeletedCopies } from '../../../../daemon/transfers/shares/bulk-shares.ts';
 import { safety } from '../../../harness/safety.ts';
 import { type LocalMember, LocalTeam } from '../../local-team.ts';
 import { MirroredGroup, mirror, replacing } from './mirrors.ts';
@@ -99,8 +100,12 @@ test("--delete removes a snapshot's file from one mirror, and keeps it in the la
 
 test('a copy that --delete has removed does not count once the command returns', async () => {
   await leaveTwoMirrors();
+  await reportDeletedCopies(ann.daemon.context.shares);
   await clean(bob);
-  const { versions } = await ann.call('list_versions', { group_id: team.groupId, file_name: fileNameOfPath('set/file') });
+  const { versions } = await ann.call('list_versions', {
+    group_id: team.groupId,
+    file_name: fileNameOfPath('set/file'),
+  });
   safety.is(versions[0].copies, 1);
 });
 
