@@ -45,6 +45,16 @@ export function singleCopiesOf(shares: Shares): SingleCopies {
       else await shares.versions.checkOne(content);
     },
 
+    async checkAll(signal) {
+      for (const groupId of new Set(shares.versions.groups()))
+        for (const copy of shares.versions.of(groupId)) if (!signal.aborted) await shares.versions.checkOne(copy);
+      const isOutdated = (record: NamedContent): boolean => shares.newerVersion(record) !== null;
+      const { outdated = [], newest = [] } = Object.groupBy(shares.records(), (record) =>
+        isOutdated(record) ? 'outdated' : 'newest',
+      );
+      for (const record of [...outdated, ...newest]) if (!signal.aborted) await shares.checkFile(record);
+    },
+
     onReported({ token }, { recorded, unlisted, released }) {
       shares.markAllAnnounced(
         recorded.flatMap((content) => shares.shareOf(content) ?? []),

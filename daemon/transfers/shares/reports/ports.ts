@@ -26,6 +26,8 @@ export interface SingleCopies {
   damaged(): readonly NamedContent[];
   /** Checks a share or earlier copy on disk, if there is one. */
   recheck(content: NamedContent): Promise<void>;
+  /** Checks the copies on disk until `signal` aborts: earlier versions first, since a restore relies on them. */
+  checkAll(signal: AbortSignal): Promise<void>;
   onReported(session: StoredSession, contents: ReportedContents): void;
   /** Called when the trackers have responded that the user is no member of the group. */
   onGroupLeft(groupId: string): void;

@@ -2,6 +2,7 @@
 // only marks a copy. What to report is decided when the report is sent, so no report can be out of date or out of
 // order, and repeating one is harmless. sender.ts sends them.
 
+import { once } from 'node:events';
 import type { MtError } from '../../../../codec/errors.ts';
 import { scheduleNowMs } from '../../../base/system/ticks.ts';
 import { CopyReportTable, type NamedContent } from '../../../storage/database/copy-report-table.ts';
@@ -14,7 +15,8 @@ import { ReportSender, type SenderDeps } from './sender.ts';
 const AWAY_DELAY_MS = 10 * 60_000;
 /** How often a copy's return is reported within AWAY_DELAY_MS. After that it stays away, which is the safe error. */
 const RETURNS_MAX = 3;
-/** How long a logout or a shutdown waits for its last reports. */
+/** How long a logout or a shutdown waits for its last check, and then for its last reports. */
+const LAST_CHECK_MS_MAX = 500;
 const LAST_REPORT_MS_MAX = 1_000;
 
 export class CopyReporter {
@@ -157,9 +159,13 @@ export class CopyReporter {
     await this.wait(this.#pending(), signal);
   }
 
-  /** Reports what only heartbeats have said so far. Call it before a logout or a shutdown. */
+  /** Checks the copies, and reports what only heartbeats have said so far. Call it before a logout or a shutdown. */
   async beforeOffline(): Promise<void> {
     if (!this.#copies.session()) return;
+    const checking = AbortSignal.timeout(LAST_CHECK_MS_MAX);
+    // A silent disk would hold up the check, and a full one may fail it.
+    await Promise.race([this.#copies.checkAll(checking).catch(() => {}), once(checking, 'abort')]);
+
     const unreadable = this.#marks.of(this.#userId).filter((mark) => mark.unreadableSinceMs !== null);
     const damaged = this.#copies.damaged();
     this.#isLeaving = true;

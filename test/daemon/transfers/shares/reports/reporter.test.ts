@@ -125,6 +125,15 @@ test('a missing share is no copy, also after a logout, and its return at the nex
   await until('it counts again', async () => (await copies())[0] === 2);
 });
 
+test('a logout checks the copies first, so one that was deleted just before does not count', async () => {
+  await bobHasBoth();
+  for (const directory of ['a', 'b']) rmSync(bob.path(directory), { recursive: true });
+  await bob.call('logout', {});
+  const counted = await copies();
+  await bob.login();
+  safety.equal(counted, [0, 1]);
+});
+
 test('a missing share does not hide the intact earlier copy of its name', async () => {
   await bobHasBoth();
   unplug('b');
