@@ -18,7 +18,9 @@ export function receivedLines(sources: readonly SourceRow[], elapsedMs: number, 
   const lines: string[] = [];
   if (total > 0) {
     const amount = `Received ${formatSize(total)} in ${formatElapsed(elapsedMs)} (${formatRate((total * 1000) / elapsedMs)})`;
-    const shares = senders.map(([name, bytes]) => (bytes === total ? name : `${name} ${formatShare(bytes / total)}`));
+    const shares = percentsOf(senders.map(([, bytes]) => bytes / total)).map((percent, at) =>
+      senders.length === 1 ? senders[at]![0] : `${senders[at]![0]} ${formatShare(percent)}`,
+    );
     lines.push(...fillLines([amount, ...listOf('from', shares, '.')], ' ', columns));
   }
   return [...lines, ...fillLines(listOf('Rejected', rejections(sources), '.'), ' ', columns)];
@@ -71,8 +73,17 @@ function rejections(sources: readonly SourceRow[]): string[] {
     );
 }
 
-function formatShare(fraction: number): string {
-  const percent = Math.round(100 * fraction);
+/** Rounds the running sums instead of each fraction, so that the percentages add up to 100. */
+function percentsOf(fractions: readonly number[]): number[] {
+  let sum = 0;
+  return fractions.map((fraction) => {
+    const before = Math.round(100 * sum);
+    sum += fraction;
+    return Math.round(100 * sum) - before;
+  });
+}
+
+function formatShare(percent: number): string {
   if (percent === 0) return '<1 %';
   return percent === 100 ? '>99 %' : `${percent} %`;
 }

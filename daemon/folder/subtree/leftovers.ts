@@ -154,7 +154,8 @@ function neededWarning(
 ): string {
   const files = `${reason === 'last_copy' ? 'the last copies of ' : ''}files that ${source}/ no longer has`;
   const why = `They stay because the group has them at another path or in a snapshot, and ${NO_PROOF[reason]}.`;
-  return `${destination.root} has ${files}: ${listed(paths)}. ${why}`;
+  const advice = reason === 'last_copy' ? ' To let others fetch a moved file, download it here by its new path.' : '';
+  return `${destination.root} has ${files}: ${listed(paths)}. ${why}${advice}`;
 }
 
 function unverifiedWarning({ destination: { root, unverified }, source }: LeftoverSearchOptions): string | null {

@@ -9,6 +9,7 @@ import { isNameWithin } from '../../../codec/group-path.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { FairQueue } from '../../../codec/service/fair-queue.ts';
+import { fileArgument } from '../../../codec/system/base/shell-word.ts';
 import { allSettled } from '../../base/system/concurrently.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
@@ -411,7 +412,10 @@ export class DownloadManager implements Managed {
       throw new MtError(
         'ALREADY_DOWNLOADED',
         `Version ${record.version} of "${record.fileName}" is being downloaded to "${record.destination}"`,
-        withCommand('Wait for it, or end it: ', 'mt cancel_download', '.'),
+        withCommand(
+          'Let it finish, or end it: ',
+          `mt cancel_download ${record.groupId} ${fileArgument(record.fileName)}`,
+        ),
       );
     }
     if (!(await resolvesToDestination(request, record))) {

@@ -23,6 +23,7 @@ test('the sentence has the amount, the time, the rate and the shares, and breaks
   ]);
   assert.equal(receivedLines([source('ann', 1)], 500, 80), ['Received 1.0 MB in 500 ms (2.0 MB/s) from ann.']);
   assert.match(receivedLines([source('ann', 999), source('bob', 1)], 1_000, 99)[0]!, 'ann >99 %, bob <1 %.');
+  assert.match(receivedLines([source('ann', 515), source('bob', 485)], 1_000, 99)[0]!, 'ann 52 %, bob 48 %.');
   assert.equal(receivedLines([], 500, 80), []);
 });
 
