@@ -34,7 +34,7 @@ import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, tokenSchema } from '../ids.ts';
 import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX, RUN_PIECES_MAX } from '../limits.ts';
 import { HASH_SIZE } from '../tracker/batch.ts';
-import { CONFIRM_BYTES_MAX } from '../tracker/proof.ts';
+import { CONFIRM_BYTES_MAX, CONFIRM_INODES_MAX } from '../tracker/proof.ts';
 import { BATCH_ITEMS_MAX } from '../tracker/tree-rpc.ts';
 import { decodeCbor, encodeCbor } from '../wire/cbor.ts';
 import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from '../wire/frames.ts';
@@ -166,10 +166,19 @@ const payloads = {
   describe: v.tuple([piece]),
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
-  /** The flag marks a download's request. A daemon before 0.11.0 ignores it, and checks only its receiving folders. */
+  /**
+   * The flag marks a download's request, which adds the low 32 bits of the inode numbers that it is to delete. A daemon
+   * before 0.11.0 ignores both, and checks only its receiving folders.
+   */
   confirm: v.tuple([
     piece,
-    v.array(v.tuple([manifestHashBytes, v.nullable(groupPathSchema)])),
+    v.array(
+      v.tuple([
+        manifestHashBytes,
+        v.nullable(groupPathSchema),
+        v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRM_INODES_MAX))),
+      ]),
+    ),
     v.optional(v.boolean()),
   ]),
   confirmed: v.tuple([piece, v.array(v.boolean())]),

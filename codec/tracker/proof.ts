@@ -13,7 +13,11 @@ import { peerSchema } from './reach.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 /** The most bytes that one copy takes in a `confirm` frame, apart from its path. */
-export const CONFIRM_ITEM_BYTES = 40;
+export const CONFIRM_ITEM_BYTES = 41;
+/** The most inode numbers that a download sends with one copy. */
+export const CONFIRM_INODES_MAX = 256;
+/** The most bytes that each of them adds, with its share of the list's header. */
+export const CONFIRM_INODE_BYTES = 6;
 /** The size limit of the list of copies in a request for fresh proof. */
 export const CONFIRM_BYTES_MAX = 16 * 1024;
 

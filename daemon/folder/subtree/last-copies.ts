@@ -7,8 +7,11 @@
 
 import { prefixReason } from '../../../codec/causes/causes.ts';
 import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
+import { CONFIRM_INODES_MAX } from '../../../codec/tracker/proof.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { FileIdentity } from '../../base/system/file-identity.ts';
+import { shortInodeOf } from '../../storage/local-content/holder.ts';
 import { gatherProof, type NoProofReason, type Proof } from '../../transfers/proof/gather.ts';
 import { proofPortsOf } from '../../transfers/proof/ports.ts';
 import { hashesAmong, type Plan, type Signature } from '../core/download-plan.ts';
@@ -23,6 +26,9 @@ const FRUITLESS_ATTEMPTS_MAX = 3;
 /** By hash, why a content may not be deleted. */
 export type Kept = Map<string, NoProofReason>;
 
+/** By hash, the files that are to be deleted. */
+export type Evictions = ReadonlyMap<string, readonly FileIdentity[]>;
+
 /** A copy that an update replaces or removes. */
 export interface Replaced {
   /** As the warning names it. */
@@ -33,14 +39,14 @@ export interface Replaced {
 
 /** Calls `remove` for each content that the group does not need, or of which another daemon has confirmed a copy. */
 export async function evictContents(
-  hashes: readonly string[],
+  evictions: Evictions,
   ports: DownloadPorts,
   remove: (hash: string) => Promise<void>,
 ): Promise<Kept> {
   const kept: Kept = new Map();
-  for (let pending of batchesOf(hashes)) {
+  for (let pending of batchesOf([...evictions.keys()])) {
     for (let fruitlessCount = 0; pending.length > 0 && fruitlessCount < FRUITLESS_ATTEMPTS_MAX; ) {
-      const proof = await prove(pending, ports, kept);
+      const proof = await prove(pending, evictions, ports, kept);
       const proven = pending.filter((hash) => !kept.has(hash));
       pending = await evictProven(proven, proof, ports, remove);
       if (pending.length === proven.length) fruitlessCount++;
@@ -51,21 +57,27 @@ export async function evictContents(
 }
 
 /** Returns the contents that `evictContents` would keep now. It changes nothing. */
-export async function findUnproven(hashes: readonly string[], ports: DownloadPorts): Promise<Kept> {
+export async function findUnproven(evictions: Evictions, ports: DownloadPorts): Promise<Kept> {
   const kept: Kept = new Map();
-  for (const batch of batchesOf(hashes)) await prove(batch, ports, kept);
+  for (const batch of batchesOf([...evictions.keys()])) await prove(batch, evictions, ports, kept);
   return kept;
 }
 
 /** Gathers proof for those of these contents that the group needs. @param kept receives the ones without proof. */
-async function prove(hashes: readonly string[], ports: DownloadPorts, kept: Kept): Promise<Proof | null> {
+async function prove(
+  hashes: readonly string[],
+  evictions: Evictions,
+  ports: DownloadPorts,
+  kept: Kept,
+): Promise<Proof | null> {
   const needed = await findNeeded(hashes, ports);
   if (needed.length === 0) return null;
   const { client, transfers, groupId, signal } = ports;
   const proofPorts = proofPortsOf(client, transfers, groupId, signal, { isForDownload: true });
+  const inodesOf = (hash: string): number[] => evictions.get(hash)!.slice(0, CONFIRM_INODES_MAX).map(shortInodeOf);
   const proof = await gatherProof(
     proofPorts,
-    needed.map((hash) => ({ hash, paths: [null], others: 1 })),
+    needed.map((hash) => ({ hash, paths: [null], others: 1, inodes: inodesOf(hash) })),
   );
   for (const [hash, verdict] of proof.verdicts) if (typeof verdict === 'string') kept.set(hash, verdict);
   return proof;

@@ -19,7 +19,7 @@ import type { DirectoryLock } from './directory-lock.ts';
 import { type Inspected, ignoredAs, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
 import { wasVersion } from './known-versions.ts';
-import { evictContents, findUnproven, type Kept } from './last-copies.ts';
+import { type Evictions, evictContents, findUnproven, type Kept } from './last-copies.ts';
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
@@ -84,8 +84,8 @@ export async function previewLeftovers(
   search: LeftoverSearchOptions,
 ): Promise<LeftoverReport & { deleted: string[]; staying: string[] }> {
   const found = await new LeftoverSearch(search).find();
-  const { files, byContent } = await readDeletable(search.deletes ? found : [], search);
-  const kept = await findUnproven([...byContent.keys()], search);
+  const { files, evictions } = await readDeletable(search.deletes ? found : [], search);
+  const kept = await findUnproven(evictions, search);
   const isDeleted = (leftover: Leftover): boolean =>
     files.has(leftover) && !kept.has(files.get(leftover)!.content?.hash ?? '');
 
@@ -170,7 +170,7 @@ function filesAmong(leftovers: readonly Leftover[]): string[] {
 
 /** Deletes through the installer, which reads each file again. @returns the leftovers that stay. */
 async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promise<Leftover[]> {
-  const { files, byContent } = await readDeletable(leftovers, run);
+  const { files, byContent, evictions } = await readDeletable(leftovers, run);
   run.lock.check();
   makeDirectory(join(run.directory.path, run.staging), { mode: 0o700 });
   const removals = new Map<string, Removal<Found>[]>();
@@ -185,7 +185,7 @@ async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promis
     if (await installer.vacate(leftover.path)) deleted.add(leftover);
   };
   try {
-    const kept = await evictContents([...byContent.keys()], run, async (hash) => {
+    const kept = await evictContents(evictions, run, async (hash) => {
       for (const leftover of byContent.get(hash)!) await remove(leftover, files.get(leftover));
     });
     for (const leftover of leftovers) {
@@ -208,7 +208,7 @@ async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promis
 async function readDeletable(
   leftovers: readonly Leftover[],
   search: LeftoverSearchOptions,
-): Promise<{ files: Map<Leftover, Inspected>; byContent: Map<string, Leftover[]> }> {
+): Promise<{ files: Map<Leftover, Inspected>; byContent: Map<string, Leftover[]>; evictions: Evictions }> {
   // A content that was moved within the directory has its new copy by now.
   const wantedHashes = hashesAmong(search.wanted);
   const files = new Map<Leftover, Inspected>();
@@ -219,7 +219,8 @@ async function readDeletable(
     if (read?.content && !wantedHashes.has(read.content.hash))
       getOrInsert(byContent, read.content.hash, () => []).push(leftover);
   }
-  return { files, byContent };
+  const evictions = new Map([...byContent].map(([hash, some]) => [hash, some.map((one) => files.get(one)!.content!)]));
+  return { files, byContent, evictions };
 }
 
 function withReasons(staying: readonly Leftover[], files: ReadonlyMap<Leftover, Inspected>, kept: Kept): Leftover[] {

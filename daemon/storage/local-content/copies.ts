@@ -9,7 +9,15 @@ import { diskAnswers } from '../../base/system/network-disks.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { BundleSearch } from './bundle-search.ts';
-import type { ContentKey, CopyClaim, CopyPurpose, HashedFile, Holder, LocalCopy } from './holder.ts';
+import {
+  type ContentKey,
+  type CopyClaim,
+  type CopyPurpose,
+  type HashedFile,
+  type Holder,
+  type LocalCopy,
+  shortInodeOf,
+} from './holder.ts';
 
 /** Copies that one read or download tries. Each holds a descriptor, and a content may have thousands. */
 const TRIED_MAX = 8;
@@ -109,7 +117,9 @@ export class LocalCopies {
   async confirm(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]> {
     // Decided before any disk is read: a file that is read during its eviction may be gone when the response leaves.
     const withheld = [...this.#withheld].filter((eviction) => eviction.groupId === groupId);
-    const open = claims.filter(({ hash }) => !withheld.some(({ hashes }) => hashes.has(hash)));
+    const open = claims
+      .filter(({ hash }) => !withheld.some(({ hashes }) => hashes.has(hash)))
+      .filter((claim) => !this.#hasRequestersFile(groupId, claim));
 
     // The holders' checks are synchronous, and must not block on a silent network mount.
     await Promise.all(this.#holders.map((holder) => holder.probe?.(groupId)));
@@ -123,6 +133,13 @@ export class LocalCopies {
       for (const [index, claim] of rest.entries()) if (verified?.[index]) confirmed.add(claim);
     }
     return claims.map((claim) => confirmed.has(claim));
+  }
+
+  /** Reports whether a copy here is the very file that the requester deletes. A chance match only keeps that file. */
+  #hasRequestersFile(groupId: string, { hash, inodes }: CopyClaim): boolean {
+    if (!inodes?.length) return false;
+    const copies = this.find({ groupId, manifestHash: Buffer.from(hash, 'hex') }, 'peer');
+    return copies.some((copy) => inodes.includes(shortInodeOf(copy)));
   }
 
   /** Confirms none of these contents until the result is disposed of, because a download is deleting its copies. */

@@ -49,6 +49,13 @@ export interface CopyClaim {
   readonly path: string | null;
   /** The requester deletes a download, so a watch, a single share or another download counts too. */
   readonly isForDownload?: boolean | undefined;
+  /** The files that the requester deletes, by `shortInodeOf`. Two daemons may share a directory. */
+  readonly inodes?: readonly number[] | undefined;
+}
+
+/** Returns the low 32 bits of a file's inode number. The device is left out: each client of a volume has its own. */
+export function shortInodeOf({ inode }: FileIdentity): number {
+  return Number(BigInt.asUintN(32, inode));
 }
 
 /** A local source of content by hash: the single shares, the folders, or a gateway's spool. */

@@ -24,6 +24,7 @@ export interface ProofRequirement {
   /** Each of these must be confirmed by `others` daemons. */
   readonly paths: readonly (string | null)[];
   readonly others: number;
+  readonly inodes?: CopyClaim['inodes'];
 }
 
 /** Why there is no proof. `last_copy`: the trackers list no other holder, online or not. */
@@ -80,7 +81,11 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
     // No folder has a file at NO_PATH, so a daemon of any release checks only its archive.
     const answer = await ports.confirm(
       holder,
-      claims.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),
+      claims.map(({ tally, path }) => ({
+        hash: tally.hash,
+        path: archived.has(tally) ? NO_PATH : path,
+        ...(tally.inodes && { inodes: tally.inodes }),
+      })),
     );
     if (answer === 'older') for (const tally of new Set(claims.map((claim) => claim.tally))) tally.olderCount++;
     if (answer === 'older' || !answer.includes(true)) continue;

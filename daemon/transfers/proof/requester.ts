@@ -3,7 +3,7 @@
 
 import { closing } from '../../../codec/closing.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
-import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../../codec/tracker/proof.ts';
+import { CONFIRM_BYTES_MAX, CONFIRM_INODE_BYTES, CONFIRM_ITEM_BYTES } from '../../../codec/tracker/proof.ts';
 import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
 import type { ConnectionOwner, PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import type { ExtensionMessage } from '../../network/peer/connection/peer-messages.ts';
@@ -48,7 +48,8 @@ function framesOf(copies: readonly CopyClaim[]): CopyClaim[][] {
   const frames: CopyClaim[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const copy of copies) {
-    const size = CONFIRM_ITEM_BYTES + Buffer.byteLength(copy.path ?? '');
+    const size =
+      CONFIRM_ITEM_BYTES + Buffer.byteLength(copy.path ?? '') + CONFIRM_INODE_BYTES * (copy.inodes?.length ?? 0);
     bytes += size;
     if (bytes > CONFIRM_BYTES_MAX) {
       frames.push([]);
@@ -106,7 +107,7 @@ class ProofSession implements ConnectionOwner {
     this.#connection!.sendExtension({
       type: 'confirm',
       piece: 0,
-      copies: copies.map(({ hash, path }) => [Buffer.from(hash, 'hex'), path]),
+      copies: copies.map(({ hash, path, inodes = [] }) => [Buffer.from(hash, 'hex'), path, [...inodes]]),
       isForDownload: copies.every(({ isForDownload }) => isForDownload),
     });
     const confirmed = await answer;

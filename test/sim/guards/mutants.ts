@@ -387,6 +387,13 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [LAST_COPIES, 'counted copy is gone'],
   },
   {
+    name: 'a daemon confirms the very file that another deletes',
+    file: 'daemon/storage/local-content/copies.ts',
+    find: '!this.#hasRequestersFile(groupId, claim)',
+    replace: 'claim',
+    test: [LAST_COPIES, 'from the same directory'],
+  },
+  {
     name: 'a single share confirms for a folder',
     file: 'daemon/storage/local-content/copies.ts',
     find: 'claim.isForDownload && ',

@@ -10,7 +10,7 @@ export type ExtensionMessage =
   | {
       readonly type: 'confirm';
       readonly piece: number;
-      readonly copies: [hash: Uint8Array, path: string | null][];
+      readonly copies: [hash: Uint8Array, path: string | null, inodes: number[] | undefined][];
       readonly isForDownload?: boolean | undefined;
     }
   | { readonly type: 'confirmed'; readonly piece: number; readonly answers: boolean[] }

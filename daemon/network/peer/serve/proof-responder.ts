@@ -34,7 +34,7 @@ export class ProofResponder {
     this.#busy.add(connection);
     this.#check(
       groupId,
-      copies.map(([hash, path]) => ({ hash: hexOf(hash), path, isForDownload })),
+      copies.map(([hash, path, inodes]) => ({ hash: hexOf(hash), path, isForDownload, inodes })),
     ).then(
       (answers) => {
         this.#busy.delete(connection);

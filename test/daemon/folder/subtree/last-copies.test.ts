@@ -98,6 +98,17 @@ test("--delete removes a snapshot's file from one mirror, and keeps it in the la
   safety.ok(has(cat));
 });
 
+test('--delete keeps a file that another daemon offers from the same directory', async () => {
+  await mirror(team, bob);
+  await mirror(team, cat, { destination: bob.path('out') });
+  await group.snapshot('first');
+  await group.remove('set/file');
+  const { steps } = await mirror(team, bob, { delete: true, dry_run: true });
+  await clean(bob);
+  safety.ok(has(bob));
+  assert.equal(steps, [{ action: 'stay', path: 'file' }]);
+});
+
 test('a copy that --delete has removed does not count once the command returns', async () => {
   await leaveTwoMirrors();
   await reportDeletedCopies(ann.daemon.context.shares);
