@@ -139,7 +139,7 @@ export class LocalCopies {
   #hasRequestersFile(groupId: string, { hash, inodes }: CopyClaim): boolean {
     if (!inodes?.length) return false;
     const copies = this.find({ groupId, manifestHash: Buffer.from(hash, 'hex') }, 'peer');
-    return copies.some((copy) => inodes.includes(shortInodeOf(copy)));
+    return [...copies].some((copy) => inodes.includes(shortInodeOf(copy)));
   }
 
   /** Confirms none of these contents until the result is disposed of, because a download is deleting its copies. */
