@@ -34,6 +34,7 @@ export class PeriodicCheck {
   #next = 0;
   #copiesAtMs = 0;
   #isWalking = false;
+  #isClosed = false;
 
   constructor(deps: PeriodicCheckDeps) {
     this.#deps = deps;
@@ -41,7 +42,10 @@ export class PeriodicCheck {
       if (this.#isWalking) return;
       this.#isWalking = true;
       this.#walk()
-        .catch((error: unknown) => deps.log.error({ err: error }, 'the periodic check of shares failed'))
+        .catch((error: unknown) => {
+          // A check that outlasts the daemon finds its database closed.
+          if (!this.#isClosed) deps.log.error({ err: error }, 'the periodic check of shares failed');
+        })
         .finally(() => {
           this.#isWalking = false;
         });
@@ -49,6 +53,7 @@ export class PeriodicCheck {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#timer.stop();
   }
 
