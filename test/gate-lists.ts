@@ -91,7 +91,6 @@ const LONG = files(
   'daemon/transfers/reader/reader',
   'daemon/transfers/shares/integrity/in-place-writer',
   'daemon/transfers/shares/integrity/share-maintenance',
-  'daemon/transfers/shares/random-commands',
   'gate',
   'sim/accounts/seeds',
   'sim/folder/bundles',

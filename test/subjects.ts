@@ -52,6 +52,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
   soak: {
     cluster: ['cluster/main.ts', 'real trackers under faults'],
     folders: ['folder/main.ts', 'real daemons under faults'],
+    whole: ['whole/main.ts', 'stories across all features, with new seeds'],
   },
 };
 

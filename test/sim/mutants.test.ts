@@ -10,7 +10,13 @@ import { MUTANTS } from './guards/mutants.ts';
 
 const test = suite('mutants');
 
-for (const script of ['accounts/main.ts', 'cluster/main.ts', 'folder/main.ts', 'folder/private-mutants.ts']) {
+for (const script of [
+  'accounts/main.ts',
+  'cluster/main.ts',
+  'folder/main.ts',
+  'folder/private-mutants.ts',
+  'whole/main.ts',
+]) {
   test(`the mutants of ${script} match the source`, () => {
     const { status, stdout, stderr } = spawnSync(process.execPath, [script, '--mutants'], {
       cwd: import.meta.dirname,

@@ -3,7 +3,7 @@ import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
 const FOLDER = 'daemon/folder';
 
-const MUTANTS: readonly Mutant[] = [
+export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a file is replaced without checking its stamp',
     start: 271,

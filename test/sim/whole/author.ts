@@ -9,10 +9,10 @@ import type { World } from './world/world.ts';
 export const THEMES: readonly (readonly string[])[] = [
   ['sync', 'mirrors', 'moves', 'dead-disks'],
   ['singles', 'versions', 'restores', 'deletions'],
-  ['sync', 'mirrors', 'snapshots', 'deletions', 'free'],
+  ['sync', 'mirrors', 'snapshots', 'deletions'],
   ['singles', 'versions', 'paused-downloads', 'logouts'],
   ['sync', 'keep', 'folder-ends'],
-  ['singles', 'unplugged-disks', 'stop_share', 'restores'],
+  ['singles', 'unplugged-disks', 'stop_share', 'restores', 'logouts'],
   ['sync', 'free', 'snapshots', 'store', 'restores'],
   ['sync', 'singles', 'members'],
   ['sync', 'ignore', 'other-group', 'moves'],

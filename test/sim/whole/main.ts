@@ -3,16 +3,21 @@
 //   npm run sim -- whole [--seeds 40] [--start 1] [--seconds N]   stops at the first failure, and shrinks its story
 //   npm run sim -- whole --seed 42                                one seed, with its trace
 //   npm run sim -- whole --story 'ann sync path=Team; …'          replays a story; --shrink shortens it
+//   npm run sim -- whole --mutants [--only TEXT]                  planted faults, which the stories must find
 //
 //   --steps 40           the steps of each story
 //   --width 4            the stories that run side by side
 //   --steady 20          the seconds for which a count or a folder must stay wrong
 //   --same-theme         only the seeds with the first one's theme (author.ts)
+//   --skip 3,4           seeds that fail for a known reason
 //   --with a,b           features that every story has
 //   --tolerate a,b       kinds of violation that end no story (oracles/violation.ts)
+//   --trace              prints every story's trace
+//   --first              stops at the first failure, and does not shrink it
 //   --all                goes on after a failure, and shrinks none
 import { parseArgs } from 'node:util';
 import { THEMES } from './author.ts';
+import { huntMutants } from './mutants.ts';
 import { type Outcome, STEADY_MS_DEFAULT } from './play.ts';
 import { replayCommand, search } from './search.ts';
 import { replay, shrink } from './shrink.ts';
@@ -29,10 +34,15 @@ const { values: flags } = parseArgs({
     steps: { type: 'string', default: '40' },
     width: { type: 'string', default: '4' },
     steady: { type: 'string', default: String(STEADY_MS_DEFAULT / 1000) },
+    skip: { type: 'string' },
     with: { type: 'string' },
     tolerate: { type: 'string' },
     story: { type: 'string' },
     'same-theme': { type: 'boolean', default: false },
+    trace: { type: 'boolean', default: false },
+    mutants: { type: 'boolean', default: false },
+    only: { type: 'string', default: '' },
+    first: { type: 'boolean', default: false },
     shrink: { type: 'boolean', default: false },
     all: { type: 'boolean', default: false },
   },
@@ -41,10 +51,11 @@ const options = { tolerated: flags.tolerate?.split(',') ?? [], steadyMs: Number(
 const tally = { passed: 0, undecided: 0, steps: 0 };
 const failures: Outcome[] = [];
 
+if (flags.mutants) process.exit((await huntMutants(flags.only)) ? 0 : 1);
 if (flags.story) record('the story', await replay(parseStory(flags.story), options));
 else await searchSeeds();
 
-if (failures[0] && (flags.story ? flags.shrink : !flags.all)) {
+if (failures[0] && (flags.story ? flags.shrink : !flags.all && !flags.first)) {
   const shortest = await shrink(failures[0], options, performance.now() + SHRINK_MS_MAX);
   console.log(`${shortest.trace.join('\n')}\n${shortest.violation!.kind}: ${shortest.violation!.message}`);
   console.log(`Shrunk to ${shortest.steps.length} steps:\n  ${replayCommand(shortest, options)}`);
@@ -61,6 +72,7 @@ function searchSeeds(): Promise<void> {
     start: Number(flags.seed ?? flags.start),
     seeds: flags.seed ? 1 : Number(flags.seeds),
     stride: flags['same-theme'] ? THEMES.length : 1,
+    skipped: flags.skip?.split(',').map(Number) ?? [],
     steps: Number(flags.steps),
     width: Number(flags.width),
     features: flags.with?.split(',') ?? [],
@@ -72,7 +84,7 @@ function searchSeeds(): Promise<void> {
 function record(name: string, outcome: Outcome): void {
   const { steps, violation, undecided, trace } = outcome;
   tally.steps += steps.length;
-  if (flags.seed || flags.story) console.log(trace.join('\n'));
+  if (flags.seed || flags.story || flags.trace) console.log(trace.join('\n'));
   if (violation) {
     failures.push(outcome);
     console.log(

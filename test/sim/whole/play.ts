@@ -11,6 +11,7 @@ import type { Violation } from './oracles/violation.ts';
 import { bringOnline, plug, unpluggedDisks } from './steps/computers.ts';
 import { STEPS } from './steps/index.ts';
 import { formatStep, type Step } from './story.ts';
+import type { Computer } from './world/computer.ts';
 import { IN_GROUP } from './world/group.ts';
 import { World } from './world/world.ts';
 
@@ -92,11 +93,22 @@ class Player {
     world.stepTimes.push(Date.now());
     world.refusal = null;
     world.losses.onStep();
+    const kept = kind.keepsFiles && this.#isCalm(step) ? [...world.group.files.keys()] : [];
     if (kind.isOffline || me.isOnline) await kind.run(world, me, step.args);
 
-    if (!step.args.hurry) return await this.#settle();
-    await world.observe();
-    world.wasAtRest = false;
+    await (step.args.hurry ? world.observe() : this.#settle());
+    if (step.args.hurry) world.wasAtRest = false;
+    const vanished = kept.filter((name) => !world.group.files.has(name));
+    if (vanished.length > 0) world.report('vanished', `${step.kind} took ${vanished} out of the group`);
+  }
+
+  /** Reports whether no earlier change can still reach the group, and the step writes into no folder. */
+  #isCalm({ who, args }: Step): boolean {
+    const world = this.#world;
+    const isPublishing = (computer: Computer): boolean =>
+      computer.folders.length > 0 && !(computer.isFolderUpToDate && computer.folders.length === 1);
+    const writesToFolder = typeof args.to === 'string' && world.folderAround(world.computers.get(who)!, args.to);
+    return world.wasAtRest && !writesToFolder && ![...world.computers.values()].some(isPublishing);
   }
 
   /** Brings every computer and disk back, and downloads what the group has. */

@@ -50,15 +50,20 @@ export async function checkServed(world: World): Promise<void> {
         destination,
         version: group.files.get(name)?.sha1 === sha1 ? null : version,
       };
-      if (!(await world.run(eve, 'download_file', request, DOWNLOAD_MS_MAX))) return await explainFailure(world, about);
+      if (!(await world.run(eve, 'download_file', request, DOWNLOAD_MS_MAX)))
+        return await explainFailure(world, { name, version, about });
       if (disks.contents.has(sha1) && digest('sha1', readFileSync(destination)) !== sha1)
         world.report('wrong-answer', `eve's download of ${about} has other bytes`);
     }
   }
 }
 
-/** A download that is only slow is no violation. */
-async function explainFailure(world: World, about: string): Promise<void> {
+/** A download that is only slow is no violation. Neither is one whose seeder has just reported a change. */
+async function explainFailure(
+  world: World,
+  { name, version, about }: { name: string; version: number; about: string },
+): Promise<void> {
+  if (!(await world.group.versionsOf(name)).some((row) => row.version === version && row.seeders > 0)) return;
   const { downloads } = await world.eve.call('show_downloads', {});
   const reason =
     world.refusal === 'CANCELLED' ? downloads.find((row) => row.reason_code === 'NO_SEEDERS')?.reason : world.refusal;

@@ -1,10 +1,11 @@
 // Once things are quiet, the counted copies are the intact ones that the daemons offer. The disks give the upper bound.
 // The lower bound is what was uploaded or downloaded and not touched since, and the current files of running folders.
 import { existsSync } from 'node:fs';
+import { join } from 'node:path/posix';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import type { Computer } from '../world/computer.ts';
-import type { DiskFile } from '../world/disks.ts';
-import type { Version } from '../world/group.ts';
+import { type DiskFile, isWithin } from '../world/disks.ts';
+import { GROUP, type Version } from '../world/group.ts';
 import type { World } from '../world/world.ts';
 import type { Violation } from './violation.ts';
 
@@ -26,6 +27,9 @@ export class Counts {
   readonly #unreported = new Map<string, Set<string>>();
   /** The `who/name` of each share that its user has stopped. */
   readonly #stopped = new Set<string>();
+
+  /** The computers that may not have reported that their folder is back. */
+  readonly #hadMissingFolder = new Set<string>();
 
   constructor(world: World) {
     this.#world = world;
@@ -49,9 +53,9 @@ export class Counts {
     this.#stopped.add(`${who}/${name}`);
   }
 
-  /** Called before a command that may share any of this computer's files again. */
-  onSharing(who: string): void {
-    for (const key of this.#stopped) if (key.startsWith(`${who}/`)) this.#stopped.delete(key);
+  /** Called before a command that may share this name again, or the files below it. */
+  onSharing(who: string, name = ''): void {
+    for (const key of this.#stopped) if (isWithin(key, join(who, name))) this.#stopped.delete(key);
   }
 
   onScan(): void {
@@ -73,6 +77,11 @@ export class Counts {
     for (const share of this.#shares) {
       const isBack = share.files.every(({ who, path }) => disks.at(who, path));
       if (isBack && computers.get(share.who)!.isOnline) share.isAway = false;
+    }
+
+    for (const computer of computers.values()) {
+      if (hasMissingFolder(computer)) this.#hadMissingFolder.add(computer.name);
+      else if (this.#isReporting(computer)) this.#hadMissingFolder.delete(computer.name);
     }
 
     const names = [...group.names];
@@ -110,9 +119,7 @@ export class Counts {
 
     const possible = this.possibleHolders(sha1).filter((who) => !this.#stopped.has(`${who}/${name}`));
     if (copies > possible.length) {
-      const isMissing = (computer: Computer): boolean =>
-        computer.folders.some(({ path }) => !existsSync(computer.at(`${path}/.mt-kept`)));
-      const kind = [...computers.values()].some(isMissing) ? 'missing-folder' : 'overcounted';
+      const kind = [...computers.values()].some(hasMissingFolder) ? 'missing-folder' : 'overcounted';
       return [{ kind, message: `${about}. Only [${possible}] can offer it` }];
     }
 
@@ -126,6 +133,8 @@ export class Counts {
     const { group, disks, computers } = this.#world;
     return [...group.members].filter((who) => {
       const computer = computers.get(who)!;
+      // The trackers then count none of this computer's copies (docs/reference/rules.md).
+      if (hasMissingFolder(computer) || this.#hadMissingFolder.has(who)) return false;
       if (this.#shares.some((one) => one.who === who && one.name === name && one.hash === sha1 && !one.isAway))
         return true;
       const folder = this.#world.receiverOf(computer);
@@ -144,4 +153,8 @@ export class Counts {
     const content = this.#world.disks.contents.get(hash);
     if (content) content.isPublished = true;
   }
+}
+
+function hasMissingFolder(computer: Computer): boolean {
+  return computer.folders.some(({ group, path }) => group === GROUP && !existsSync(computer.at(`${path}/.mt-kept`)));
 }

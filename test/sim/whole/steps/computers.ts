@@ -5,6 +5,9 @@ import type { Computer } from '../world/computer.ts';
 import type { World } from '../world/world.ts';
 import { diskOf, isUnplugged, ownFiles, type StepKinds, step, withOne } from './step-kind.ts';
 
+/** A copy that comes and goes more often stays away for ten minutes. */
+const UNPLUGS_MAX = 3;
+
 export const COMPUTER_STEPS: StepKinds = {
   logout: step({
     feature: 'logouts',
@@ -38,9 +41,18 @@ export const COMPUTER_STEPS: StepKinds = {
   /** The daemon stops before it can report that its files are gone. */
   lose_disks: step({
     feature: 'dead-disks',
-    weight: 1.5,
+    weight: 10,
     isOffline: true,
-    draw: (draw) => ownFiles(draw).length > 0 && {},
+    draw({ world: { group, disks }, me, random }) {
+      const own = [...group.files].filter(([, { sha1 }]) => disks.has(me.name, sha1));
+      // A disk rather dies while another has one of its files under an outdated name.
+      const isMoved = own.some(([name, { sha1 }]) =>
+        [...disks.files.values()].some(
+          ({ who, path, hash }) => who !== me.name && hash === sha1 && !path.endsWith(name),
+        ),
+      );
+      return own.length > 0 && (isMoved || random.chance(0.08)) && {};
+    },
     async run(world, me) {
       await me.stop();
       world.byHand(me, [''], () => {
@@ -57,7 +69,7 @@ export const COMPUTER_STEPS: StepKinds = {
     draw: (draw) =>
       withOne(draw.random, ownFiles(draw), (file) => ({ path: diskOf(file), mountPoint: draw.random.chance(0.5) })),
     run(world, me, { path, mountPoint }) {
-      if (isUnplugged(world, me, path) || !existsSync(me.at(path))) return;
+      if (isUnplugged(world, me, path) || !existsSync(me.at(path)) || ++me.unplugCount > UNPLUGS_MAX) return;
       const away = world.disks.unpluggedAt(me.name, path);
       mkdirSync(dirname(away), { recursive: true });
       world.byHand(me, [path], () => {

@@ -33,7 +33,7 @@ export const DOWNLOAD_STEPS: StepKinds = {
     feature: 'paused-downloads',
     weight: 4,
     keepsFiles: true,
-    draw: drawGet,
+    draw: (draw) => drawGet(draw, 0.8),
     async run(world, me, args) {
       await me.call('limits', { up: null, down: 1, scope: 'all' });
       await get(world, me, { ...args, detach: true });
@@ -57,15 +57,16 @@ function onDownload(method: 'pause_download' | 'resume_download' | 'cancel_downl
   });
 }
 
-function drawGet({ world, me, random, has }: Draw): Get | undefined {
+function drawGet({ world, me, random, has }: Draw, versionChance = 0.4): Get | undefined {
   const { group } = world;
-  const isRepeat = me.unfinished.size > 0 && random.chance(0.5);
+  const isRepeat = me.unfinished.size > 0 && random.chance(0.7);
   const names = isRepeat ? me.unfinished.keys() : random.chance(0.95) ? group.files.keys() : group.names;
   return withOne(random, names, (name) => {
     const directories = ['dl', 'dl', 'dl', 'dl2', 'src', ...(has('nesting') ? ['Team', 'out/d'] : [])];
     const to = isRepeat ? me.unfinished.get(name)! : `${random.pick(directories)}/${basename(name)}`;
     const newest = group.files.get(name)?.version ?? 2;
-    const version = has('versions') && newest > 1 && random.chance(0.4) ? random.int(1, newest - 1) : undefined;
+    const version =
+      has('versions') && newest > 1 && random.chance(versionChance) ? random.int(1, newest - 1) : undefined;
     return { name, to, version, update: random.chance(0.7), force: random.chance(0.1), detach: random.chance(0.05) };
   });
 }
@@ -74,13 +75,13 @@ function drawGet({ world, me, random, has }: Draw): Get | undefined {
 export function prepareDestination(world: World, me: Computer, to: string): boolean {
   if (isUnplugged(world, me, to)) return false;
   world.byHand(me, [], () => mkdirSync(dirname(me.at(to)), { recursive: true }));
-  world.counts.onSharing(me.name);
   return true;
 }
 
 async function get(world: World, me: Computer, { name, to, version, ...flags }: Get): Promise<void> {
   const { group, disks } = world;
   if (!prepareDestination(world, me, to)) return;
+  world.counts.onSharing(me.name, name);
   const before = await group.versionsOf(name);
   const wanted = before.find((row) => row.version === (version ?? group.files.get(name)?.version));
   const isItem = before.some(({ sha1 }) => !disks.contents.has(sha1));

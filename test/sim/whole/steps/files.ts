@@ -31,7 +31,16 @@ export const FILE_STEPS: StepKinds = {
     feature: 'deletions',
     weight: 4,
     isOffline: true,
-    draw: (draw) => withOne(draw.random, ownFiles(draw), (file) => ({ path: fileOrDirectory(draw, file) })),
+    draw(draw) {
+      const { world, me, random } = draw;
+      // Deleting a snapshot's file in a folder leaves its content only on the other computers.
+      const needed = new Set([...world.group.snapshots.values()].flatMap((files) => [...(files?.values() ?? [])]));
+      const risky = ownFiles(draw).filter(
+        (path) => world.folderAround(me, path) && needed.has(world.disks.at(me.name, path)!.hash),
+      );
+      const files = risky.length > 0 ? risky : ownFiles(draw);
+      return withOne(random, files, (file) => ({ path: fileOrDirectory(draw, file) }));
+    },
     run: (world, me, { path }) => world.byHand(me, [path], () => rmSync(me.at(path), { recursive: true })),
   }),
 

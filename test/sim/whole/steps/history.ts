@@ -81,7 +81,7 @@ export const HISTORY_STEPS: StepKinds = {
     feature: 'snapshots',
     weight: 3,
     keepsFiles: true,
-    draw: ({ world: { group }, n }) => group.files.size > 0 && group.snapshots.size < 2 && { label: `s${n}` },
+    draw: ({ world: { group }, n }) => group.files.size > 0 && group.snapshots.size < 4 && { label: `s${n}` },
     async run(world, me, { label }) {
       const [result, tree] = await withTree(world, () => world.run(me, 'snapshot', { ...IN_GROUP, name: label }));
       if (result) world.group.snapshots.set(label, tree);

@@ -12,14 +12,18 @@ type Mirror = { name: string; to: string; delete?: boolean; force?: boolean; det
 export const MIRROR_STEPS: StepKinds = {
   mirror: step({
     feature: 'mirrors',
-    weight: 12,
+    weight: 10,
     keepsFiles: true,
     draw({ world, me, random, has }) {
       if (world.receiverOf(me) && random.chance(0.8)) return undefined;
       const directories = [...world.group.tree().keys()]
         .filter((path) => path.includes('/'))
         .map((path) => path.split('/')[0]!);
-      return withOne(random, directories, (name) => ({
+      const isOutdated = (name: string): boolean =>
+        `${[...world.disks.treeAt(me.name, `out/${name}`)].sort()}` !== `${filesIn(world.group.tree(), name).sort()}`;
+      const mirrored = world.disks.below(me.name, 'out').map(({ path }) => path.split('/')[1]!);
+      const names = [...directories, ...mirrored].filter((name) => isOutdated(name) || random.chance(0.1));
+      return withOne(random, names, (name) => ({
         name,
         to: `${has('nesting') && random.chance(0.2) ? random.pick(['Team', 'dl', 'src']) : 'out'}/${name}`,
         delete: random.chance(0.8),
@@ -33,13 +37,18 @@ export const MIRROR_STEPS: StepKinds = {
   /** Everybody who has a mirror updates it at the same moment. */
   mirror_together: step({
     feature: 'mirrors',
-    weight: 3,
+    weight: 1.5,
     keepsFiles: true,
     draw: ({ world }) => mirroring(world).length > 1 && {},
     run: (world) =>
       Promise.all(mirroring(world).map((me) => mirror(world, me, { name: 'd', to: 'out/d', delete: true }))),
   }),
 };
+
+function filesIn(tree: ReadonlyMap<string, string>, directory: string): [string, string][] {
+  const files = [...tree].filter(([path]) => path.startsWith(`${directory}/`));
+  return files.map(([path, hash]) => [path.slice(directory.length + 1), hash]);
+}
 
 function mirroring({ computers, disks }: World): Computer[] {
   return PEOPLE.map((name) => computers.get(name)!).filter(
@@ -50,14 +59,11 @@ function mirroring({ computers, disks }: World): Computer[] {
 async function mirror(world: World, me: Computer, { name, to, ...flags }: Mirror): Promise<void> {
   const { group, disks } = world;
   if (!prepareDestination(world, me, to)) return;
-  const filesIn = (tree: ReadonlyMap<string, string>): [string, string][] =>
-    [...tree]
-      .filter(([path]) => path.startsWith(`${name}/`))
-      .map(([path, hash]) => [path.slice(name.length + 1), hash]);
+  world.counts.onSharing(me.name, name);
   const isItem = group.names.has(name);
   const download = world.losses.onDownload(me.name, to, isItem ? 'whole' : 'update');
   const present = disks.treeAt(me.name, to);
-  const lacking = filesIn(group.tree()).filter(([path, hash]) => present.get(path) !== hash);
+  const lacking = filesIn(group.tree(), name).filter(([path, hash]) => present.get(path) !== hash);
   const hasSeeders = lacking.every(([path]) => group.files.get(`${name}/${path}`)?.seeders !== 0);
   const waitMs = hasSeeders
     ? waitMsFor(
@@ -73,8 +79,8 @@ async function mirror(world: World, me: Computer, { name, to, ...flags }: Mirror
   );
   if (result?.state !== 'complete' || !tree || world.folderAround(me, to)) return;
   download.isSilent = world.wasAtRest && result.warning === null;
-  checkTree(world, me, to, filesIn(tree));
+  checkTree(world, me, to, filesIn(tree, name));
   if (isItem) return;
-  for (const [path, hash] of filesIn(tree))
+  for (const [path, hash] of filesIn(tree, name))
     if (present.get(path) !== hash) world.counts.onShared(me, { name: `${name}/${path}`, hash, path: `${to}/${path}` });
 }

@@ -88,7 +88,7 @@ async function upload(world: World, me: Computer, { path, force }: { path: strin
   const files = disks.treeAt(me.name, path);
   const hash = disks.at(me.name, path)?.hash;
   world.leaks.expose(me, path, GROUP);
-  world.counts.onSharing(me.name);
+  world.counts.onSharing(me.name, basename(path));
   const result = await world.run(me, 'upload_file', {
     ...IN_GROUP,
     path: me.at(path),

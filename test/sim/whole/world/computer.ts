@@ -24,6 +24,7 @@ export class Computer {
   /** The destination of each download that its command left running or paused, by the file's path in the group. */
   readonly unfinished = new Map<string, string>();
   isLoggedIn = false;
+  unplugCount = 0;
   /** Whether its folder of the main group is paused. */
   isPaused = false;
   /** Whether that folder is a keeper's, with a quota. */
