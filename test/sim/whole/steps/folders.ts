@@ -19,8 +19,9 @@ export const FOLDER_STEPS: StepKinds = {
       return isLikely && (!world.receiverOf(me) || random.chance(0.1)) && { path: drawRoot(draw) };
     },
     async run(world, me, { path }) {
-      if (await begin(world, me, path, GROUP, () => world.run(me, 'sync', { ...IN_GROUP, path: me.at(path) })))
-        me.hasQuota = false;
+      // A running keeper that begins to publish keeps its quota, and an ended one does not.
+      me.hasQuota &&= world.receiverOf(me) !== undefined;
+      await begin(world, me, path, GROUP, () => world.run(me, 'sync', { ...IN_GROUP, path: me.at(path) }));
     },
   }),
 
