@@ -225,7 +225,7 @@ export const PROTOCOL_SINCE = {
   narrowReads: 11,
   /** `evict_downloads`, and `for_download` of `locate_holders`. */
   downloadEvictions: 12,
-  /** A download's `dry_run`. An earlier daemon would drop it, and download. */
+  /** A download's `dry_run`. An earlier daemon refuses it. */
   downloadPreviews: 12,
   /** `report_copies` and `list_own_copies`. */
   copyReports: 12,

@@ -79,6 +79,8 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'download_file.params.peer, download_directory.params.peer': "Fetch only from this user's computers",
   'download_file.params.delete, download_directory.params.delete':
     "Remove a directory's downloaded, unchanged files that the group no longer has there",
+  'download_file.params.dry_run, download_directory.params.dry_run':
+    'Changes nothing, and lists the `steps` that the call would take',
   'download_file.params.no_target_directory, download_directory.params.no_target_directory':
     '`destination` is the copy itself, even if it is a directory',
   'download_file.params.update': 'Succeed even if this computer has the file already, here or elsewhere',

@@ -46,6 +46,8 @@ export const proofReads = {
       index: countSchema,
       /** For each content, how many other daemons are listed with a complete copy, online or not. */
       copies: v.array(countSchema),
+      /** The same without missing folders and write-back mounts. Since protocol 12. */
+      counted: v.optional(v.array(countSchema)),
       /** Since protocol 6. For each content, the name of a snapshot that has it. */
       snapshots: v.optional(v.array(v.nullable(v.string()))),
       /** At most CONFIRMERS_MAX online holders, those with the most contents first. */

@@ -39,7 +39,7 @@ export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProp
             <span class="quiet">
               {' '}
               {personName(user_id)}, {formatWhen(at)}, {formatSize(size)}
-              {copies === 0 && '. No computer has it any more'}
+              {copies === 0 && '. No computer has a readable copy'}
             </span>
           </span>
           {index > 0 && copies > 0 && (

@@ -10,7 +10,7 @@ import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
 import type { GuestView } from './guest-view.ts';
-import { type allPiecesServable, copiesOf } from './queries.ts';
+import { type allPiecesServable, mayBeRestored } from './queries.ts';
 
 const PAGE_BYTES_MAX = 384 * 1024;
 /** The most bytes of a deleted entry's row, without its paths. */
@@ -117,7 +117,7 @@ function lastDeleted(
   rows: readonly Entry[],
   servablePiecesOf: typeof allPiecesServable,
 ): { file: File | undefined; tombstone: Entry | undefined } {
-  const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, servablePiecesOf) > 0);
+  const versions = (rows as File[]).filter((row) => row.retired > 0 && mayBeRestored(row, servablePiecesOf));
   const tombstones = rows.filter(({ retired }) => retired === 0);
   return {
     file: versions.sort((a, b) => a.retired - b.retired).at(-1),

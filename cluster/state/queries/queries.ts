@@ -349,6 +349,11 @@ export function copiesOf(file: File, servablePiecesOf: ServablePiecesOf): number
   return shownHolders(holdersOf(file, servablePiecesOf), file.group).length;
 }
 
+/** Reports whether a version has a copy now, or will when a disk returns. The Trash lists such versions. */
+export function mayBeRestored(file: File, servablePiecesOf: ServablePiecesOf): boolean {
+  return holdersOf(file, servablePiecesOf).length > 0 || file.sharers.values().some(({ away }) => away);
+}
+
 /** Returns the daemons with a complete copy, online or not. */
 export function holdersOf(file: File, servablePiecesOf: ServablePiecesOf): Daemon[] {
   const holders: Daemon[] = [];

@@ -22,9 +22,9 @@ import { type GuestView, guestViewOf } from './guest-view.ts';
 import { latestDeletedPage } from './latest-deleted.ts';
 import {
   allPiecesServable,
-  copiesOf,
   fileColumns,
   type GroupParams,
+  mayBeRestored,
   type PageParams,
   requireGroupAsMember,
 } from './queries.ts';
@@ -140,7 +140,7 @@ export function listRemoved(
     // A name that has versions was not purged.
     mayEndAtLast = rows.length > 0 || !guest?.hidesCursor(pathOfItem(name));
 
-    const held = (rows as File[]).filter((file) => copiesOf(file, servablePiecesOf) > 0 && isVisible(file, actor));
+    const held = (rows as File[]).filter((file) => mayBeRestored(file, servablePiecesOf) && isVisible(file, actor));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
     if (newest && hasValidPath(newest) && !state.entries.file(group, name)) page.add(newest, name);
   }

@@ -26,9 +26,8 @@ export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
  * record does not say which folder has a content, and a receiving folder has the most.
  */
 export function hasMissingCopies(daemon: Daemon, group: Group): boolean {
-  const isMissingReceiver = (folder: Folder): boolean =>
-    folder.group === group && isReceivingMode(folder.mode) && folder.state === 'missing';
-  return daemon.folders.some(isMissingReceiver) || isFolderMissing(daemon, group);
+  const isMissingReceiver = ({ mode, state }: Folder): boolean => isReceivingMode(mode) && state === 'missing';
+  return foldersIn(daemon, group).some(isMissingReceiver) || isFolderMissing(daemon, group);
 }
 
 /** Reports whether the directories of all of the daemon's active folders of the group are missing. */

@@ -123,6 +123,21 @@ export function hasCopies(state: State, files: readonly File[], { content, group
   );
 }
 
+/** Returns the refusal to restore a version that has no copy now. */
+export function noCopyError(state: State, { group, version, content }: File, name: string): MtError {
+  const files =
+    state.version < RULES_SINCE.copyReports ? [] : versionsWithContent(state, group, name, content.manifestHash);
+  if (files.some(({ hasHolder }) => hasHolder)) {
+    return new MtError(
+      'NO_SEEDERS',
+      `Nobody can read version ${version} of "${pathOfFileName(name)}" now: its copies were changed or deleted, or their disks are missing`,
+      'If a member can bring such a copy back, try again then.',
+    );
+  }
+  const message = `Nobody has version ${version} of "${name}" any more`;
+  return fileRefusal('NO_SEEDERS', withCause(message, 'version_lost', { group: group.id, file: name }));
+}
+
 /**
  * Returns the version that `restore_file` names. A null `version` means the version before the last save, or for a
  * removed file, the newest that this user may restore.

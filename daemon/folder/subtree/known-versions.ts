@@ -93,7 +93,7 @@ export async function findHeldElsewhere(
     const batch = contents.slice(start, start + BATCH_ITEMS_MAX);
     const hashes = batch.map(bytesOf);
     const located = await client.read('locate_holders', { group_id: groupId, hashes }, wait).catch(unlessUnknown);
-    for (const [index, hash] of batch.entries()) if (located?.copies[index]) held.add(hash);
+    for (const [index, hash] of batch.entries()) if ((located?.counted ?? located?.copies)?.[index]) held.add(hash);
   }
   return held;
 }

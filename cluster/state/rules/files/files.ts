@@ -37,6 +37,7 @@ import {
   isRemoved,
   mayFetchVersion,
   newVersion,
+  noCopyError,
   ownEarlierVersions,
   publishNextVersion,
   requireEditor,
@@ -141,7 +142,7 @@ export const fileRules = {
     requireEditor(listed ?? target ?? newest, daemon, 'bring a version back');
     if (target === undefined) throw noSuchVersion(newest, version);
     if (listed && target.content.manifestHash === listed.content.manifestHash) return { version: listed.version };
-    if (!hasCopies(tx.state, all, target)) throw noCopy(all, target, file_name);
+    if (!hasCopies(tx.state, all, target)) throw noCopyError(tx.state, target, file_name);
 
     const { publisher } = listed ?? target;
     requireMetadataQuota(tx.state, publisher, target.content, listed);
@@ -433,18 +434,6 @@ function nameTaken({ group, name, by }: File): MtError {
       file: name,
     }),
   );
-}
-
-function noCopy(all: readonly File[], { group, version, content }: File, name: string): MtError {
-  if (all.some((file) => file.content.manifestHash === content.manifestHash && file.hasHolder)) {
-    return new MtError(
-      'NO_SEEDERS',
-      `Nobody can read version ${version} of "${name}" now: it was moved, changed or deleted, or its disk is missing`,
-      'If a member can bring that file or disk back, try again then.',
-    );
-  }
-  const message = `Nobody has version ${version} of "${name}" any more`;
-  return fileRefusal('NO_SEEDERS', withCause(message, 'version_lost', { group: group.id, file: name }));
 }
 
 function noSuchVersion({ group, name, version }: File, requested: number | null): MtError {

@@ -25,8 +25,8 @@ export class CopyReporter {
   readonly #sender: ReportSender;
   /** The number of reported returns of each copy, since `sinceMs`. */
   #returns = { sinceMs: 0, counts: new Map<string, number>() };
-  /** The daemon is about to go offline, where its heartbeats end. */
-  #isLeaving = false;
+  /** The running calls of `beforeOffline`. A logout and a shutdown may overlap. */
+  #leavingCount = 0;
 
   constructor(copies: SingleCopies, deps: SenderDeps) {
     this.#copies = copies;
@@ -168,17 +168,22 @@ export class CopyReporter {
 
     const unreadable = this.#marks.of(this.#userId).filter((mark) => mark.unreadableSinceMs !== null);
     const damaged = this.#copies.damaged();
-    this.#isLeaving = true;
+    this.#leavingCount++;
     try {
       this.#setDue([...unreadable, ...damaged].filter((content) => !this.isAway(content)));
       await this.flush(AbortSignal.timeout(LAST_REPORT_MS_MAX));
     } finally {
-      this.#isLeaving = false;
+      this.#leavingCount--;
     }
   }
 
   close(): Promise<void> {
     return this.#sender.close();
+  }
+
+  /** Whether the daemon is about to go offline, where its heartbeats end. */
+  get #isLeaving(): boolean {
+    return this.#leavingCount > 0;
   }
 
   get #userId(): string {

@@ -5,11 +5,12 @@ import { requireStoreUnneeded } from '../../../../cluster/node/server/store.ts';
 import { listLastCopies, listOnlyCopies, storeCopiesIn } from '../../../../cluster/state/queries/computer-queries.ts';
 import { overview } from '../../../../cluster/state/queries/copy-queries.ts';
 import { NO_VIEWER, planLeaving, planRemoval } from '../../../../cluster/state/queries/offboarding.ts';
+import { locateHolders } from '../../../../cluster/state/queries/proof-queries.ts';
 import { sendersOf } from '../../../../cluster/state/queries/senders.ts';
 import { SnapshotSummary } from '../../../../cluster/state/queries/snapshot-summary.ts';
 import { storeProblemField } from '../../../../cluster/state/queries/store-problem.ts';
 import { directoryTotals } from '../../../../cluster/state/queries/totals.ts';
-import { listDeleted } from '../../../../cluster/state/queries/trash.ts';
+import { listDeleted, listRemoved } from '../../../../cluster/state/queries/trash.ts';
 import { listVersions } from '../../../../cluster/state/queries/version-queries.ts';
 import { storeLossError } from '../../../../cluster/state/rules/groups/store.ts';
 import { mayConfirm } from '../../../../cluster/state/tree/confirmers.ts';
@@ -276,10 +277,30 @@ test('a folder whose disk is missing is no copy, no seeder and no source for a r
   bob.commit([]);
   const { copies, seeders } = listVersions(world.state, world.actor('ann'), file).versions.at(-1);
   safety.equal({ copies, seeders }, { copies: 0, seeders: 0 });
-  refused(restore(), 'NO_SEEDERS');
+  assert.match(refused(restore(), 'NO_SEEDERS').reply.error.message, 'Nobody can read version 1');
+  const located = locateHolders(world.state, world.actor('ann'), { ...G, hashes: [hashOf('first')] });
+  safety.equal(located.counted, [0]);
   bob.state = 'up_to_date';
   bob.commit([]);
   ok(restore());
+});
+
+test('the Trash still lists a file whose only copy is in a missing folder', () => {
+  const { world, ann } = firm();
+  ann.commit([ann.put('a')]);
+  ok(world.run('ann', 'remove_file', { ...G, file_name: 'a' }));
+  const listed = () => {
+    const actor = world.actor('ann');
+    const pages = [
+      listRemoved(world.state, actor, { ...G, ...ALL }),
+      listDeleted(world.state, actor, { ...G, path: '', from: null }),
+    ];
+    return pages.map((page) => JSON.stringify(page).includes('"a"'));
+  };
+  assert.equal(listed(), [true, true]);
+  ann.state = 'missing';
+  ann.commit([]);
+  safety.equal(listed(), [true, true]);
 });
 
 test('previews, counts and senders agree on whose files are no copies', () => {
