@@ -23,11 +23,10 @@ export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
 
 /**
  * Reports whether the daemon's copies of the group's files cannot be relied on, because of a missing directory. The
- * record does not say which folder has a content, and a receiving folder has the most.
+ * record does not say which folder has a content, so one missing folder or watch discounts them all.
  */
 export function hasMissingCopies(daemon: Daemon, group: Group): boolean {
-  const isMissingReceiver = ({ mode, state }: Folder): boolean => isReceivingMode(mode) && state === 'missing';
-  return foldersIn(daemon, group).some(isMissingReceiver) || isFolderMissing(daemon, group);
+  return foldersIn(daemon, group).some(({ mode, state }) => mode !== 'off' && state === 'missing');
 }
 
 /** Reports whether the directories of all of the daemon's active folders of the group are missing. */

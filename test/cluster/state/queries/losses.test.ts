@@ -282,6 +282,11 @@ test('a folder whose disk is missing is no copy, no seeder and no source for a r
   safety.equal(located.counted, [0]);
   bob.state = 'up_to_date';
   bob.commit([]);
+  watch.state = 'missing';
+  watch.commit([]);
+  refused(restore(), 'NO_SEEDERS');
+  watch.mode = 'off';
+  watch.commit([]);
   ok(restore());
 });
 
