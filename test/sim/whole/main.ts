@@ -9,7 +9,6 @@
 //   --width 4            the stories that run side by side
 //   --steady 20          the seconds for which a count or a folder must stay wrong
 //   --same-theme         only the seeds with the first one's theme (author.ts)
-//   --skip 3,4           seeds that fail for a known reason
 //   --with a,b           features that every story has
 //   --tolerate a,b       kinds of violation that end no story (oracles/violation.ts)
 //   --trace              prints every story's trace
@@ -34,7 +33,6 @@ const { values: flags } = parseArgs({
     steps: { type: 'string', default: '40' },
     width: { type: 'string', default: '4' },
     steady: { type: 'string', default: String(STEADY_MS_DEFAULT / 1000) },
-    skip: { type: 'string' },
     with: { type: 'string' },
     tolerate: { type: 'string' },
     story: { type: 'string' },
@@ -72,7 +70,6 @@ function searchSeeds(): Promise<void> {
     start: Number(flags.seed ?? flags.start),
     seeds: flags.seed ? 1 : Number(flags.seeds),
     stride: flags['same-theme'] ? THEMES.length : 1,
-    skipped: flags.skip?.split(',').map(Number) ?? [],
     steps: Number(flags.steps),
     width: Number(flags.width),
     features: flags.with?.split(',') ?? [],

@@ -63,6 +63,7 @@ const MUTANTS: readonly Mutant[] = [
     file: 'cluster/state/rules/files/files.ts',
     find: '!hasCopies(tx.state, all, target)',
     replace: 'false',
+    also: { file: 'cluster/node/server/commands.ts', find: 'wanted?.copies === 0', replace: 'false' },
   },
 ];
 

@@ -8,7 +8,6 @@ export interface Search extends PlayOptions {
   readonly seeds: number;
   /** The distance between two seeds. */
   readonly stride?: number;
-  readonly skipped?: readonly number[];
   /** The steps of each story. */
   readonly steps: number;
   /** Stories that run side by side, since each mostly waits. */
@@ -24,7 +23,6 @@ export async function search(options: Search, onOutcome: (seed: number, outcome:
   const work = async (): Promise<void> => {
     while (count < options.seeds && !options.isOver?.()) {
       const seed = options.start + count++ * (options.stride ?? 1);
-      if (options.skipped?.includes(seed)) continue;
       const draw = authorOf(seed, options.features);
       onOutcome(seed, await play((world, index) => (index < options.steps ? draw(world) : undefined), options));
     }

@@ -45,7 +45,7 @@ test('--delete leaves edited, added, adopted and awaited files, and whatever is 
     client: { read: async () => ({ retired_at: [], pinned: [] }), command: async () => ({ kept: [] }) },
     copies: new LocalCopies([]),
     trees: { records: new DestinationTable(db) },
-    shares: { versions: { check: async () => [] } },
+    shares: { versions: { check: async () => [] }, reports: { flush: async () => {} } },
   } as unknown as DownloadPorts;
   const destination = await Destination.open({ path: root, kind: 'subdirectory', source: 'set' }, ports);
   await destination.plan({

@@ -5,7 +5,7 @@ import { join } from 'node:path/posix';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import type { Computer } from '../world/computer.ts';
 import { type DiskFile, isWithin } from '../world/disks.ts';
-import { GROUP, type Version } from '../world/group.ts';
+import { GROUP, type ListedFile, type Version } from '../world/group.ts';
 import type { World } from '../world/world.ts';
 import type { Violation } from './violation.ts';
 
@@ -47,6 +47,14 @@ export class Counts {
   /** Ends the expectation of some shares. */
   release(isEnded: (share: Share) => boolean): void {
     this.#shares = this.#shares.filter((share) => !isEnded(share));
+  }
+
+  /** Ends the expectations under the old name of each renamed file (docs/reference/rules.md). */
+  onListing(before: ReadonlyMap<string, ListedFile>, after: ReadonlyMap<string, ListedFile>): void {
+    const arrived = new Set(
+      [...after].filter(([name, { sha1 }]) => before.get(name)?.sha1 !== sha1).map(([, { sha1 }]) => sha1),
+    );
+    this.release(({ name }) => !after.has(name) && arrived.has(before.get(name)?.sha1 ?? ''));
   }
 
   onStopped(who: string, name: string): void {

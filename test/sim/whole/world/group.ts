@@ -14,6 +14,8 @@ export const IN_GROUP = { group_id: GROUP } as const;
 export type ListedFile = Result<ControlApi, 'list_files'>['files'][number];
 export type Version = Result<ControlApi, 'list_versions'>['versions'][number];
 
+type OnListing = (before: Group['files'], after: Group['files']) => void;
+
 export function fileNamed(name: string): { group_id: string; file_name: string } {
   return { group_id: GROUP, file_name: fileNameOfPath(name) };
 }
@@ -29,15 +31,19 @@ export class Group {
   readonly snapshots = new Map<string, ReadonlyMap<string, string> | null>();
   readonly #owner: Computer;
   readonly #disks: Disks;
+  readonly #onListing: OnListing;
 
-  constructor(owner: Computer, disks: Disks) {
+  constructor(owner: Computer, disks: Disks, onListing: OnListing) {
+    this.#onListing = onListing;
     this.#owner = owner;
     this.#disks = disks;
   }
 
   async read(): Promise<void> {
     const { files } = await this.#owner.call('list_files', IN_GROUP);
+    const before = this.files;
     this.files = new Map(files.map((file) => [pathOfFileName(file.file_name), file]));
+    this.#onListing(before, this.files);
     for (const name of this.files.keys()) this.names.add(name);
   }
 

@@ -49,7 +49,7 @@ export class World {
     this.#team = team;
     this.disks = new Disks(team.dir);
     this.eve = this.#add('eve');
-    this.group = new Group(this.eve, this.disks);
+    this.group = new Group(this.eve, this.disks, (before, after) => this.counts.onListing(before, after));
   }
 
   static async start(): Promise<World> {
