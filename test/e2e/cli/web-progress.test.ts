@@ -25,10 +25,10 @@ testOrSkip(
     await ann.member.ok('limits', '--up', '100KB');
     for (let index = 0; index < 150; index++) ann.file(`photos/${index}.bin`, 100_000);
     assert.match((await ann.member.mt('wait', 'lab')).stdout, /still\s+sending/);
-    await until('the sender has an estimate', async () => Boolean((await ann.status()).sending?.seconds_left), {
-      everyMs: 1_000,
-      timeoutMs: 60_000,
-    });
+    // Each side estimates by itself, so either may be first.
+    const haveEstimates = async () =>
+      Boolean((await ann.status()).sending?.seconds_left && (await bob.status()).receiving?.seconds_left);
+    await until('both sides have an estimate', haveEstimates, { everyMs: 1_000, timeoutMs: 60_000 });
     assert.is((await ann.status()).status, 'up_to_date');
     assert.match((await bob.member.mt('sync')).stdout, /receiving \d+ files .* from ann’s computer, .* left/);
     const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
