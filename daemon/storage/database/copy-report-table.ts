@@ -47,6 +47,7 @@ export class CopyReportTable {
 
   /** Stores the rows, and deletes those that have nothing to store. Any later durable write makes this one durable. */
   save(rows: readonly CopyReportRow[]): void {
+    if (rows.length === 0) return;
     const write = this.#db.transaction(() => {
       for (const { userId, groupId, fileName, manifestHash, isDue, isAway, exclusion } of rows) {
         const key = [userId, groupId, fileName, manifestHash];
@@ -54,6 +55,6 @@ export class CopyReportTable {
         else this.#delete.run(...key);
       }
     });
-    if (rows.length > 0) withoutFsync(this.#db, write);
+    withoutFsync(this.#db, write);
   }
 }

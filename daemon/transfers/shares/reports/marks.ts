@@ -42,7 +42,8 @@ export class Marks {
   }
 
   ensure(userId: string, { groupId, fileName, manifestHash }: NamedContent): Mark {
-    const mark = this.get(userId, { groupId, fileName, manifestHash }) ?? {
+    const key = keyOf(userId, { groupId, fileName, manifestHash });
+    const mark = this.#marks.get(key) ?? {
       userId,
       groupId,
       fileName,
@@ -56,7 +57,7 @@ export class Marks {
       unreadableSinceMs: null,
       error: null,
     };
-    this.#marks.set(keyOf(userId, mark), mark);
+    this.#marks.set(key, mark);
     return mark;
   }
 
