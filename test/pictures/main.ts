@@ -16,7 +16,7 @@ import { toSvg } from './svg.ts';
 import { COLUMNS, Terminal } from './terminal.ts';
 
 /** Somebody at a computer. */
-interface Seat {
+interface UserShell {
   readonly name: string;
   readonly hostName: string;
   readonly cwd: string;
@@ -41,25 +41,25 @@ class Picture {
     this.#screen.write(`\x1b[2m# ${text}\x1b[22m\r\n`);
   }
 
-  begin(seat: Seat, line: string): Terminal {
-    this.#screen.write(`\x1b[1m\x1b[32m${seat.name}$\x1b[39m ${line}\x1b[22m\r\n`);
-    return new Terminal(line, seat);
+  begin(user: UserShell, line: string): Terminal {
+    this.#screen.write(`\x1b[1m\x1b[32m${user.name}$\x1b[39m ${line}\x1b[22m\r\n`);
+    return new Terminal(line, user);
   }
 
   /** Output, with the home directories where a reader has them. */
-  show(seat: Seat, output: string): void {
-    this.#screen.write(output.replaceAll(dirname(seat.cwd), '/home'));
+  show(user: UserShell, output: string): void {
+    this.#screen.write(output.replaceAll(dirname(user.cwd), '/home'));
   }
 
   /** @returns all that the line showed. */
-  async run(seat: Seat, line: string, answers: readonly Answer[] = []): Promise<string> {
-    const terminal = this.begin(seat, line);
+  async run(user: UserShell, line: string, answers: readonly Answer[] = []): Promise<string> {
+    const terminal = this.begin(user, line);
     for (const [question, answer] of answers) {
       await terminal.shows(question);
       terminal.type(`${answer}\r`);
     }
     await terminal.ended();
-    this.show(seat, terminal.output);
+    this.show(user, terminal.output);
     return terminal.output;
   }
 
@@ -69,7 +69,7 @@ class Picture {
   }
 }
 
-function seatAt(world: World, name: string, hostName: string, own: NodeJS.ProcessEnv): Seat {
+function shellAt(world: World, name: string, hostName: string, own: NodeJS.ProcessEnv): UserShell {
   const bin = join(world.dir, `bin-${name}`);
   mkdirSync(bin);
   symlinkSync(BINS.mt, join(bin, 'mt'));
@@ -77,7 +77,7 @@ function seatAt(world: World, name: string, hostName: string, own: NodeJS.Proces
   return { name, hostName, cwd: join(world.dir, name), env: { ...world.env, ...own, PATH } };
 }
 
-function newAccount({ name }: Seat): Answer[] {
+function newAccount({ name }: UserShell): Answer[] {
   return [
     [/Your name here/, name],
     [/assword[^\n]*: $/, 'correct horse'],
@@ -85,7 +85,7 @@ function newAccount({ name }: Seat): Answer[] {
   ];
 }
 
-async function drawFolder(server: Seat, ann: Seat, bob: Seat, laptop: Computer): Promise<void> {
+async function drawFolder(server: UserShell, ann: UserShell, bob: UserShell, laptop: Computer): Promise<void> {
   mkdirSync(laptop.path('Team', 'Data'), { recursive: true });
   for (const [path, size] of Object.entries(FILES)) makeFile(laptop.path('Team', path), size, path);
   writeFileSync(laptop.path('Team', 'plan.txt'), 'We leave on Monday.\n');
@@ -125,7 +125,7 @@ async function drawFolder(server: Seat, ann: Seat, bob: Seat, laptop: Computer):
   link.save('link');
 }
 
-async function drawSingleFile(ann: Seat, bob: Seat, laptop: Computer, eve: Computer): Promise<void> {
+async function drawSingleFile(ann: UserShell, bob: UserShell, laptop: Computer, eve: Computer): Promise<void> {
   const picture = new Picture('a single file');
   makeFile(laptop.path('talk.mp4'), 96_000_000, 'talk');
   await laptop.ok('create_group', 'talks');
@@ -146,7 +146,7 @@ async function drawSingleFile(ann: Seat, bob: Seat, laptop: Computer, eve: Compu
   await laptop.ok('limits', '--up', '0');
 }
 
-async function drawHelp(ann: Seat, bob: Seat): Promise<void> {
+async function drawHelp(ann: UserShell, bob: UserShell): Promise<void> {
   const doctor = new Picture('mt doctor');
   await doctor.run(ann, 'mt doctor');
   doctor.save('doctor');
@@ -179,9 +179,9 @@ async function drawHelp(ann: Seat, bob: Seat): Promise<void> {
 
 const drawTeam = withComputers(async (add, world) => {
   const laptop = add('ann');
-  const server = seatAt(world, 'server', 'office', add('server').env);
-  const ann = seatAt(world, 'ann', 'anns-laptop', laptop.env);
-  const bob = seatAt(world, 'bob', 'bobs-laptop', add('bob').env);
+  const server = shellAt(world, 'server', 'office', add('server').env);
+  const ann = shellAt(world, 'ann', 'anns-laptop', laptop.env);
+  const bob = shellAt(world, 'bob', 'bobs-laptop', add('bob').env);
   await drawFolder(server, ann, bob, laptop);
   await drawSingleFile(ann, bob, laptop, add('eve'));
   await drawHelp(ann, bob);
@@ -190,12 +190,12 @@ const drawTeam = withComputers(async (add, world) => {
 const drawFailover = inWorld(
   async (world) => {
     const { ann } = await (await world.startTrackers()).people('ann');
-    const seat = seatAt(world, 'ann', 'office', { MT_SOCKET: ann.socket });
+    const user = shellAt(world, 'ann', 'office', { MT_SOCKET: ann.socket });
     const picture = new Picture('a tracker dies');
-    await picture.run(seat, 'mt tracker_status');
+    await picture.run(user, 'mt tracker_status');
     picture.remark(`tracker ${await world.killLeader(ann)}, the leader, is killed with kill -9`);
-    await picture.run(seat, 'mt create_group reading');
-    await picture.run(seat, 'mt tracker_status');
+    await picture.run(user, 'mt create_group reading');
+    await picture.run(user, 'mt tracker_status');
     picture.save('trackers');
   },
   { addresses: [5353, 5354, 5355, 18_000].map((port) => ({ host: '127.0.0.1', port })) },
