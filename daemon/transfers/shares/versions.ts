@@ -110,12 +110,13 @@ export class ShareVersions {
 
   /**
    * Keeps the current share as an earlier copy before another content takes its name, unless the content is the same.
-   * If its path was overwritten, a spare copy stands in.
+   * If its path was overwritten, a spare copy stands in. A directory may only have gained files, so its check decides.
    */
-  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): void {
+  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash' | 'tree'> | null): void {
     const record = this.#owner.record(file);
     if (!record?.published || (next && sameBytes(record.manifestHash, next.manifestHash))) return;
-    const place = record.path === next?.path ? findLikelySpare(this.#owner, record) : record;
+    const hasOtherIndex = record.tree && next?.tree && !sameBytes(record.tree, next.tree);
+    const place = record.path === next?.path && !hasOtherIndex ? findLikelySpare(this.#owner, record) : record;
     const before = place && this.#owner.copyOf(file);
     if (before) this.add({ ...before, ...place });
   }

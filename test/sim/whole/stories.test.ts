@@ -1,0 +1,27 @@
+// Short stories across features, each with a case that random seeds reach too rarely.
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { safety } from '../../harness/safety.ts';
+import { replay } from './shrink.ts';
+import { parseStory } from './story.ts';
+
+const STORIES = {
+  'both versions of an item count when its directory has only gained a file':
+    'bob publish_item path=src/i/a n=1; cat remove name=i; bob publish_item path=src/i/c n=2; ann restore name=i version=1',
+  'a deleted file can be downloaded after another directory has taken the name of its own':
+    'cat sync path=Team; cat write path=Team/e/m n=1; cat write path=Team/d/b n=2; cat remove_directory name=d; cat mv path=Team/e to=Team/d; ann get name=d/b to=dl/b version=1',
+  'stop_share leaves a deleted file of the same name restorable':
+    'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
+  'a move onto a locked file stays unpublished, and loses nothing':
+    'ann sync path=src; cat sync path=src; ann write path=src/d/b n=3; ann write path=src/d/a n=4; bob lock name=d/a; cat mv path=src/d/b to=src/d/a',
+};
+
+for (const [title, story] of Object.entries(STORIES)) {
+  test(title, async () => {
+    const { violation, undecided, trace } = await replay(parseStory(story), {});
+    safety.is(violation, null, `${violation?.message}\n${trace.join('\n')}`);
+    assert.is(undecided, null);
+  });
+}
+
+test.run();
