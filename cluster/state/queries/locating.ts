@@ -13,7 +13,7 @@ import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { findContent, mayFetchVersion, versionsOf, versionsWithContent } from '../tree/versions.ts';
+import { findContent, mayFetchVersion, removedVersions, versionsOf, versionsWithContent } from '../tree/versions.ts';
 import { allPiecesServable, type FileParams, peerInfo, remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 /** As `versionSelectorFields` in codec/tracker/tracker-events.ts. */
@@ -105,19 +105,19 @@ export function resolveVersion(
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
   }
 
-  const { earlier, removed } = versionsOf(state, group, file_name);
   const listed = state.entries.file(group, file_name);
   if (listed === undefined) {
+    const removed = removedVersions(state, group, file_name);
     const named = removed.find((file) => file.version === version && mayFetchVersion(state, file, daemon));
     // Holders of the same content are counted under the newest version that has it.
     if (named) return removed.filter(({ content }) => content.manifestHash === named.content.manifestHash).at(-1)!;
+    const last = removed.at(-1);
+    if (last !== undefined && mayFetchVersion(state, last, daemon)) throw wasRemoved(last);
   }
-  const last = removed.at(-1);
-  if (listed === undefined && last !== undefined && mayFetchVersion(state, last, daemon)) throw wasRemoved(last);
 
   const newest = listed ?? requireFile(state, group, file_name);
   if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
-  const named = earlier.find((file) => file.version === version);
+  const named = versionsOf(state, group, file_name).earlier.find((file) => file.version === version);
   if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;
 
   throw fileRefusal(

@@ -8,7 +8,7 @@ import type { Reader } from '../log/types.ts';
 import { compareKeys, type HistoryEvent } from '../model/events.ts';
 import type { State } from '../model/state.ts';
 import { historyStartOf } from '../tree/expiry.ts';
-import { displacedVersions, ownEarlierVersions, versionsOf } from '../tree/versions.ts';
+import { ownEarlierVersions, removedVersions, versionsOf } from '../tree/versions.ts';
 import { FilePage } from './file-pages.ts';
 import { guestViewOf } from './guest-view.ts';
 import {
@@ -32,10 +32,10 @@ export function listVersions(
   servablePiecesOf = allPiecesServable,
 ) {
   const group = requireGroupAsMember(state, actor, group_id);
-  const { earlier, removed } = versionsOf(state, group, file_name);
   const listed = state.entries.file(group, file_name);
-  const deleted = listed || removed.length > 0 ? removed : displacedVersions(state, group, file_name);
-  const all = listed ? [...(own ? ownEarlierVersions(state, listed) : earlier), listed] : deleted;
+  const all = listed
+    ? [...(own ? ownEarlierVersions(state, listed) : versionsOf(state, group, file_name).earlier), listed]
+    : removedVersions(state, group, file_name);
   if (all.length === 0) requireFile(state, group, file_name);
 
   const versions = all.map((file) => {

@@ -56,8 +56,17 @@ export function findContent(state: State, group: Group, name: string, manifestHa
 
 /** Like `findContent`, but also searches the versions of a removed file. */
 export function findAnyContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
+  const found = findContent(state, group, name, manifestHash);
+  if (found) return found;
+  const includesDisplaced = state.version >= RULES_SINCE.copyReports;
+  const removed = includesDisplaced ? removedVersions(state, group, name) : versionsOf(state, group, name).removed;
+  return newestWith(removed, manifestHash);
+}
+
+/** Returns what was removed from under a name, oldest first, even if its directory was displaced since. */
+export function removedVersions(state: State, group: Group, name: string): readonly File[] {
   const { removed } = versionsOf(state, group, name);
-  return findContent(state, group, name, manifestHash) ?? newestWith(removed, manifestHash);
+  return removed.length > 0 || state.entries.file(group, name) ? removed : displacedVersions(state, group, name);
 }
 
 /** Reports whether the version belongs to a removed file. */
@@ -97,7 +106,7 @@ function displacedPlaces(state: State, group: Group, path: string): Place[] {
 }
 
 /** Returns the versions of a removed file whose directory was displaced. */
-export function displacedVersions(state: State, group: Group, name: string): readonly File[] {
+function displacedVersions(state: State, group: Group, name: string): readonly File[] {
   const found = displacedPlaces(state, group, pathOfFileName(name)).map((place) => state.entries.versions(place));
   return found.filter(({ length }) => length > 0).at(-1) ?? [];
 }
