@@ -81,7 +81,8 @@ function searchSeeds(): Promise<void> {
 function record(name: string, outcome: Outcome): void {
   const { steps, violation, undecided, trace } = outcome;
   tally.steps += steps.length;
-  if (flags.seed || flags.story || flags.trace) console.log(trace.join('\n'));
+  // A failure may depend on timing, and then no replay shows its trace.
+  if (flags.seed || flags.story || flags.trace || violation) console.log(trace.join('\n'));
   if (violation) {
     failures.push(outcome);
     console.log(

@@ -41,15 +41,13 @@ export async function checkServed(world: World): Promise<void> {
   mkdirSync(directory);
   const tried = new Set<string>();
   for (const name of group.names) {
-    for (const { version, sha1, seeders } of await group.versionsOf(name)) {
+    const versions = await group.versionsOf(name);
+    for (const { version, sha1, seeders } of versions) {
       if (seeders === 0 || tried.has(sha1)) continue;
       const about = `${name}@${version}=${disks.nameOf(sha1)}`;
       const destination = join(directory, String(tried.add(sha1).size));
-      const request = {
-        ...fileNamed(name),
-        destination,
-        version: group.files.get(name)?.sha1 === sha1 ? null : version,
-      };
+      const isCurrent = version === versions[0]!.version && group.files.get(name)?.sha1 === sha1;
+      const request = { ...fileNamed(name), destination, version: isCurrent ? null : version };
       if (!(await world.run(eve, 'download_file', request, DOWNLOAD_MS_MAX)))
         return await explainFailure(world, { name, version, about });
       if (disks.contents.has(sha1) && digest('sha1', readFileSync(destination)) !== sha1)

@@ -25,7 +25,7 @@ export class Counts {
   #shares: Share[] = [];
   /** For each computer, the contents that it has had, and whose end it may not have reported. */
   readonly #unreported = new Map<string, Set<string>>();
-  /** The `who/name` of each share that its user has stopped. */
+  /** The `who/name/hash` of each version that its user has stopped. */
   readonly #stopped = new Set<string>();
 
   /** The computers that may not have reported that their folder is back. */
@@ -57,8 +57,8 @@ export class Counts {
     this.release(({ name }) => !after.has(name) && arrived.has(before.get(name)?.sha1 ?? ''));
   }
 
-  onStopped(who: string, name: string): void {
-    this.#stopped.add(`${who}/${name}`);
+  onStopped(who: string, name: string, hashes: readonly string[]): void {
+    for (const hash of hashes) this.#stopped.add(`${who}/${name}/${hash}`);
   }
 
   /** Called before a command that may share this name again, or the files below it. */
@@ -67,7 +67,7 @@ export class Counts {
   }
 
   onScan(): void {
-    const { disks } = this.#world;
+    const { disks, computers } = this.#world;
     for (const { who, hash } of disks.files.values()) getOrInsert(this.#unreported, who, () => new Set()).add(hash);
 
     const all = [...disks.files.values()];
@@ -77,6 +77,13 @@ export class Counts {
       files.every(find) && disks.below(who, path).length <= files.length;
     this.#shares = this.#shares.filter(isUnchanged);
     for (const share of this.#shares) share.isAway ||= share.files.some((file) => find(file)!.isUnplugged);
+
+    // A folder with the same content takes the place of a missing copy (docs/reference/rules.md).
+    const isInFolder = ({ who, path }: DiskFile): boolean =>
+      this.#world.folderAround(computers.get(who)!, path)?.group === GROUP;
+    const isTakenOver = ({ who, files }: Share): boolean =>
+      files.every(({ hash }) => all.some((file) => file.who === who && file.hash === hash && isInFolder(file)));
+    this.release((share) => share.isAway && isTakenOver(share));
   }
 
   /** Returns what is wrong with the counts now. */
@@ -125,7 +132,7 @@ export class Counts {
     if (!disks.isKnown(sha1)) return [];
     const about = `${name}@${version.version}=${disks.nameOf(sha1)} counts ${copies} copies and ${seeders} seeders`;
 
-    const possible = this.possibleHolders(sha1).filter((who) => !this.#stopped.has(`${who}/${name}`));
+    const possible = this.possibleHolders(sha1).filter((who) => !this.#stopped.has(`${who}/${name}/${sha1}`));
     if (copies > possible.length) {
       const kind = [...computers.values()].some(hasMissingFolder) ? 'missing-folder' : 'overcounted';
       return [{ kind, message: `${about}. Only [${possible}] can offer it` }];

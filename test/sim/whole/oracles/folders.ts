@@ -50,7 +50,7 @@ async function inspectComputer(world: World, computer: Computer): Promise<string
 async function inspectWatch(world: World, computer: Computer): Promise<string[]> {
   if (!computer.folders.some(({ group, mode }) => group === GROUP && mode === 'send')) return [];
   const { watches } = await computer.call('list_watches', {});
-  const isBusy = watches.some(({ waiting, problem, failed }) => waiting > 0 && problem === null && failed.length === 0);
+  const isBusy = watches.some(({ waiting, problem, failed }) => waiting > failed.length && problem === null);
   return isBusy && !computer.isPaused && world.group.members.has(computer.name)
     ? [`${computer.name}'s watch has files that wait`]
     : [];
@@ -71,6 +71,8 @@ function differencesOf({ group, disks }: World, computer: Computer, folder: Fold
     if (present.get(path) === wanted.get(path) || path.endsWith('.key') || isNamed(path) || isInUnknownItem(path))
       return false;
     if (!wanted.has(path)) return folder.mode === 'two-way';
+    // The group keeps the old path of a move that cannot be published.
+    if (!present.has(path) && named.some((other) => present.get(other) === wanted.get(path))) return false;
     return isSelected(status, path) && !(computer.hasQuota && status.state !== 'complete');
   };
   return [...new Set([...wanted.keys(), ...present.keys()])]

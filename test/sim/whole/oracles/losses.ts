@@ -20,6 +20,8 @@ export class Losses {
   readonly #downloads = new Map<string, Download>();
   /** The copy of each content that was the latest to vanish, unless a user deleted it. */
   readonly #gone = new Map<string, DiskFile>();
+  /** The folders when the current step began, which may move one. */
+  #folders: readonly { who: string; path: string }[] = [];
   /** The group's contents when the current step began, if only that step can have changed them since. */
   #current: ReadonlySet<string> = new Set();
 
@@ -39,6 +41,9 @@ export class Losses {
 
   onStep(): void {
     this.#current = new Set();
+    this.#folders = [...this.#world.computers.values()].flatMap(({ name, folders }) =>
+      folders.map(({ path }) => ({ who: name, path })),
+    );
   }
 
   onGone(file: DiskFile, isByHand: boolean): void {
@@ -78,7 +83,8 @@ export class Losses {
     const need = this.#needFor(hash);
     if (this.#isUpdated(file)) return downloads.every(({ isSilent }) => isSilent) ? need : null;
     if (need) return need;
-    const isInFolder = path.includes('.mt-kept') || this.#world.folderAround(computers.get(who)!, path) !== undefined;
+    const wasInFolder = this.#folders.some((folder) => folder.who === who && isWithin(path, folder.path));
+    const isInFolder = wasInFolder || path.includes('.mt-kept') || this.#world.folderAround(computers.get(who)!, path);
     if (downloads.length > 0 && !path.includes('.mt-kept')) return null;
     return isInFolder && this.mayDropEarlier ? null : 'No rule lets it be deleted';
   }

@@ -1,5 +1,6 @@
 // Single shares: upload_file, stop_share, relocate and scrub.
 import { basename, dirname } from 'node:path';
+import { nullOn } from '../../../../codec/errors.ts';
 import { pathOfFileName } from '../../../../codec/group-path.ts';
 import type { Computer } from '../world/computer.ts';
 import { fileNamed, GROUP, IN_GROUP } from '../world/group.ts';
@@ -61,8 +62,10 @@ export const SHARE_STEPS: StepKinds = {
       if (me.folders.length > 0) return;
       const { downloads } = await me.call('show_downloads', {});
       world.counts.release((share) => share.who === me.name && share.name === name);
+      const hashes = (await world.eve.ownContentsOf(fileNamed(name)).catch(nullOn('NO_SUCH_FILE'))) ?? [];
       const isStopped = await world.run(me, 'stop_share', fileNamed(name));
-      if (isStopped && downloads.every(({ state }) => state === 'complete')) world.counts.onStopped(me.name, name);
+      if (isStopped && downloads.every(({ state }) => state === 'complete'))
+        world.counts.onStopped(me.name, name, hashes);
     },
   }),
 

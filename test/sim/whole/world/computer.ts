@@ -16,6 +16,13 @@ export interface Folder {
   readonly mode: FolderRoot['mode'];
 }
 
+interface Observer {
+  /** Receives each error that the daemon logs. */
+  onError(line: string): void;
+  /** Receives each command that the daemon sends to the trackers. */
+  onCommand(method: string, params: object): void;
+}
+
 export class Computer {
   readonly name: string;
   /** Its parent has nothing else, since a daemon searches for moved files there too. */
@@ -32,15 +39,14 @@ export class Computer {
   /** Whether that folder's status said so at the last inspection. */
   isFolderUpToDate = false;
   readonly #team: LocalTeam;
-  readonly #onError: (line: string) => void;
+  readonly #observer: Observer;
   #member: LocalMember | null = null;
 
-  /** @param onError receives each error that the daemon logs. */
-  constructor(team: LocalTeam, name: string, onError: (line: string) => void) {
+  constructor(team: LocalTeam, name: string, observer: Observer) {
     this.name = name;
     this.home = join(team.dir, 'computers', name, 'home');
     this.#team = team;
-    this.#onError = onError;
+    this.#observer = observer;
     mkdirSync(this.home, { recursive: true });
   }
 
@@ -66,10 +72,17 @@ export class Computer {
   async start(): Promise<void> {
     const write = (line: string): void => {
       if (process.env.MT_TEST_LOG) process.stderr.write(line);
-      if (JSON.parse(line).level >= pino.levels.values.error!) this.#onError(line);
+      if (JSON.parse(line).level >= pino.levels.values.error!) this.#observer.onError(line);
     };
     const log = pino({ level: process.env.MT_TEST_LOG ?? 'error', base: { name: this.name } }, { write });
     this.#member = await this.#team.startWhole(this.name, join(this.#team.dir, `${this.name}-data`), log);
+
+    const { client } = this.#member.daemon.context;
+    const command = client.command.bind(client);
+    client.command = (method, params, ...rest) => {
+      this.#observer.onCommand(method, params);
+      return command(method, params, ...rest);
+    };
   }
 
   async stop(): Promise<void> {
@@ -90,6 +103,12 @@ export class Computer {
     signal?: AbortSignal,
   ): Promise<Result<ControlApi, M>> {
     return this.#member!.call(method, params, signal && { signal });
+  }
+
+  /** Returns the SHA-1 of each version of a listed file, without those of a deleted file whose name it took. */
+  async ownContentsOf(file: { group_id: string; file_name: string }): Promise<string[]> {
+    const { versions } = await this.#member!.daemon.context.client.read('list_versions', { ...file, own: true });
+    return versions.map(({ sha1 }) => Buffer.from(sha1).toString('hex'));
   }
 
   async readFolders(): Promise<void> {

@@ -15,6 +15,7 @@ import { Losses } from '../oracles/losses.ts';
 import type { Violation } from '../oracles/violation.ts';
 import { PEOPLE } from '../story.ts';
 import { Computer, type Folder, type Method } from './computer.ts';
+import { copiesIn } from './copies-in.ts';
 import { Disks, isWithin } from './disks.ts';
 import { GROUP, Group, OTHER_GROUP } from './group.ts';
 
@@ -181,7 +182,13 @@ export class World {
   }
 
   #add(name: string): Computer {
-    const computer = new Computer(this.#team, name, (line) => this.report('internal-error', line.trim()));
+    const computer = new Computer(this.#team, name, {
+      onError: (line) => this.report('internal-error', line.trim()),
+      onCommand: (method, params) => {
+        const copies = copiesIn(params);
+        if (copies) this.#note(`${name} sends ${method}: ${copies}`);
+      },
+    });
     this.computers.set(name, computer);
     return computer;
   }
