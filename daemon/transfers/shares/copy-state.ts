@@ -31,8 +31,16 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
     return stats.isFile() && sizeBytes === copy.sizeBytes && mtimeNs === copy.mtimeNs ? 'renumbered' : 'changed';
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return 'away';
-    return (await isEmpty(dirname(copy.path))) ? 'away' : 'absent';
+    // The disk may have returned since the first look.
+    return !(await isEmpty(dirname(copy.path))) && (await isMissing(copy.path)) ? 'absent' : 'away';
   }
+}
+
+function isMissing(path: string): Promise<boolean> {
+  return lstat(path).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === 'ENOENT',
+  );
 }
 
 /**

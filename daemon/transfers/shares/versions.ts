@@ -70,7 +70,11 @@ export class ShareVersions {
     if (!session) return;
     // A local copy has become current: its removed file or earlier version was restored.
     const copy = this.find(file, manifestHash);
-    if (copy && !this.#owner.reports.isWithdrawn(copy)) this.#owner.becomeVersion(copy, session.token);
+    if (copy && !this.#owner.reports.isWithdrawn(copy)) {
+      // Nothing was written, so if both have one path, only a check can tell which is there. A directory can have both.
+      if (this.#owner.record(file)?.path === copy.path) this.keepAsEarlier(file, null);
+      this.#owner.becomeVersion(copy, session.token);
+    }
     const record = this.#owner.record(file);
     if (!record || sameBytes(record.manifestHash, manifestHash)) this.forget(session.userId, file);
     else this.#newer.set(userFileKey(session.userId, file), version);
@@ -110,13 +114,12 @@ export class ShareVersions {
 
   /**
    * Keeps the current share as an earlier copy before another content takes its name, unless the content is the same.
-   * If its path was overwritten, a spare copy stands in. A directory may only have gained files, so its check decides.
+   * If its path was overwritten, a spare copy stands in.
    */
-  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash' | 'tree'> | null): void {
+  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): void {
     const record = this.#owner.record(file);
     if (!record?.published || (next && sameBytes(record.manifestHash, next.manifestHash))) return;
-    const hasOtherIndex = record.tree && next?.tree && !sameBytes(record.tree, next.tree);
-    const place = record.path === next?.path && !hasOtherIndex ? findLikelySpare(this.#owner, record) : record;
+    const place = record.path === next?.path ? findLikelySpare(this.#owner, record) : record;
     const before = place && this.#owner.copyOf(file);
     if (before) this.add({ ...before, ...place });
   }

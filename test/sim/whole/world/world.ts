@@ -120,7 +120,9 @@ export class World {
       if (!isMtError(error)) throw error;
       this.refusal = error.code;
       this.#note(`${method}: ${error.code} ${error.message}`);
-      if (INTERNAL_ERRORS.includes(error.code)) this.report('internal-error', `${method}: ${error.message}`);
+      const isFinding = method === 'scrub' && error.code === 'INTEGRITY';
+      if (INTERNAL_ERRORS.includes(error.code) && !isFinding)
+        this.report('internal-error', `${method}: ${error.message}`);
       return null;
     }
   }

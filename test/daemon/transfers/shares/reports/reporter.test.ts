@@ -1,5 +1,7 @@
 // What the trackers count of a daemon's single copies, through whole daemons and a real tracker.
-import { renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import Database from 'better-sqlite3';
@@ -18,7 +20,10 @@ const ann = await team.member('ann');
 const bob = await team.member('bob');
 const { shares, client, settings } = bob.daemon.context;
 test.before.each(() => team.nextGroup());
-test.after.each(() => mock.restoreAll());
+test.after.each(() => {
+  mock.restoreAll();
+  syncBuiltinESMExports();
+});
 test.after(() => team.close());
 
 const plan = () => ({ group_id: team.groupId, file_name: 'plan' });
@@ -139,6 +144,22 @@ test('a missing share does not hide the intact earlier copy of its name', async 
   unplug('b');
   await check();
   assert.equal({ copies: await copies(), rows: shares.shortfalls() }, { copies: [1, 1], rows: [] });
+});
+
+test('an earlier copy stays if its disk returns in the middle of a check', async () => {
+  await bobHasBoth();
+  const { opendir } = fs;
+  const opened = mock.method(fs, 'opendir', (path, ...rest) => {
+    if (path === bob.path('a') && !existsSync(path)) plugIn('a');
+    return opendir(path, ...rest);
+  });
+  syncBuiltinESMExports();
+  unplug('a');
+  await check();
+  assert.ok(opened.mock.callCount() > 0);
+  await check();
+  await check();
+  safety.equal(await copies(), [1, 2]);
 });
 
 test('a disk that comes and goes causes a bounded number of reports, and its copy then stays uncounted', async () => {
