@@ -60,7 +60,7 @@ function Picker({ text, isForDirectory }: { text: string; isForDirectory: boolea
     input.current!.webkitdirectory = isForDirectory;
   }, [isForDirectory]);
   const sendPicked = (): void => {
-    send(readPicked(input.current!.files!));
+    void readPicked(input.current!.files!).then(send);
     // The same files can then be picked again.
     input.current!.value = '';
   };

@@ -12,7 +12,7 @@ export interface DroppedItem extends Item {
 export const UNREADABLE = {
   code: 'UNREADABLE',
   message: 'The browser cannot read it, or it has changed since it was chosen',
-  suggestion: 'Choose it again.',
+  suggestion: 'Choose it again. If that fails, choose a copy from a folder with a short path, such as the desktop.',
 };
 
 /** The outcome for a file manager's metadata file, which is not uploaded. */
@@ -31,16 +31,18 @@ export async function isOsMetadata({ path, content }: DroppedItem): Promise<bool
 }
 
 /** Converts the files of a file or directory picker to items for upload. */
-export function readPicked(files: Iterable<File>): DroppedItem[] {
-  return [...files].map((file) => itemOf(file.webkitRelativePath || file.name, file));
+export function readPicked(files: Iterable<File>): Promise<DroppedItem[]> {
+  return markUnreadable([...files].map((file) => itemOf(file.webkitRelativePath || file.name, file)));
 }
 
 /** Lists the items of a drag-and-drop, descending into directories. */
 export async function readDropped({ items }: DataTransfer): Promise<DroppedItem[]> {
   // All are taken first, since the browser invalidates them after this event.
   const taken = [...items].flatMap((item) => item.webkitGetAsEntry() ?? item.getAsFile() ?? []);
-  const read = taken.map((source) => (source instanceof File ? readPicked([source]) : itemsIn(source, source.name)));
-  return (await Promise.all(read)).flat();
+  const read = taken.map((source) =>
+    source instanceof File ? itemOf(source.name, source) : itemsIn(source, source.name),
+  );
+  return await markUnreadable((await Promise.all(read)).flat());
 }
 
 export function hasFiles({ dataTransfer }: DragEvent): boolean {
@@ -69,6 +71,28 @@ export async function requireReadable(file: File): Promise<void> {
 /** Returns 16 random hex digits. */
 export function randomId(): string {
   return [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
+/**
+ * Distinguishes empty files from those that the browser cannot open. Chromium gives both the size 0, as for a path of
+ * over 260 characters on Windows. An upload reads nothing of such a file, and so would succeed.
+ */
+async function markUnreadable(items: readonly DroppedItem[]): Promise<DroppedItem[]> {
+  const marked: DroppedItem[] = [];
+  for (const item of items) {
+    const { content } = item;
+    const isUnreadable = content instanceof File && content.size === 0 && !(await readsAsEmpty(content));
+    marked.push(isUnreadable ? { ...item, content: 'unreadable' } : item);
+  }
+  return marked;
+}
+
+/** Reads the file itself, because an empty slice is read without opening its file. */
+function readsAsEmpty(file: File): Promise<boolean> {
+  return file.arrayBuffer().then(
+    ({ byteLength }) => byteLength === 0,
+    () => false,
+  );
 }
 
 function itemOf(path: string, content: DroppedItem['content']): DroppedItem {

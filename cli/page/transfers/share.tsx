@@ -84,7 +84,7 @@ function PickButton({ text, onPicked }: { text: string; onPicked: (files: readon
         type="file"
         multiple
         class="hidden"
-        onChange={({ currentTarget }) => onPicked(readPicked(currentTarget.files!))}
+        onChange={({ currentTarget }) => readPicked(currentTarget.files!).then(onPicked)}
       />
     </label>
   );
@@ -97,7 +97,7 @@ export function useGroupDrop(target: DropTarget): Drop {
 
 /** Uploads an input's files, and resets the input so that the same files can be picked again. */
 export function sendPicked(target: DropTarget, input: HTMLInputElement): void {
-  sendAll(target, readPicked(input.files!));
+  void readPicked(input.files!).then((items) => sendAll(target, items));
   input.value = '';
 }
 

@@ -14,7 +14,7 @@ import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { type RecordedCall, refuses } from '../control-server.ts';
-import { findBrowser, openBrowser } from './browser.ts';
+import { findBrowser, openBrowser, pickPaths } from './browser.ts';
 import { annsDaemon, type File, file, STATUS } from './daemon.ts';
 import { type Scene, withPage } from './scene.ts';
 import { downloadEntry, isAccessible } from './visit.ts';
@@ -233,6 +233,34 @@ testOrSkip(
       await tab.getByRole('link', { name: 'This computer' }).click();
       await drop(join(home, 'notes', 'plan.txt'));
       await tab.getByRole('heading', { name: 'This computer' }).waitFor();
+    },
+  ),
+);
+
+testOrSkip(
+  test,
+  'a chosen file that the browser cannot open is named as unreadable, and an empty one is shared',
+  reason,
+  inLab(
+    [],
+    {
+      upload_file: ({ group_id }) => ({ group_id, file_name: 'a', size: 0, sha1: 'a', piece_count: 0, new_file: true }),
+    },
+    async ({ tab, asked }) => {
+      writeFileSync(join(home, 'blank.txt'), '');
+      await tab.getByText('No files yet').waitFor();
+      await tab
+        .getByRole('button', { name: /^Share/ })
+        .first()
+        .click();
+      await tab.getByText('Choose other files').waitFor();
+      await pickPaths(tab, 'dialog input[type=file]', [join(home, 'missing.dwg'), join(home, 'blank.txt')]);
+      await tab.getByText('1 of 2 done, 1 failed').waitFor();
+      await tab.getByText('The browser cannot read missing.dwg').waitFor();
+      safety.equal(
+        asked('upload_file').map(({ path }) => path),
+        [join(home, 'mini-torrent', 'lab', 'blank.txt')],
+      );
     },
   ),
 );

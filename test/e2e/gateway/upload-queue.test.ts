@@ -7,7 +7,7 @@ import type { Browser, Page, Route } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SPOOL_NAME } from '../../../codec/tracker/link-api.ts';
-import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { findBrowser, openBrowser, pickPaths } from '../../cli/page/browser.ts';
 import { inspectSchemes, inspectWidths } from '../../cli/page/inspect.ts';
 import { type Visit, visit } from '../../cli/page/visit.ts';
 import { contentOf, Folder, Scene } from '../../harness/folders.ts';
@@ -234,6 +234,28 @@ onPhone("a link's page sends each file once, although an answer is lost", async 
   await summary(page, '2 of 4 uploaded, 1 skipped, 1 failed');
   await inspectSchemes(page, 'link');
   safety.equal([lostCount, await listed('inbox')], [3, ['inbox/one.txt', 'inbox/two.txt']]);
+});
+
+onPhone('a file that the browser cannot open fails for a member and a visitor, unlike an empty one', async (page) => {
+  const source = sourceOf('unreadable');
+  source.write({ 'blank.txt': '' });
+  const upload = async (): Promise<void> => {
+    await pickPaths(page, 'input[type=file]', [source.path('missing.dwg'), source.path('blank.txt')]);
+    await summary(page, '1 of 2 uploaded, 1 failed');
+    await page.getByText('The browser cannot read it').waitFor();
+  };
+
+  await member.upload('spooled', 'missing.dwg', 'drawing');
+  await open(page, 'spooled');
+  await upload();
+  safety.equal([String(await stored('missing.dwg')), String(await stored('blank.txt'))], ['drawing', '']);
+
+  await member.ask('make_directory', { group_id: 'spooled', path: 'drawings' });
+  await page.goto((await linkTo(unsynced, 'drawings', '--upload')).page);
+  await page.getByText('Drop files or a folder here').waitFor();
+  await upload();
+  await inspectSchemes(page, 'unreadable');
+  safety.equal(await listed('drawings'), ['drawings/blank.txt']);
 });
 
 onPhone("a link's page takes a directory within the maker's limits, and the maker is notified", async (page) => {
