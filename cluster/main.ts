@@ -1,6 +1,7 @@
 // mt-trackerd: puts arguments, key, lock, log and tracker together, and stops the tracker on a signal.
 
 import type { Logger } from 'pino';
+import { hasCause } from '../codec/causes/causes.ts';
 import { newerDataError } from '../codec/causes/newer-data.ts';
 import type { NumberedTracker } from '../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
@@ -57,7 +58,7 @@ async function runOrShow(args: TrackerArguments): Promise<void> {
 /** Starts the tracker, unless it is already running, and only then registers it to start at login. */
 async function runAlsoAtLogin(args: TrackerArguments): Promise<void> {
   await runTracker(args).catch((error: unknown) => {
-    if (!isMtError(error, 'DATA_DIR_LOCKED')) throw error;
+    if (!isMtError(error, 'DATA_DIR_LOCKED') || hasCause(error.reason, 'runs_elsewhere')) throw error;
     process.stdout.write('This tracker is already running.\n');
   });
   startAtLogin(args, process.env);

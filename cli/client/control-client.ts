@@ -2,12 +2,14 @@
 // mutating call without a response fails with OUTCOME_UNKNOWN.
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { hasCause, withCause } from '../../codec/causes/causes.ts';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { defaultPeerDir, ownServerDir, startRecordsDir } from '../../codec/system/base/default-paths.ts';
+import { defaultPeerDir, ownServerDir, runtimeSocket, startRecordsDir } from '../../codec/system/base/default-paths.ts';
+import { inUseElsewhereError } from '../../codec/system/files/directory-claim.ts';
 import { silentMountPoints } from '../../codec/system/files/silent-mounts.ts';
 import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
 import { type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
@@ -216,12 +218,21 @@ function unreachable(socketPath: string, error: NodeJS.ErrnoException): MtError 
     return new MtError('DAEMON_UNREACHABLE', message, withCommand('Start your own with: ', 'mt daemon start'));
   }
   const isAbsent = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'].includes(error.code ?? '');
+  const elsewhere = isAbsent && daemonElsewhereError(socketPath);
+  if (elsewhere) return new MtError('DAEMON_UNREACHABLE', elsewhere.reason, elsewhere.advice);
   const why = isAbsent ? 'no daemon answers' : `${error.code ?? error.message}`;
   return new MtError(
     'DAEMON_UNREACHABLE',
     withCause(`mini-torrent is not running (${why} at ${socketPath})`, 'not_running'),
     isAbsent ? howToStart() : HOW_TO_START,
   );
+}
+
+/** Returns the error for a socket whose daemon runs on another computer with the same home directory, or null. */
+export function daemonElsewhereError(socketPath: string): MtError | null {
+  // Any other socket is usually in its daemon's data directory.
+  const isDefault = socketPath === runtimeSocket(process.env);
+  return inUseElsewhereError(isDefault ? defaultPeerDir(process.env) : dirname(socketPath));
 }
 
 function howToStart(): Advice {

@@ -75,6 +75,7 @@ const OF_ERRORS: Record<keyof typeof ERROR_CAUSES, Entry> = {
   unshare_pending: ['This computer has stopped sharing the file, but the trackers do not know it yet', REPORTED_LATER],
 
   not_running: ['No daemon listens at the socket, or the socket cannot be opened', 'Start it with `mt daemon start`, or check `MT_SOCKET`'],
+  runs_elsewhere: ['Another computer uses the same data directory, such as one in a home on a file server', 'Use mini-torrent on `<host>`, or set `XDG_STATE_HOME` to a directory on a local disk'],
   no_answer: ['The daemon did not answer in time, or the connection to it failed', 'Wait longer with `--timeout SECONDS`. If it lasts, restart the daemon'],
   other_daemon: ['The running daemon is of another version than this program', 'Restart it: `mt daemon stop`, then `mt daemon start`'],
   unknown_method: ['The program that was called has no method of that name', 'Check the name, or upgrade that program'],

@@ -207,7 +207,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: 'Choose another port, or stop the other program. `ss -ltnp` shows which one it is.',
   },
   DATA_DIR_LOCKED: {
-    means: 'Another daemon already uses this data directory.',
+    means: 'Another daemon already uses this data directory, on this computer or on the one that the message names.',
     why: "Two daemons would damage each other's data.",
     todo: 'Use the daemon that runs. To start a second one, copy the lines in the message.',
   },

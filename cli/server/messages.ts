@@ -1,4 +1,5 @@
 // The messages of `mt server start`: when it is ready, and when a program cannot start.
+import { hasCause } from '../../codec/causes/causes.ts';
 import type { ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
@@ -93,7 +94,7 @@ To go on with this one: mt join`;
  * @param stored the options of the previous start or a restore, which the user has not typed now.
  */
 export function explainStartFailure(error: unknown, name: keyof typeof PROGRAMS, stored: ServerOptions): unknown {
-  if (!isMtError(error)) return error;
+  if (!isMtError(error) || hasCause(error.reason, 'runs_elsewhere')) return error;
   const { command, listen } = PROGRAMS[name];
   if (error.code === 'DATA_DIR_LOCKED') {
     return new MtError(

@@ -11,7 +11,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
+import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import { errnoOf } from '../../codec/system/base/errno.ts';
+import { inUseElsewhereError } from '../../codec/system/files/directory-claim.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../codec/system/files/open-files.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
@@ -73,13 +75,25 @@ async function lockServer(): Promise<Disposable> {
   const onBusy = async (): Promise<void> => {
     const running = await querySupervisor();
     if (running) throw serverRunningError(running);
+    requireNoServerElsewhere();
   };
   try {
+    requireNoServerElsewhere();
     makePrivateDirectory(serverDir());
     return await waitForLock(join(serverDir(), LOCK_FILE), { onBusy });
   } catch (cause) {
     throw isMtError(cause) ? cause : fileError(cause, `The server's lock cannot be made in ${serverDir()}`);
   }
+}
+
+/**
+ * Refuses if another computer runs the server from the same state directory. Its supervisor's socket does not answer
+ * here, and would be deleted as a dead one.
+ * @throws MtError DATA_DIR_LOCKED
+ */
+function requireNoServerElsewhere(): void {
+  const error = inUseElsewhereError(ownTrackerDir(process.env));
+  if (error) throw error;
 }
 
 export function serverRunningError({ pid }: ServerStatus): MtError {

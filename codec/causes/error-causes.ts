@@ -38,6 +38,7 @@ export const ERROR_CAUSES = {
 
   // This computer.
   not_running: titled('mini-torrent is not running', 'Open mini-torrent to start it again'),
+  runs_elsewhere: titled<'host'>(({ host }) => `mini-torrent is in use on ${host}`, 'Use it there, or stop it there first'),
   no_answer: titled('mini-torrent does not respond', 'If that continues, restart this computer'),
   other_daemon: titled('Another version of mini-torrent is running', 'Restart this computer to finish the upgrade'),
   unknown_method: titled('This version of mini-torrent does not offer that', 'Upgrade it'),

@@ -3,14 +3,16 @@
 import { closeSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { explainOldSystem } from '../system/base/libraries.ts';
+import { claimDirectory, inUseElsewhereError } from '../system/files/directory-claim.ts';
 import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../system/files/private.ts';
 import { tryLock } from '../system/files/process-lock.ts';
 
 /**
- * Creates the directory (0700) and these files (0600) if needed, and takes the lock.
- * @param files the paths of the database and the lock. SQLite gives its auxiliary files the database's mode.
- * @returns a function that releases the lock, or null if another process holds it.
- * @throws the system's or SQLite's error; MtError if the system's libraries are too old.
+ * Creates the directory (0700) and these files (0600) if needed, takes the lock and records the claim.
+ * @param files the paths of the database and of `lock.sqlite`. SQLite gives its auxiliary files the database's mode.
+ * @returns a function that releases the lock, or null if another process of this computer holds it.
+ * @throws the system's or SQLite's error; MtError if another computer uses the directory, its file system has no locks,
+ * or the system's libraries are too old.
  */
 export function lockPrivateDir(
   dir: string,
@@ -20,7 +22,19 @@ export function lockPrivateDir(
   touchPrivate(files.store);
   touchPrivate(files.lock);
   const lock = tryLock(files.lock, openLock);
-  return lock && (() => lock[Symbol.dispose]());
+  if (lock === null) {
+    const elsewhere = inUseElsewhereError(dir, { isLocked: true });
+    if (elsewhere) throw elsewhere;
+    return null;
+  }
+
+  using held = new DisposableStack();
+  held.use(lock);
+  const endClaim = claimDirectory(dir);
+  if (endClaim === null) return null;
+  held.defer(endClaim);
+  const kept = held.move();
+  return () => kept.dispose();
 }
 
 /** Opens the lock's database. This is a daemon's first use of SQLite, and so loads the addon. */

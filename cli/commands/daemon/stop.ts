@@ -1,5 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
+import { daemonElsewhereError } from '../../client/control-client.ts';
 import { stopOldDaemon } from '../../client/daemon-process.ts';
 import { socketPath } from '../../client/socket-path.ts';
 import { startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
@@ -33,6 +34,8 @@ export default class DaemonStop extends BaseCommand<'daemon stop'> {
       pid !== null && (await querySupervisor().catch(nullOn()))?.programs.some((program) => program.pid === pid);
     if (pid !== null) await this.#endProcess(pid);
     if (isServers) this.note('The server starts it again. To stop it with the tracker and the gateway: mt server stop');
+    const elsewhere = pid === null && daemonElsewhereError(socket);
+    if (elsewhere) this.warning(`${elsewhere.message}. Stop it there.`);
     const text =
       pid === null
         ? `mini-torrent is not running (no daemon answers at ${socket}).`

@@ -2,6 +2,8 @@ import { basename, dirname } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { EXIT_OF, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
+import { inUseElsewhereError } from '../../../codec/system/files/directory-claim.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { NO_AT_LOGIN } from '../../common/server-command.ts';
 import { healthFacts, warningFacts } from '../../render/health.ts';
@@ -33,6 +35,8 @@ The exit number is 3 if no server runs, and 9 if a program has failed and is not
     const { flags } = await this.parseLine(ShowServerStatus);
     const status = await currentStatus();
     if (status === null) {
+      const elsewhere = inUseElsewhereError(ownTrackerDir(process.env));
+      if (elsewhere) throw new MtError('DAEMON_UNREACHABLE', elsewhere.reason, elsewhere.advice);
       const failure = readDocument('failure');
       const why = failure ? `. Its last start failed: ${errorSentenceOf(failure)}` : '';
       throw new MtError('DAEMON_UNREACHABLE', `No server is running${why}`, 'Start it with: mt server start');

@@ -1,4 +1,6 @@
 import * as Flags from '@oclif/core/flags';
+import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
+import { inUseElsewhereError } from '../../../codec/system/files/directory-claim.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { disableServerAutostart } from '../../server/at-login.ts';
 import { readDocument } from '../../server/files.ts';
@@ -22,6 +24,8 @@ export default class ServerStop extends BaseCommand<'server stop'> {
     const atLogin = flags['at-login'] !== undefined ? `\n${disableServerAutostart()}` : '';
     const before = await querySupervisor('stop');
     stopUnit();
+    const elsewhere = before === null && inUseElsewhereError(ownTrackerDir(process.env));
+    if (elsewhere) this.warning(`${elsewhere.message}. Stop it there.`);
     const stopped = { state: 'stopped', pid: null, message: null, version: null } as const;
     const programs = PROGRAM_NAMES.map((name, at) => ({
       name,

@@ -162,7 +162,7 @@ export async function startPageWithDaemon(socket: string): Promise<string> {
 export async function withStartLock<T>(socket: string, signal: AbortSignal, start: () => Promise<T>): Promise<T> {
   orNull(() => makePrivateDirectory(stateDir(process.env)));
   using _lock = await waitForLock(pageFile(socket, 'lock.sqlite'), { signal }).catch((error: unknown) => {
-    if (isMtError(error)) throw error;
+    if (isMtError(error, 'INTERRUPTED')) throw error;
     return null;
   });
   return await start();

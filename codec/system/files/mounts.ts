@@ -13,6 +13,8 @@ export interface Mount {
   readonly type: string;
   /** A device, or the address of a server. */
   readonly source: string;
+  /** The file system's own options, such as `nolock` or `indirect`. */
+  readonly options: readonly string[];
 }
 
 /**
@@ -31,8 +33,8 @@ export function readMounts(): Mount[] {
 }
 
 /**
- * Parses a mountinfo file (proc(5)). The mount point is the fifth field, and the type and the source follow a lone `-`.
- * Space, tab, newline and backslash are octal escapes.
+ * Parses a mountinfo file (proc(5)). The mount point is the fifth field, and the type, the source and the options
+ * follow a lone `-`. Space, tab, newline and backslash are octal escapes.
  */
 export function parseMounts(table: string): Mount[] {
   const unescaped = (field = ''): string =>
@@ -41,8 +43,14 @@ export function parseMounts(table: string): Mount[] {
     const fields = line.split(' ');
     const separator = fields.indexOf('-');
     if (separator < 0) return [];
-    const [type, source] = fields.slice(separator + 1);
-    return { id: fields[0]!, path: unescaped(fields[4]), type: unescaped(type), source: unescaped(source) };
+    const [type, source, options = ''] = fields.slice(separator + 1);
+    return {
+      id: fields[0]!,
+      path: unescaped(fields[4]),
+      type: unescaped(type),
+      source: unescaped(source),
+      options: options.split(','),
+    };
   });
 }
 

@@ -1,6 +1,7 @@
-// Finds the network mount that holds a path. It makes no call to a mounted file system, since such a call may never
-// return once the mount's server has stopped answering.
+// Finds the network mount that holds a path. Its lookups make no call to a mounted file system, since such a call may
+// never return once the mount's server has stopped answering.
 
+import { statSync } from 'node:fs';
 import { win32 } from 'node:path';
 import { withCause } from '../../causes/causes.ts';
 import { MtError } from '../../errors.ts';
@@ -8,8 +9,16 @@ import { orNull } from '../../or-null.ts';
 import { SYSTEM, type System } from '../base/kind.ts';
 import { type Mount, readMounts } from './mounts.ts';
 
-/** The types whose calls wait for another computer or process. `fuseblk` is a local device. */
-const NETWORK_TYPE = /^(nfs4?|cifs|smb3|afs|ceph|coda|lustre|gpfs|beegfs|9p|virtiofs|vboxsf|fuse(\..+)?)$/;
+/**
+ * The types whose calls wait for another computer or process. `fuseblk` is a local device. An `autofs` mount is visible
+ * only while its disk is not mounted, and a call then waits for the automounter.
+ */
+const NETWORK_TYPE = /^(autofs|nfs4?|cifs|smb3|afs|ceph|coda|lustre|gpfs|beegfs|9p|virtiofs|vboxsf|fuse(\..+)?)$/;
+/** systemd automounts these on most computers. They hold no user's files, and a probe would mount them. */
+const SYSTEM_AUTOMOUNT = /^\/(proc|boot|efi)(\/|$)/;
+/** The types whose server arbitrates locks, unless one of LOCAL_LOCK_OPTIONS is set. FUSE does not show that. */
+const SHARED_LOCK_TYPE = /^(nfs4?|cifs|smb3|ceph|lustre|gpfs)$/;
+const LOCAL_LOCK_OPTIONS = ['nolock', 'local_lock=all', 'local_lock=posix', 'nobrl', 'localflock'];
 /** The mount table is read at most this often. */
 const TABLE_AGE_MS_MAX = 2_000;
 
@@ -23,6 +32,7 @@ export class NetworkMounts {
   readonly ids: string;
   /** The network mounts and the local ones inside them, innermost first. */
   readonly #innermostFirst: readonly Mount[];
+  readonly #visible: readonly Mount[];
   readonly #system: System;
 
   constructor(mounts: readonly Mount[], system: System = SYSTEM) {
@@ -32,7 +42,8 @@ export class NetworkMounts {
     this.ids = this.all.map(({ id }) => id).join();
     this.#innermostFirst = visible
       .filter(({ path }) => this.all.some((outer) => isWithin(outer.path, path)))
-      .sort((a, b) => b.path.length - a.path.length);
+      .sort(innermostFirst);
+    this.#visible = visible;
     this.#system = system;
   }
 
@@ -43,7 +54,7 @@ export class NetworkMounts {
   at(path: string): NetworkMount | null {
     if (this.#system === 'linux') {
       const mount = this.#innermostFirst.find((outer) => isWithin(outer.path, path));
-      return mount && isNetwork(mount) ? mount : null;
+      return mount && isNetwork(mount) ? automountedEntry(mount, path) : null;
     }
     const isShare = this.#system === 'windows' && /^\\\\[^?.]/.test(path);
     const root = isShare ? win32.parse(path).root : /^\/Volumes\/[^/]+/.exec(path)?.[0];
@@ -54,6 +65,16 @@ export class NetworkMounts {
   of(directory: string): NetworkMount[] {
     const below = this.all.filter(({ path }) => path !== directory && isWithin(directory, path));
     return [this.at(directory) ?? [], below].flat();
+  }
+
+  /** Reports whether a lock at this path may be invisible to other computers that have the path. Only for Linux. */
+  hasLocalLocks(path: string): boolean {
+    // The root counts here, since diskless computers may share it.
+    const mount = this.#visible
+      .filter((outer) => outer.path === '/' || isWithin(outer.path, path))
+      .sort(innermostFirst)[0];
+    if (!mount || !isNetwork(mount)) return false;
+    return !SHARED_LOCK_TYPE.test(mount.type) || mount.options.some((option) => LOCAL_LOCK_OPTIONS.includes(option));
   }
 }
 
@@ -70,6 +91,18 @@ export function networkMounts(): NetworkMounts {
   return table.mounts;
 }
 
+/**
+ * Reports whether a lock in a directory may be invisible to other computers that use the directory.
+ * @param dir absolute, without symlinks. The caller has just used it, so it is mounted and answers.
+ */
+export function hasLocalLocks(dir: string): boolean {
+  // Windows always sends a share's locks to its server. On macOS, only the system's volume is known to be local.
+  if (SYSTEM === 'windows') return false;
+  if (SYSTEM === 'macos') return orNull(() => statSync(dir).dev !== statSync('/private/var').dev) ?? false;
+  // The cached table may be older than the mount.
+  return orNull(() => new NetworkMounts(readMounts()))?.hasLocalLocks(dir) ?? false;
+}
+
 /** Returns the error for work that cannot begin, because its mount does not answer. */
 export function silentDiskError(mountPath: string): MtError {
   return new MtError(
@@ -79,8 +112,22 @@ export function silentDiskError(mountPath: string): MtError {
   );
 }
 
-function isNetwork({ type }: Mount): boolean {
-  return NETWORK_TYPE.test(type);
+function isNetwork({ type, path }: Mount): boolean {
+  return NETWORK_TYPE.test(type) && !(type === 'autofs' && SYSTEM_AUTOMOUNT.test(path));
+}
+
+/**
+ * Returns the entry of an indirect autofs map that holds a path, such as /net/nas, or else the mount itself. Each entry
+ * is a disk of its own, and the map's directory answers even while they do not.
+ */
+function automountedEntry(mount: Mount, path: string): NetworkMount {
+  const name = path.slice(mount.path.length).split('/')[1];
+  const isEntry = mount.type === 'autofs' && mount.options.includes('indirect') && name;
+  return isEntry ? { id: `${mount.id}/${name}`, path: `${mount.path}/${name}` } : mount;
+}
+
+function innermostFirst(a: Mount, b: Mount): number {
+  return b.path.length - a.path.length;
 }
 
 function isWithin(outer: string, path: string): boolean {

@@ -1,8 +1,13 @@
 // The one kind of lock between processes: SQLite's exclusive lock on an empty file. The system releases it when its
 // holder ends, however that happens, so no lock is ever stale and no timer breaks one. The file stays: deleting it
 // would let two processes lock two files.
+import { randomUUID } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../errors.ts';
+import { orNull } from '../../or-null.ts';
+import { localDiskAdvice } from './local-disk-advice.ts';
 import { openDatabase, SQLITE_BUSY, sqliteCodeOf } from './node-sqlite.ts';
 
 /**
@@ -10,6 +15,9 @@ import { openDatabase, SQLITE_BUSY, sqliteCodeOf } from './node-sqlite.ts';
  * fail.
  */
 const LOCK_RETRY_MS = 100;
+
+/** SQLITE_IOERR_RDLOCK and SQLITE_IOERR_LOCK, as for ENOSYS or ENOTSUP, by number and by name. */
+const LOCK_FAILURES: readonly unknown[] = [2314, 3850, 'SQLITE_IOERR_RDLOCK', 'SQLITE_IOERR_LOCK'];
 
 interface Connection {
   exec(sql: string): unknown;
@@ -21,9 +29,34 @@ interface Connection {
  * and so release the lock.
  * @param open for a program that has already loaded another SQLite. It must not wait for locks.
  * @returns null if the lock is held.
- * @throws SQLite's error
+ * @throws MtError PERMISSION if the file system has no locks; SQLite's error
  */
 export function tryLock(path: string, open: (path: string) => Connection = openDatabase): Disposable | null {
+  const lock = lockOrNull(path, open);
+  if (lock === null && refusesEveryLock(path, open)) throw noLocksError(path);
+  return lock;
+}
+
+/** Tries to lock a file that nobody else knows, because SQLite reports ENOLCK as if the lock were held. */
+function refusesEveryLock(path: string, open: (path: string) => Connection): boolean {
+  const probe = `${path}.${randomUUID()}`;
+  const isRefused = orNull(() => {
+    using lock = lockOrNull(probe, open);
+    return lock === null;
+  });
+  orNull(() => rmSync(probe));
+  return isRefused === true;
+}
+
+function noLocksError(path: string): MtError {
+  return new MtError(
+    'PERMISSION',
+    `The file system of ${dirname(path)} refuses file locks, which mini-torrent needs for its data`,
+    `On NFS, ask its administrator to start the lock service. Or ${localDiskAdvice(dirname(path))}`,
+  );
+}
+
+function lockOrNull(path: string, open: (path: string) => Connection): Disposable | null {
   const db = open(path);
   try {
     // A full disk has no space for a journal.
@@ -32,21 +65,23 @@ export function tryLock(path: string, open: (path: string) => Connection = openD
   } catch (error) {
     db.close();
     if (isBusy(error)) return null;
-    throw error;
+    throw LOCK_FAILURES.includes(sqliteCodeOf(error) ?? (error as { code?: unknown }).code)
+      ? noLocksError(path)
+      : error;
   }
 }
 
 /**
  * Takes the lock, retrying until it is free.
  * @param onBusy is called after each failed attempt, and may throw to give up.
- * @throws MtError INTERRUPTED; SQLite's error
+ * @throws MtError INTERRUPTED, PERMISSION; SQLite's error
  */
 export async function waitForLock(
   path: string,
   { signal, onBusy }: { signal?: AbortSignal; onBusy?: (attempts: number) => unknown } = {},
 ): Promise<Disposable> {
   for (let attempts = 1; !signal?.aborted; attempts++) {
-    const lock = tryLock(path);
+    const lock = attempts === 1 ? tryLock(path) : lockOrNull(path, openDatabase);
     if (lock) return lock;
     await onBusy?.(attempts);
     await sleep(((1 + Math.random()) * LOCK_RETRY_MS) / 2);

@@ -20,6 +20,18 @@ export function isRunning(pid: number, word: string): boolean {
   }
 }
 
+/** Returns when a process started, in ticks since the boot. null once it has begun to exit, and without /proc. */
+export function startTimeOf(pid: number): string | null {
+  const stat = SYSTEM === 'linux' ? orNull(() => readFileSync(`/proc/${pid}/stat`, 'utf8')) : null;
+  // proc(5), stat: the 20th and 21st fields after the name. A process loses its memory before its locks.
+  const [startTime, memoryBytes] =
+    stat
+      ?.replace(/^.*\) /s, '')
+      .split(' ')
+      .slice(19) ?? [];
+  return startTime === undefined || memoryBytes === '0' ? null : startTime;
+}
+
 /** The systemd user service that a process runs in, without `.service`; null if there is none. */
 export function userUnitOf(pid: number): string | null {
   const groups = orNull(() => readFileSync(`/proc/${pid}/cgroup`, 'utf8')) ?? '';

@@ -1,7 +1,7 @@
 // Keeps a network mount that has stopped answering from stopping other work. A system call cannot be interrupted, so
 // work probes the mount before it begins there, and long transfers share a few threads of Node's pool.
 //
-//   answering ── a probe misses its deadline ──▶ silent ── a later probe meets its deadline ──▶ answering
+//   answering ── a probe is late, or fails slowly ──▶ silent ── a later probe is answered in time ──▶ answering
 //
 // Silence only delays work, and says nothing about any file. Nothing is probed while no work is due, and a path on a
 // local disk costs no system call. The state is global, as the thread pool is.
@@ -13,6 +13,11 @@ import { type NetworkMount, networkMounts, silentDiskError } from '../../../code
 
 /** A busy mount needs some time, and a folder scans everything again after a silence. */
 export const PROBE_MS_MAX = 5_000;
+/**
+ * A slower error is a silence. An automounter needs about 3 s to find that a server on the local network is off, and
+ * may try again for every call.
+ */
+export const ERROR_MS_MAX = 1_000;
 /** An answer is trusted for this long, so that a busy mount gets at most four probes a second. */
 const ANSWER_AGE_MS_MAX = 250;
 const RECHECK_MS = 1_000;
@@ -102,17 +107,22 @@ export class NetworkDisk {
     const timer = setTimeout(() => setImmediate(onDeadline), PROBE_MS_MAX);
 
     const onAnswer = (): void => {
+      clearTimeout(timer);
       // A late answer may be the timeout of a soft mount, for which every other call would wait too.
       if (state === 'late') return void this.#startProbe();
       state = 'answered';
-      clearTimeout(timer);
       this.#probing = null;
       this.#isSilent = false;
       this.#answeredAtMs = performance.now();
       resolve();
     };
     // A prompt error is an answer. The work then meets it too, and reports it.
-    this.#request().then(onAnswer, onAnswer);
+    const startedAtMs = performance.now();
+    const onError = (): void => {
+      if (performance.now() - startedAtMs > ERROR_MS_MAX) onDeadline();
+      onAnswer();
+    };
+    this.#request().then(onAnswer, onError);
     this.#probing = promise;
     return promise;
   }

@@ -2,9 +2,11 @@
 // has refused a connection.
 import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
+import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { inUseElsewhereError } from '../../../codec/system/files/directory-claim.ts';
 import {
   generatePipe,
   HAS_PIPES,
@@ -87,7 +89,8 @@ async function removeStale(path: string): Promise<void> {
   const found = orNull(() => lstatSync(path));
   if (!found) return;
   if (!found.isSocket()) throw noSocket(path);
-  if (!(await isRefused(path))) throw socketInUse(path);
+  // Another computer's socket refuses every connection from this one.
+  if (!(await isRefused(path)) || inUseElsewhereError(dirname(path))) throw socketInUse(path);
   try {
     unlinkSync(path);
   } catch (error) {

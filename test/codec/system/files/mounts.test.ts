@@ -16,8 +16,8 @@ const MOUNTS = parseMounts(String.raw`28 1 8:1 / / rw,relatime shared:1 - ext4 /
 
 test('a line is parsed with any number of optional fields, and with its escapes', () => {
   assert.equal(MOUNTS.slice(0, 2), [
-    { id: '28', path: '/', type: 'ext4', source: '/dev/sda1' },
-    { id: '40', path: '/mnt/my bucket', type: 'fuse.rclone', source: 's3:lab' },
+    { id: '28', path: '/', type: 'ext4', source: '/dev/sda1', options: ['rw'] },
+    { id: '40', path: '/mnt/my bucket', type: 'fuse.rclone', source: 's3:lab', options: ['rw', 'user_id=0'] },
   ]);
 });
 

@@ -1,9 +1,9 @@
 // The lock between processes: only the end of its holder frees it, whichever SQLite took it.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../codec/errors.ts';
@@ -47,6 +47,21 @@ test('a waiter can be interrupted, and a released lock can be taken again', asyn
   assert.not(isLockHeld(path));
   using again = tryLock(path);
   assert.ok(again);
+});
+
+test('a file system that refuses every lock is not mistaken for a holder', () => {
+  const path = join(mkdtempSync(join(directory, 'nfs')), 'lock.sqlite');
+  // SQLite's errors for ENOLCK and ENOSYS. A test cannot mount such a file system.
+  for (const code of ['SQLITE_BUSY', 'SQLITE_IOERR_RDLOCK']) {
+    const exec = (): never => {
+      throw Object.assign(new Error(code), { code });
+    };
+    assert.throws(() => tryLock(path, () => ({ exec, close: () => {} })), /refuses file locks/);
+  }
+
+  using _held = tryLock(path);
+  assert.is(tryLock(path), null);
+  assert.equal(readdirSync(dirname(path)), ['lock.sqlite']);
 });
 
 test.run();

@@ -2,8 +2,14 @@ import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { parseMounts } from '../../../../codec/system/files/mounts.ts';
 import { NetworkMounts } from '../../../../codec/system/files/network-mounts.ts';
-import { DISK_THREADS_MAX, NetworkDisk, PROBE_MS_MAX } from '../../../../daemon/base/system/network-disks.ts';
+import {
+  DISK_THREADS_MAX,
+  ERROR_MS_MAX,
+  NetworkDisk,
+  PROBE_MS_MAX,
+} from '../../../../daemon/base/system/network-disks.ts';
 
 const test = suite('network disks');
 
@@ -45,6 +51,20 @@ test('a late answer does not end the silence, and the next prompt one does', asy
   assert.equal({ isSilent: disk.isSilent, isBusy: disk.isBusy }, { isSilent: false, isBusy: false });
 });
 
+test("a slow error, like an automounter's, is a silence until a prompt one follows", async () => {
+  const { disk, requests } = slowDisk();
+  const probing = disk.probe();
+  const laterMs = performance.now() + ERROR_MS_MAX + 1;
+  const clock = mock.method(performance, 'now', () => laterMs);
+  requests[0]!.reject(new Error('ENODEV'));
+  await probing;
+  clock.mock.restore();
+  assert.ok(disk.isSilent);
+  requests[1]!.reject(new Error('ENOENT'));
+  await nextTurn();
+  assert.not(disk.isSilent);
+});
+
 test('an answer that waited behind a blocked event loop is no silence', async () => {
   const { disk, requests } = slowDisk();
   void disk.probe();
@@ -84,7 +104,7 @@ test('a path belongs to its innermost visible mount, and a directory also has th
     ['/mnt/ssh', 'fuse.sshfs'],
   ] as const;
   const mounts = new NetworkMounts(
-    table.map(([path, type], id) => ({ id: String(id), path, type, source: '' })),
+    table.map(([path, type], id) => ({ id: String(id), path, type, source: '', options: [] })),
     'linux',
   );
   const paths = ['/srv', '/home/ann', '/home/ssd/a', '/mnt/nas', '/mnt/nas2', '/mnt/usb/a'];
@@ -95,6 +115,20 @@ test('a path belongs to its innermost visible mount, and a directory also has th
   assert.equal(
     mounts.of('/mnt').map(({ path }) => path),
     ['/mnt/nas', '/mnt/ssh'],
+  );
+});
+
+test('a disk that autofs has not mounted yet is a network mount, and so is each entry of an indirect map', () => {
+  const table = parseMounts(`1 0 0:1 / /mnt/nas rw - autofs systemd-1 rw,fd=50,direct
+2 0 0:2 / /net rw - autofs /etc/auto.net rw,fd=6,indirect
+3 2 0:3 / /net/on rw - nfs4 on:/ rw
+4 2 0:4 / /net/usb rw - ext4 /dev/sdb1 rw
+5 0 0:5 / /proc/sys/fs/binfmt_misc rw - autofs systemd-1 rw,fd=29,direct`);
+  const mounts = new NetworkMounts(table, 'linux');
+  const paths = ['/mnt/nas/a/b', '/net', '/net/off/a', '/net/on/a', '/net/usb/a', '/proc/sys/fs/binfmt_misc'];
+  assert.equal(
+    paths.map((path) => mounts.at(path)?.path ?? null),
+    ['/mnt/nas', '/net', '/net/off', '/net/on', null, null],
   );
 });
 
