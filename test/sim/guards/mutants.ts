@@ -18,6 +18,14 @@ const LAST_COPIES = 'daemon/folder/subtree/last-copies';
 const LOGINS = 'cluster/node/server/logins';
 
 export const MUTANTS: readonly GuardMutant[] = [
+  // Data directories.
+  {
+    name: "a free lock overrides another computer's claim",
+    file: 'codec/system/files/directory-claim.ts',
+    find: "isSameComputer(found, own) ? 'ended' : 'unknown'",
+    replace: "'ended'",
+    test: ['codec/system/files/directory-claim', 'does not admit a second computer'],
+  },
   // Accounts and sessions.
   {
     name: 'any password logs in',
