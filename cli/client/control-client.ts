@@ -9,9 +9,9 @@ import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/con
 import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { defaultPeerDir, ownServerDir, runtimeSocket, startRecordsDir } from '../../codec/system/base/default-paths.ts';
-import { inUseElsewhereError } from '../../codec/system/files/directory-claim.ts';
 import { silentMountPoints } from '../../codec/system/files/silent-mounts.ts';
 import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
+import { inUseElsewhereError } from '../../codec/system/process/directory-claim.ts';
 import { type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
 import { connectToOwnDaemon } from './own-socket.ts';
 import { VERSION } from './version.ts';

@@ -13,12 +13,12 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import { errnoOf } from '../../codec/system/base/errno.ts';
-import { inUseElsewhereError } from '../../codec/system/files/directory-claim.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../codec/system/files/open-files.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { waitForLock } from '../../codec/system/files/process-lock.ts';
 import { generatePipe, HAS_PIPES, readPipeFile, writePipeFile } from '../../codec/system/network/pipes.ts';
+import { inUseElsewhereError } from '../../codec/system/process/directory-claim.ts';
 import { serverDir } from './files.ts';
 import type { ServerStatus } from './status.ts';
 

@@ -3,9 +3,9 @@
 import { closeSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { explainOldSystem } from '../system/base/libraries.ts';
-import { claimDirectory, inUseElsewhereError } from '../system/files/directory-claim.ts';
 import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../system/files/private.ts';
 import { tryLock } from '../system/files/process-lock.ts';
+import { claimDirectory, inUseElsewhereError } from '../system/process/directory-claim.ts';
 
 /**
  * Creates the directory (0700) and these files (0600) if needed, takes the lock and records the claim.

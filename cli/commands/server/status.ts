@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { EXIT_OF, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
-import { inUseElsewhereError } from '../../../codec/system/files/directory-claim.ts';
+import { inUseElsewhereError } from '../../../codec/system/process/directory-claim.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { NO_AT_LOGIN } from '../../common/server-command.ts';
 import { healthFacts, warningFacts } from '../../render/health.ts';

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
-import { inUseElsewhereError } from '../../../codec/system/files/directory-claim.ts';
+import { inUseElsewhereError } from '../../../codec/system/process/directory-claim.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { disableServerAutostart } from '../../server/at-login.ts';
 import { readDocument } from '../../server/files.ts';

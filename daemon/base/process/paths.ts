@@ -2,7 +2,7 @@
 //
 // Other modules own these entries:
 //
-//   claim.json            the computer and process that use the directory (codec/system/files/directory-claim.ts)
+//   claim.json            the computer and process that use the directory (codec/system/process/directory-claim.ts)
 //   folders/              a database for each folder (folder/engine/database/schema.ts)
 //   downloads/, staging/  the resume maps of unfinished downloads (storage/disk/resume.ts)
 //   repairs/              the repairs of single shares (transfers/shares/integrity/)

@@ -6,7 +6,6 @@ import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { inUseElsewhereError } from '../../../codec/system/files/directory-claim.ts';
 import {
   generatePipe,
   HAS_PIPES,
@@ -15,6 +14,7 @@ import {
   readPipeFile,
   writePipeFile,
 } from '../../../codec/system/network/pipes.ts';
+import { inUseElsewhereError } from '../../../codec/system/process/directory-claim.ts';
 import { stateError } from '../../base/system/disk-error.ts';
 import { prepareSocketDirectory } from './socket-dir.ts';
 

@@ -21,10 +21,10 @@ export const MUTANTS: readonly GuardMutant[] = [
   // Data directories.
   {
     name: "a free lock overrides another computer's claim",
-    file: 'codec/system/files/directory-claim.ts',
+    file: 'codec/system/process/directory-claim.ts',
     find: "isSameComputer(found, own) ? 'ended' : 'unknown'",
     replace: "'ended'",
-    test: ['codec/system/files/directory-claim', 'does not admit a second computer'],
+    test: ['codec/system/process/directory-claim', 'does not admit a second computer'],
   },
   // Accounts and sessions.
   {

@@ -15,11 +15,11 @@ import { printable } from '../../ids.ts';
 import { orNull } from '../../or-null.ts';
 import { errnoOf } from '../base/errno.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { bootId } from '../process/boot.ts';
-import { startTimeOf } from '../process/processes.ts';
-import { localDiskAdvice } from './local-disk-advice.ts';
-import { hasLocalLocks } from './network-mounts.ts';
-import { isLockHeld } from './process-lock.ts';
+import { localDiskAdvice } from '../files/local-disk-advice.ts';
+import { hasLocalLocks } from '../files/network-mounts.ts';
+import { isLockHeld } from '../files/process-lock.ts';
+import { bootId } from './boot.ts';
+import { startTimeOf } from './processes.ts';
 
 const CLAIM_FILE = 'claim.json';
 const LOCK_FILE = 'lock.sqlite';

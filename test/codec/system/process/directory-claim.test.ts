@@ -7,10 +7,10 @@ import * as assert from 'uvu/assert';
 import { ControlClient } from '../../../../cli/client/control-client.ts';
 import type { MtError } from '../../../../codec/errors.ts';
 import { lockPrivateDir } from '../../../../codec/service/private-dir.ts';
-import { type Claim, inUseElsewhereError, stateOf } from '../../../../codec/system/files/directory-claim.ts';
 import { parseMounts } from '../../../../codec/system/files/mounts.ts';
 import { NetworkMounts } from '../../../../codec/system/files/network-mounts.ts';
 import { tryLock } from '../../../../codec/system/files/process-lock.ts';
+import { type Claim, inUseElsewhereError, stateOf } from '../../../../codec/system/process/directory-claim.ts';
 import { safety } from '../../../harness/safety.ts';
 import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
 
