@@ -28,6 +28,7 @@ const serverFields = {
 const runningServerFields = {
   ...serverFields,
   version: v.string(),
+  other_addresses: v.optional(texts),
   gateway_port: countOrNull,
   certificate_until: v.optional(countOrNull),
   self_signed: v.optional(v.nullable(v.strictObject({ file: textOrNull, fingerprint: v.string() }))),

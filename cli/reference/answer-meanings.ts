@@ -491,6 +491,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   is_passing: 'The problem usually ends by itself',
   'warnings.files': 'The first paths that it concerns',
   last_backup_at: 'Unix ms; null if there is no backup',
+  'server start.other_addresses, server status.other_addresses':
+    "This computer's other IP addresses, which `--url` can name; empty if an option has chosen the address",
   gateway_port: 'With `--domain`, the port to which port 443 must lead; otherwise null',
   certificate_until: 'When the certificate expires, in Unix ms; null if it is self-signed or not known',
   self_signed: "The gateway's self-signed certificate; null if it has another, or none",

@@ -80,7 +80,7 @@ export async function whyUnreachable(address: string): Promise<string[]> {
   if (!status?.url || !address.startsWith(`${status.url}/`)) return [];
   const all = [...status.programs.flatMap(programWarnings), ...(status.warnings ?? [])];
   return all
-    .filter(({ code }) => ['NOT_RUNNING', 'ADDRESS_GONE', 'HTTPS_PORT'].includes(code))
+    .filter(({ code }) => ['NOT_RUNNING', 'ADDRESS_GONE', 'ADDRESS_INTERNAL', 'HTTPS_PORT'].includes(code))
     .map(({ message }) => message);
 }
 

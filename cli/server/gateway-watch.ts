@@ -3,9 +3,10 @@
 import { createServer } from 'node:net';
 import { HTTPS_PORT } from '../../codec/control/acme.ts';
 import type { ProgramReport } from '../../codec/control/supervision.ts';
+import { routableAddresses } from '../../codec/system/network/interfaces.ts';
 import type { LastStart } from './documents.ts';
 import { addressChangedText } from './messages.ts';
-import { hasAddressChanged, hostOf, ownAddresses } from './network.ts';
+import { hasAddressChanged, hostOf, ownAddresses, withHost } from './network.ts';
 import { RESTART_COMMANDS, type ServerWarning } from './status.ts';
 
 type Known = Pick<LastStart, 'url' | 'is_own_address' | 'had_https_port'>;
@@ -27,6 +28,13 @@ export class GatewayWatch {
   /** The state to store for the next start. */
   get known(): Known | null {
     return this.#known;
+  }
+
+  /** This computer's other addresses that members may reach. Empty if an option has chosen the address. */
+  get otherAddresses(): string[] {
+    const { url, finds_address } = this.#report;
+    if (!url || !finds_address) return [];
+    return routableAddresses().flatMap(({ host, kind }) => (kind === 'bridge' || host === hostOf(url) ? [] : host));
   }
 
   onReady(report: ProgramReport & { url: string }): void {
@@ -59,11 +67,17 @@ export class GatewayWatch {
     if (url === undefined) return [];
     const host = hostOf(url);
     const isGone = this.#known!.is_own_address && !ownAddresses().includes(host);
+    const isInternal = routableAddresses().some((own) => own.host === host && own.kind === 'bridge');
+    const [better] = this.otherAddresses;
     const lost = `The gateway had port ${HTTPS_PORT}, and returns to it as soon as it can, unless you add --listen 0.0.0.0:${port}.`;
     const messages = {
       ADDRESS_GONE:
         isGone &&
         `This computer no longer has the address ${host}, so links and invitations with it do not work. Give it that address again, or run: ${RESTART_COMMANDS}${finds_address ? '' : ', with another --url or --listen'}`,
+      ADDRESS_INTERNAL:
+        isInternal &&
+        better !== undefined &&
+        `Links and invitations contain ${host}, which only this computer's containers and virtual machines reach. Run: ${RESTART_COMMANDS} --url ${withHost(url, better)}`,
       ADDRESS_CHANGED: this.#firstUrl !== url && addressChangedText(this.#firstUrl!),
       HTTPS_PORT: this.#hasLostPort ? `${lost} ${notice}` : lacksCertificate && notice,
     };

@@ -32,6 +32,11 @@ export function hostOf(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }
 
+/** Returns a URL's origin with another IP address. */
+export function withHost(url: string, host: string): string {
+  return Object.assign(new URL(url), { hostname: isIP(host) === 6 ? `[${host}]` : host }).origin;
+}
+
 /** Reports whether the operator has given the server an address on the internet. @param url the gateway's URL. */
 export function isPublic(options: ServerOptions, url: string | null): boolean {
   if (options.domain !== undefined) return true;

@@ -52,6 +52,8 @@ export interface ServerWarning {
 
 export interface ServerStatus extends Pick<Health, 'undo_days' | 'undo_since'> {
   readonly url: string | null;
+  /** The addresses that `--url` could name instead. Releases up to 0.10.0 do not report them. */
+  readonly other_addresses?: readonly string[];
   /** With --domain: the port on this computer to which port 443 must lead. */
   readonly gateway_port: number | null;
   /** With --cert: when the served certificate expires, in Unix ms. Releases up to 0.7.0 do not report it. */

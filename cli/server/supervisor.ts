@@ -230,6 +230,7 @@ export class Supervisor {
     const { certificate_file: file, fingerprint } = this.#reported;
     return {
       url,
+      other_addresses: this.#watch.otherAddresses,
       gateway_port: this.#reported.port ?? null,
       certificate_until: this.#reported.certificate_until ?? null,
       self_signed: file === undefined ? null : { file, fingerprint: fingerprint! },

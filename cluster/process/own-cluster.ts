@@ -3,7 +3,6 @@
 // join it later.
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { createServer, isIPv4 } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { isLoopback, isWildcard, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -13,6 +12,7 @@ import { defaultTrackerInfoPath } from '../../codec/system/base/default-paths.ts
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
+import { ownHosts, readRoutableAddresses } from '../../codec/system/network/interfaces.ts';
 import type { TrackerArguments } from './arguments.ts';
 import { fingerprintsOfPem, makeClusterKey, readKeyFile, requireNoDataWithoutKey } from './cluster-key.ts';
 
@@ -36,7 +36,7 @@ export async function foundOwnCluster({
     throw new MtError('ADDRESS_IN_USE', message, 'Stop the program that has the port, or choose another address.');
   }
   makeClusterKey(clusterKey);
-  const host = listen && !isWildcard(listen.host) ? listen.host : ownHost();
+  const host = listen && !isWildcard(listen.host) ? listen.host : await ownHost();
   const address = { host, port: listen?.port ?? (await freePort()) };
   writeOwnInfo(trackerInfoFile, [address], fingerprintsOfPem(readKeyFile(clusterKey)!)[0]!, process.env);
 }
@@ -133,16 +133,9 @@ export function nextStepsText(
   ].join('\n')}\n`;
 }
 
-/** Returns the first address that others can use, IPv4 before IPv6; loopback without a network. */
-function ownHost(): string {
-  return ownHosts()[0] ?? '127.0.0.1';
-}
-
-function ownHosts(): string[] {
-  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  // Only a link-local IPv6 address has a scope.
-  const hosts = all.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address);
-  return hosts.sort((host, other) => Number(isIPv4(other)) - Number(isIPv4(host)));
+/** Returns the address that others are likeliest to reach; loopback without a network. */
+async function ownHost(): Promise<string> {
+  return (await readRoutableAddresses()).find(({ kind }) => kind !== 'loopback')?.host ?? '127.0.0.1';
 }
 
 async function freePort(): Promise<number> {

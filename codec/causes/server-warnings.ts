@@ -48,6 +48,10 @@ const KINDS: Readonly<Record<string, WarningKind>> = {
     isPolicy: true,
   },
   HTTPS_PORT: { title: 'The server cannot use port 443', topic: 'network/port-443' },
+  ADDRESS_INTERNAL: {
+    title: "Other computers cannot reach the server's address",
+    topic: 'server/when-its-address-changes',
+  },
   ADDRESS_GONE: { title: 'The server has lost its address', topic: 'server/when-its-address-changes' },
   ADDRESS_CHANGED: { title: 'The server’s address has changed', topic: 'server/when-its-address-changes' },
   OTHER_VERSION: { title: 'The server needs a restart to finish an upgrade', topic: 'install/upgrade' },

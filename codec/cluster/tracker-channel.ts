@@ -11,7 +11,7 @@ import { errorWireSchema, MtError } from '../errors.ts';
 import { addressSchema, countSchema, fingerprintSchema, ipAddressSchema, tokenSchema } from '../ids.ts';
 import { PIECE_COUNT_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../limits.ts';
 import { fetchHintReads } from '../tracker/fetch-hints.ts';
-import { callSchema, reachSchema } from '../tracker/reach.ts';
+import { callSchema, lanSchema, reachSchema } from '../tracker/reach.ts';
 import { trackerRowSchema } from '../tracker/tracker-rpc.ts';
 import { decodeRows, encodeRows } from '../wire/byte-rows.ts';
 import { decodeCbor, encodeCbor } from '../wire/cbor.ts';
@@ -33,7 +33,7 @@ export const LEASES_PER_REPORT_MAX = 2_000;
 const LEASES_ACCEPTED_MAX = 5_000;
 /** The most progress rows in one report, so that it fits a frame. One daemon's rows stay together. */
 export const PROGRESS_PER_REPORT_MAX = 1_000;
-/** The most daemons in one address report. Each takes at most about 400 bytes. */
+/** The most daemons in one address report. Each takes at most about 500 bytes. */
 export const REACHES_PER_REPORT_MAX = 1_000;
 export const ATTACHMENTS_PER_CALL_MAX = 500;
 
@@ -167,7 +167,7 @@ export const channelApi = {
   report_reach: {
     params: v.strictObject({
       reaches: v.pipe(
-        v.array(v.tuple([tokenSchema, reachSchema, v.optional(siteSchema)])),
+        v.array(v.tuple([tokenSchema, reachSchema, v.optional(siteSchema), v.optional(v.nullable(lanSchema))])),
         v.maxLength(REACHES_PER_REPORT_MAX),
       ),
     }),
@@ -179,6 +179,7 @@ export const channelApi = {
     params: v.strictObject({
       fingerprint: fingerprintSchema,
       site: siteSchema,
+      lan: v.optional(lanSchema),
       params: fetchHintReads.note_fetch.params,
     }),
     result: fetchHintReads.note_fetch.result,

@@ -31,6 +31,20 @@ export const reachSchema = v.strictObject({
 /** How peers can connect to a daemon, as its heartbeats report it. */
 export type Reach = v.InferOutput<typeof reachSchema>;
 
+/** The number of hex digits that identify a router. */
+export const ROUTER_ID_LENGTH = 6;
+
+/** A daemon's physical network. Only trackers receive it, and it decides nothing but hints. */
+export const lanSchema = v.strictObject({
+  /** In CIDR notation. */
+  subnet: v.pipe(v.string(), v.maxLength(48)),
+  /** Distinguishes networks with the same subnet; null if the router is unknown. */
+  router: v.nullable(v.pipe(v.string(), v.length(ROUTER_ID_LENGTH))),
+  /** The daemon reaches the trackers through a VPN, so the address that they see says nothing about its site. */
+  via_vpn: v.boolean(),
+});
+export type Lan = v.InferOutput<typeof lanSchema>;
+
 /** A daemon that has a file, as others dial it. */
 export const peerSchema = v.strictObject({
   user_id: idSchema,

@@ -45,7 +45,7 @@ import { invitationGroupFields, invitationRowSchema, openedInvitationSchema } fr
 import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
-import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
+import { callSchema, lanSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
 import { eventMethods, versionSelectorFields } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
@@ -370,6 +370,8 @@ export const trackerApi = {
        */
       shortfalls: v.optional(v.pipe(v.array(v.strictObject(piecesOfFile)), v.maxLength(SHORTFALLS_MAX))),
       reach: v.optional(reachSchema),
+      /** Trackers before protocol 12 ignore it. */
+      lan: v.optional(lanSchema),
     }),
     result: v.strictObject({
       online: v.boolean(),

@@ -10,7 +10,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { certificateProblems } from '../../codec/auth/certificate-problems.ts';
-import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
+import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import { GATEWAY_PEER_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { IS_SUPERVISED, reportToSupervisor } from '../../codec/service/supervised.ts';
@@ -18,7 +18,6 @@ import { ownServerDir } from '../../codec/system/base/default-paths.ts';
 import type { PackageDirectory } from '../../codec/system/packages/package-directory.ts';
 import { loadIdentity } from '../base/process/data-dir.ts';
 import { followAddresses, readTrackerInfo } from '../base/process/tracker-info-file.ts';
-import { ownHosts } from '../base/system/network.ts';
 import { TrackerClient } from '../network/trackers/client.ts';
 import { ClusterTrust } from '../network/trackers/trust.ts';
 import { SettingsTable } from '../storage/database/settings-table.ts';
@@ -47,6 +46,7 @@ import type { GatewayArguments } from './process/arguments.ts';
 import { type Certificate, certificateFor, hostNamedBy } from './process/certificate.ts';
 import { CertificateReloader } from './process/certificate-reloader.ts';
 import { gatewayFiles, openDataDir } from './process/data-dir.ts';
+import { publicHostOf } from './process/public-host.ts';
 import { emptyAfterPurges } from './process/purges.ts';
 import { announceGateway, keepKeyRecorded } from './process/record-url.ts';
 import { SelfSignedCertificate } from './process/self-signed.ts';
@@ -95,7 +95,7 @@ export async function startGateway(
   const files = gatewayFiles(args.dataDir);
   const dataDir = openDataDir(args.dataDir);
   const identity = await loadIdentity(files.identity);
-  const host = publicHostOf(args);
+  const host = await publicHostOf(args, trackerInfo.addresses);
   const renewer = args.acme && new Renewer(args.acme, args.dataDir, log);
   const selfSigned = new SelfSignedCertificate({ directory: args.dataDir, host });
   let certificate = args.isPlainHttp ? null : (renewer?.certificate ?? (await certificateFor(args, selfSigned)));
@@ -204,11 +204,4 @@ export async function startGateway(
       dataDir.close();
     },
   };
-}
-
-/** Returns the host of the gateway's URL. */
-function publicHostOf({ url, listen }: GatewayArguments): string {
-  if (url !== null) return new URL(url).hostname.replace(/^\[|\]$/g, '');
-  const isEvery = listen === null || isWildcard(listen.host);
-  return isEvery ? (ownHosts()[0] ?? '127.0.0.1') : listen.host;
 }

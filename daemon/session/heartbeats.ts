@@ -6,6 +6,7 @@ import { type Address, rowsThatFit } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
+import type { Lan } from '../../codec/tracker/reach.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { nextTick, timerDelayMs } from '../base/system/ticks.ts';
 import type { Downloads } from '../network/flow/ports.ts';
@@ -33,6 +34,7 @@ export interface HeartbeatDeps {
   };
   /** Whether others can dial this daemon. */
   readonly portCheck: { readonly isOpen: boolean | null; refresh(): void };
+  readonly lan?: () => Lan | null;
 }
 
 export class Heartbeats {
@@ -104,12 +106,14 @@ export class Heartbeats {
     // While the client waits to redial there is no connection, but only trackers that know `reach` report a pace.
     const sendsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= PROTOCOL_SINCE.reach;
     const server = hasOwnTracker(process.env) && { is_server: true as const };
+    const lan = sendsReach && this.#deps.lan?.();
     return {
       epoch,
       downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),
       // Omitted when empty, since older trackers do not know the field.
       ...(shortfalls.length > 0 && { shortfalls }),
       ...(sendsReach && { reach: { addresses: [...localAddresses.others], open: portCheck.isOpen, ...server } }),
+      ...(lan && { lan }),
     };
   }
 }

@@ -3,8 +3,9 @@
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
-import { defaultGateway } from '../../codec/system/network/gateway.ts';
-import { ownHosts } from '../base/system/network.ts';
+import { ownHosts, ownLan } from '../../codec/system/network/interfaces.ts';
+import { defaultGateway } from '../../codec/system/network/routes.ts';
+import type { Lan } from '../../codec/tracker/reach.ts';
 import type { ListenPort } from '../network/peer/listen-port.ts';
 import { LocalAddresses } from '../network/peer/nat/local-addresses.ts';
 import { PortMapping } from '../network/peer/nat/port-mapping.ts';
@@ -27,6 +28,8 @@ export interface Reachability {
   readonly portCheck: PortCheck;
   /** null without --map-port. */
   readonly mapping: PortMapping | null;
+  /** Describes the local network that the daemon is on now. */
+  readonly lan: () => Lan | null;
 }
 
 /** Starts tracking addresses, port mapping and port checks. @param closers receives the cleanup functions. */
@@ -69,5 +72,6 @@ export function trackReachability(
   const portCheck: PortCheck = new PortCheck(client, () => localAddresses.external, onChange);
   closers.push(() => localAddresses.close());
   closers.push(() => portCheck.close());
-  return { listenPort, localAddresses, portCheck, mapping };
+  const lan = () => ownLan({ facing: client.connection?.local.host ?? null, announced: announce?.host ?? null });
+  return { listenPort, localAddresses, portCheck, mapping, lan };
 }

@@ -15,9 +15,16 @@ import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
 import { fullFolderWarnings } from '../../server/full-folders.ts';
 import { measureServer } from '../../server/measures.ts';
 import { fingerprintLines, flagsOf } from '../../server/messages.ts';
+import { withHost } from '../../server/network.ts';
 import { offsiteHealth } from '../../server/offsite/health.ts';
 import { packageWarnings } from '../../server/packages.ts';
-import { errorSentenceOf, type FullStatus, type ProgramStatus, type StoreStatus } from '../../server/status.ts';
+import {
+  errorSentenceOf,
+  type FullStatus,
+  type ProgramStatus,
+  RESTART_COMMANDS,
+  type StoreStatus,
+} from '../../server/status.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 export default class ShowServerStatus extends BaseCommand<'server status'> {
@@ -79,6 +86,7 @@ function statusText(status: FullStatus): string {
   const options = flagsOf(orNull(storedOptions) ?? {}).map(({ text }) => text);
   return keyValueTable([
     ['server', `${url ?? 'starting'}, process ${pid}`],
+    ...addressFacts(status),
     ...programs.map((program) => [program.name, line(program)] as const),
     ['store', storeText(status.store)],
     ['backup', `${last}; ${schedule}`],
@@ -89,6 +97,14 @@ function statusText(status: FullStatus): string {
     ['logs', `${serverDir()}, or stderr with --foreground`],
     ...furtherWarnings(status).flatMap(warningFacts),
   ]);
+}
+
+function addressFacts({ url, other_addresses: others = [] }: FullStatus): (readonly [string, string])[] {
+  if (url === null || others.length === 0) return [];
+  return [
+    ['also at', others.join(', ')],
+    ['', `to use one: ${RESTART_COMMANDS} --url ${withHost(url, others[0]!)}`],
+  ];
 }
 
 function selfSignedFacts({ self_signed }: FullStatus): (readonly [string, string])[] {

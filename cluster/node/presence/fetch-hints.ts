@@ -12,7 +12,7 @@ import {
   type FetchNoteResult,
   HINTS_MAX,
 } from '../../../codec/tracker/fetch-hints.ts';
-import type { PeerInfo } from '../../../codec/tracker/reach.ts';
+import type { Lan, PeerInfo } from '../../../codec/tracker/reach.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { mayUseGroup } from '../../state/lookups.ts';
@@ -25,7 +25,7 @@ import { type FetchNote, FetchNotes } from './fetch-notes.ts';
 import { isNear, type Participant, planSources, type SourcePlan } from './fetch-plan.ts';
 import type { Leases } from './leases.ts';
 import type { ReachabilityCache } from './reaches.ts';
-import { siteOf } from './sites.ts';
+import { allSeenFrom, seenFrom, siteOf } from './sites.ts';
 
 /** A follower responds without hints if the leader takes longer. */
 const FORWARD_MS_MAX = 300;
@@ -37,6 +37,7 @@ const NO_HINTS: FetchNoteResult = { wait: false, hints: [] };
 export interface FetchNoteCall {
   readonly fingerprint: string;
   readonly site: string;
+  readonly lan?: Lan | undefined;
   readonly params: FetchNoteParams;
 }
 
@@ -81,7 +82,7 @@ export class FetchHints {
   }
 
   /** Notes a fetch here. @throws MtError if the caller may not read the group. */
-  noteAsLeader({ fingerprint, site, params }: FetchNoteCall): FetchNoteResult {
+  noteAsLeader({ fingerprint, site, lan, params }: FetchNoteCall): FetchNoteResult {
     const { engine, leases } = this.#deps;
     const { daemon } = requireSession(engine.state, { fingerprint, session: params.session });
     const group = requireGroup(engine.state, params.group_id);
@@ -91,7 +92,7 @@ export class FetchHints {
     const nowMs = performance.now();
     const { id: userId, isStore } = daemon.user;
     const note = this.notes.renew(
-      { fingerprint, userId, site, isStore, isIsolated: params.isolated },
+      { fingerprint, userId, site, lan, isStore, isIsolated: params.isolated },
       params.fetch,
       nowMs,
     );
@@ -136,7 +137,8 @@ export class FetchHints {
       !storeDaemons.some(({ session, fingerprint }) => session?.online && !avoid.includes(fingerprint))
     )
       return false;
-    const supplies = (sharer: Candidate): boolean => sharer.isStore || (sharer.peer.complete && isNear(note, sharer));
+    const supplies = (sharer: Candidate): boolean =>
+      sharer.isStore || (sharer.peer.complete && isNear(note, seenFrom(note, sharer)));
     const contents = wanted.filter(({ sharers }) => !sharers.some(supplies)).map(({ content }) => content);
     return this.notes.awaitsStore(note.fingerprint, group.id, contents, performance.now());
   }
@@ -173,9 +175,9 @@ export class FetchHints {
     notes: readonly FetchNote[],
     params: FetchNoteParams,
   ): SourcePlan<Candidate> | null {
-    const fetchers = notes.flatMap(({ userId, fingerprint, site, isIsolated }) => {
+    const fetchers = notes.flatMap(({ userId, fingerprint, site, lan, isIsolated }) => {
       const candidate = this.#candidate({ user_id: userId, fingerprint, complete: false }, params, own.site);
-      return candidate ? { ...candidate, site, isIsolated } : [];
+      return candidate ? { ...candidate, site, lan, isIsolated } : [];
     });
     const caller = fetchers.find(({ fingerprint }) => fingerprint === own.fingerprint);
     if (!caller) return null;
@@ -183,7 +185,8 @@ export class FetchHints {
     const noted = new Set(notes.map(({ fingerprint }) => fingerprint));
     const holders = sharers.filter(({ peer }) => peer.complete);
     const others = sharers.filter(({ peer }) => !peer.complete && !noted.has(peer.fingerprint));
-    return planSources(caller, { holders, fetchers, others }, params.items.length === 1 ? params.neighbours : 1);
+    const all = allSeenFrom(caller, { holders, fetchers, others });
+    return planSources(caller, all, params.items.length === 1 ? params.neighbours : 1);
   }
 
   /** Returns a daemon as a source, or null if it may not be named now. A note outlasts a logout or a removal. */
@@ -204,6 +207,7 @@ export class FetchHints {
       fingerprint,
       peer,
       site: reaches.siteOf(session.id) ?? siteOfLogged(peer.address, callerSite),
+      lan: reaches.lanOf(session.id),
       isStore: user.isStore,
       isIsolated: false,
     };

@@ -6,6 +6,8 @@
 //
 // Invariant: a fetcher's parent is a holder or an earlier fetcher, so nobody waits in a circle.
 
+import type { Lan } from '../../../codec/tracker/reach.ts';
+
 /** From this many neighbours on, a file has enough pieces for the piece policy to spare the holder by itself. */
 const LARGE_SWARM_NEIGHBOURS = 16;
 /** The fewest holders at the site that are named, so that a slow one can be replaced. */
@@ -18,6 +20,8 @@ export interface Participant {
   readonly fingerprint: string;
   /** Equal for daemons that seem to share a local network. */
   readonly site: string;
+  /** The network that it has reported, by which sites.ts corrects `site` before a plan is made. */
+  readonly lan?: Lan | undefined;
   readonly isStore: boolean;
   /** It cannot reach the others at its site. */
   readonly isIsolated: boolean;

@@ -2,19 +2,20 @@
 // forwarded to the other trackers when they change. A restarted tracker learns all within REFRESH_MS, and uses the
 // log's address until then.
 import { isDeepStrictEqual } from 'node:util';
-import type { Reach } from '../../../codec/tracker/reach.ts';
+import type { Lan, Reach } from '../../../codec/tracker/reach.ts';
 
 /** Unchanged addresses are forwarded again after this time. */
 const REFRESH_MS = 30_000;
 /** Addresses that were not refreshed for this long are dropped, since their daemon is gone. */
 const FORGET_MS = 3 * REFRESH_MS;
 
-/** A session, how its daemon can be reached, and its site (sites.ts). Older trackers report no site. */
-export type ReachRow = [session: string, reach: Reach, site: string | undefined];
+/** A session, how its daemon can be reached, its site and its local network (sites.ts). Older trackers omit both. */
+export type ReachRow = [session: string, reach: Reach, site: string | undefined, lan: Lan | null | undefined];
 
 interface Known {
   reach: Reach;
   site: string | undefined;
+  lan: Lan | null | undefined;
   refreshedAtMs: number;
   passedOnAtMs: number;
 }
@@ -38,9 +39,13 @@ export class ReachabilityCache {
     return this.#known.get(session)?.site;
   }
 
+  lanOf(session: string): Lan | undefined {
+    return this.#known.get(session)?.lan ?? undefined;
+  }
+
   /** Records the addresses in a heartbeat to this tracker. */
-  heartbeat(session: string, reach: Reach, nowMs: number, site?: string): void {
-    const known = this.#note([session, reach, site], nowMs);
+  heartbeat(session: string, reach: Reach, nowMs: number, site?: string, lan?: Lan): void {
+    const known = this.#note([session, reach, site, lan], nowMs);
     if (nowMs - known.passedOnAtMs < REFRESH_MS) return;
     known.passedOnAtMs = nowMs;
     this.#unreported.add(session);
@@ -54,8 +59,10 @@ export class ReachabilityCache {
   /** Returns and clears the pending reports for the other trackers, split to fit in a message. */
   takeReports(rowsMax: number): ReachRow[][] {
     const rows = [...this.#unreported].flatMap((session): ReachRow[] => {
-      const reach = this.of(session);
-      return reach ? [[session, reach, this.siteOf(session) ?? session]] : [];
+      const known = this.#known.get(session);
+      if (!known) return [];
+      const { reach, site = session, lan } = known;
+      return [[session, reach, site, lan ?? null]];
     });
     this.#unreported = new Set();
     return Array.from({ length: Math.ceil(rows.length / rowsMax) }, (_, part) =>
@@ -68,15 +75,16 @@ export class ReachabilityCache {
       if (nowMs - refreshedAtMs > FORGET_MS) this.#known.delete(session);
   }
 
-  #note([session, reach, site]: ReachRow, nowMs: number): Known {
+  #note([session, reach, site, lan]: ReachRow, nowMs: number): Known {
     const before = this.#known.get(session);
     if (before && isDeepStrictEqual(before.reach, reach)) {
       before.refreshedAtMs = nowMs;
-      if (site !== before.site) before.passedOnAtMs = -Infinity;
+      if (site !== before.site || !isDeepStrictEqual(lan, before.lan)) before.passedOnAtMs = -Infinity;
       before.site = site;
+      before.lan = lan;
       return before;
     }
-    const known = { reach, site, refreshedAtMs: nowMs, passedOnAtMs: -Infinity };
+    const known = { reach, site, lan, refreshedAtMs: nowMs, passedOnAtMs: -Infinity };
     this.#known.set(session, known);
     this.#onChange(session);
     return known;

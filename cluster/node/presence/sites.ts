@@ -1,8 +1,13 @@
 // Guesses which daemons share a local network. A daemon finds out whether the guess holds when it dials.
+//
+// The address that a tracker sees gives a first guess. The daemons' own reports of their networks correct it where
+// several networks share that address, or one network has several. A false report only leads to useless hints.
 import { BlockList, isIP } from 'node:net';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
+import type { Lan } from '../../../codec/tracker/reach.ts';
+import type { Participant, Participants } from './fetch-plan.ts';
 
 const PRIVATE = new BlockList();
 PRIVATE.addSubnet('10.0.0.0', 8);
@@ -22,8 +27,34 @@ export function isPrivate(host: string): boolean {
  * @param remote the address or IPv6 network from which its connection comes.
  * @param addresses its own addresses. They decide if `remote` is loopback, or a proxy's private address.
  */
-export function siteOf(remote: string, addresses: readonly Address[]): string {
+export function siteOf(remote: string, addresses: readonly Address[], lan?: Lan): string {
+  if (lan?.via_vpn) return lan.subnet;
   if (!isPrivate(remote) && !isLoopback(remote) && !UNSPECIFIC.includes(remote)) return remote;
   const own = addresses.filter(({ host }) => isPrivate(host)).map(({ host }) => addressGroup(host));
   return (own.includes(remote) ? remote : (own[0] ?? remote)).replace(/\.\d+$/, '');
+}
+
+/** Returns a peer with its site as `own` should see it: the same router joins two sites, and another one splits one. */
+export function seenFrom<P extends Participant>(own: Participant, peer: P): P {
+  if (!own.lan?.router || !peer.lan?.router || own.lan.subnet !== peer.lan.subnet) return peer;
+  const site = sharesLan(own, peer) ? own.site : `${peer.site} ${peer.lan.router}`;
+  return site === peer.site ? peer : { ...peer, site };
+}
+
+/**
+ * Applies `seenFrom` to a content's participants. Other subnets behind the same public address may be the office's
+ * VLANs, or the homes of a carrier's customers. So they count as the site only while the own subnet has no source.
+ */
+export function allSeenFrom<P extends Participant>(own: P, all: Participants<P>): Participants<P> {
+  const ahead = [...all.holders, ...all.fetchers.slice(0, all.fetchers.indexOf(own))];
+  const hasSourceInLan = ahead.some((peer) => sharesLan(own, peer) && !peer.isIsolated);
+  const place = (peer: P): P =>
+    hasSourceInLan && peer.site === own.site && !sharesLan(own, peer)
+      ? { ...peer, site: `${peer.site} beyond` }
+      : seenFrom(own, peer);
+  return { holders: all.holders.map(place), fetchers: all.fetchers.map(place), others: all.others.map(place) };
+}
+
+function sharesLan({ lan }: Participant, other: Participant): boolean {
+  return Boolean(lan?.router) && lan!.router === other.lan?.router && lan!.subnet === other.lan.subnet;
 }

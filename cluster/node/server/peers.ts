@@ -25,8 +25,9 @@ const checkBearers: Handler<'check_holders'> = async (
 const noteFetch: Handler<'note_fetch'> = async (context, { fingerprint, remote }, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const { address } = requireSessionInfo(context.state(), { fingerprint, session: params.session });
-  const site = siteOf(remote, [address, ...(context.reaches.of(params.session)?.addresses ?? [])]);
-  return await context.fetchHints.note({ fingerprint, site, params });
+  const lan = context.reaches.lanOf(params.session);
+  const site = siteOf(remote, [address, ...(context.reaches.of(params.session)?.addresses ?? [])], lan);
+  return await context.fetchHints.note({ fingerprint, site, ...(lan && { lan }), params });
 };
 
 const reportPeer: Handler<'report_peer'> = async (context, caller, params, { timeoutMs }) => {

@@ -160,7 +160,7 @@ const manifest: Handler<'get_manifest'> = async (context, caller, params, { time
  * response would log the daemon out permanently.
  */
 const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeoutMs }) => {
-  const { session, epoch, downloads, shortfalls = [], reach } = params;
+  const { session, epoch, downloads, shortfalls = [], reach, lan } = params;
   const actor = { fingerprint: caller.fingerprint, session };
   // Daemons before release 0.5.0 reopen an ended stream at the same tracker. They leave it only when a call fails.
   const mustLeave = context.streamGuard.isCutOff && caller.version() < PROTOCOL_SINCE.loadControl;
@@ -177,8 +177,8 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   if (online) context.leases.heartbeat(session, epoch, details, performance.now(), pace);
   const response = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
   if (!reach) return response;
-  const site = siteOf(caller.remote, [info.address, ...reach.addresses]);
-  if (online) context.reaches.heartbeat(session, reach, performance.now(), site);
+  const site = siteOf(caller.remote, [info.address, ...reach.addresses], lan);
+  if (online) context.reaches.heartbeat(session, reach, performance.now(), site, lan);
   const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;
   const ofServer = context.server && { tunnel: context.server.hasTunnel ? context.state().gateway.url : null };
   const ofClone = isSuperseded && { superseded: true as const, superseded_by: info.address };

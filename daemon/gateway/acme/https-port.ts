@@ -8,7 +8,7 @@ import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts'
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { ownHosts } from '../../base/system/network.ts';
+import { ownHosts } from '../../../codec/system/network/interfaces.ts';
 import type { GatewayArguments } from '../process/arguments.ts';
 
 /** The files that identify a Docker or Podman container. */

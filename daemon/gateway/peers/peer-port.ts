@@ -9,7 +9,7 @@ import type { TlsIdentity } from '../../../codec/auth/identity.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { WantHello } from '../../../codec/peer/peer-messages.ts';
-import { ownHosts } from '../../base/system/network.ts';
+import { ownHosts } from '../../../codec/system/network/interfaces.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type { PeerPorts, TrackerPort } from '../../network/flow/ports.ts';
 import { peerTlsOptions } from '../../network/peer/auth/tls.ts';

@@ -12,6 +12,7 @@ import {
   welcomeSchema,
 } from '../../../codec/peer/peer-messages.ts';
 import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.ts';
+import { isInPhysicalSubnet } from '../../../codec/system/network/interfaces.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
@@ -130,7 +131,7 @@ class Dial {
     this.#onConnected = onConnected;
     this.#onFailed = onFailed;
     this.#timer = this.#failIn(DIAL_MS_MAX);
-    this.#left = addressesOf(options.peer);
+    this.#left = inDialOrder(addressesOf(options.peer));
     this.#tryNext();
     this.#callTimer = setTimeout(() => this.#callUnlessNear(), callDelayMs(options));
     // Pending socket events come first, so that a busy process does not blame the network.
@@ -152,9 +153,7 @@ class Dial {
   }
 
   #noteNear(isNear: boolean): void {
-    const { preferences } = this.#options.dialler.peers;
-    preferences.noteSite(isNear, performance.now());
-    if (!isNear) preferences.noteFailed(this.#options.peer.fingerprint, performance.now());
+    this.#options.dialler.peers.noteNeighbour(this.#options.peer, isNear);
   }
 
   fail(error: MtError): void {
@@ -367,6 +366,12 @@ class Dial {
     this.#options.dialler.peers.noteConnected(peer.fingerprint, this.#connection);
     this.#onConnected(this.#connection);
   }
+}
+
+/** Moves addresses on the physical network to the front. A neighbour's VPN address may lead through a distant hub. */
+export function inDialOrder(addresses: readonly Address[], isLocal = isInPhysicalSubnet): Address[] {
+  const local = addresses.filter(({ host }) => isLocal(host));
+  return [...local, ...addresses.filter((address) => !local.includes(address))];
 }
 
 function callDelayMs({ peer, dialler, seemsNear }: DialOptions): number {

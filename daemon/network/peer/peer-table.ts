@@ -3,7 +3,9 @@
 
 import { LRUCache } from 'lru-cache';
 import { getOrInsert, lruLimit } from '../../../codec/maps.ts';
+import { isInPhysicalSubnet } from '../../../codec/system/network/interfaces.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
+import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import { PreferenceHistory } from '../../sources/preference-history.ts';
 
 /** The peers that are remembered. The least recently used one is dropped. */
@@ -72,6 +74,14 @@ export class PeerTable {
     const row = this.#row(fingerprint);
     row.isNear = isNear;
     row.failedAtMs = null;
+  }
+
+  /** Records whether a peer that the trackers place at this site was reached without a relay. */
+  noteNeighbour(peer: PeerInfo, isReached: boolean, isLocal = isInPhysicalSubnet): void {
+    const nowMs = performance.now();
+    // A peer in another subnet may only share a carrier's NAT, so it does not show that neighbours are unreachable.
+    if (isReached || addressesOf(peer).some(({ host }) => isLocal(host))) this.preferences.noteSite(isReached, nowMs);
+    if (!isReached) this.preferences.noteFailed(peer.fingerprint, nowMs);
   }
 
   noteUnreachable(fingerprint: string, nowMs = performance.now()): void {

@@ -14,11 +14,11 @@ import {
   peerPayloadMax,
   type Welcome,
 } from '../../../../codec/peer/peer-messages.ts';
+import { isOnLocalNetwork } from '../../../../codec/system/network/interfaces.ts';
 import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import { isOnLocalNetwork } from './local-network.ts';
 import { type ExtensionMessage, notificationFrame, toExtensionMessage, toMessage } from './peer-messages.ts';
 import type { PauseReason, SocketReader } from './socket-reader.ts';
 import { SocketWriter } from './socket-writer.ts';

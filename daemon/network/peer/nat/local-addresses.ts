@@ -89,7 +89,7 @@ export class LocalAddresses {
   refresh(): void {
     const { ownHosts, listenPort, openListenPort, onNetwork, onMoved } = this.#options;
     const hosts = ownHosts();
-    const hasChanged = hosts.join() !== this.#hosts.join();
+    const hasChanged = hosts.toSorted().join() !== this.#hosts.toSorted().join();
     this.#hosts = hosts;
     if (hasChanged) onNetwork(hosts);
     if (!listenPort()) openListenPort();

@@ -67,6 +67,11 @@ export class BatchConnectionPool {
     };
   }
 
+  /** Records that a supposed neighbour is none if its connection is relayed. Only a new dial notices that itself. */
+  checkNeighbour(connection: BatchConnection, peer: PeerInfo): void {
+    if (connection.isRelayed) this.#context.dialler.peers.noteNeighbour(peer, false);
+  }
+
   /** Records the speed of a finished request to a holder. */
   noteSpeed({ fingerprint }: PeerInfo, sample: { readonly bytes: number; readonly ms: number }): void {
     if (sample.bytes >= MEASURED_BYTES_MIN) this.#context.dialler.peers.noteSpeed(fingerprint, sample);

@@ -81,6 +81,10 @@ export class BatchConnection implements ConnectionOwner {
     return this.#connection !== null && this.failure === null;
   }
 
+  get isRelayed(): boolean {
+    return this.#connection?.isRelayed === true;
+  }
+
   /** Whether this daemon's own download limit throttles the connection. */
   get isLimited(): boolean {
     return this.#connection?.isPaused === true;

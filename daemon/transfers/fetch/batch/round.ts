@@ -310,6 +310,7 @@ export class BatchRound {
     const openers = () =>
       wanted.map(({ item: { fileName, manifestHash } }) => ({ groupId, fileName, manifestHash, seemsNear }));
     const connection = connections.find(groupId, peer) ?? connections.open(groupId, peer, openers());
+    if (seemsNear) connections.checkNeighbour(connection, peer);
 
     const bits = new Bitfield(this.#wanted.length);
     for (const file of wanted) {

@@ -36,7 +36,7 @@ function team({ hasHeartbeat = true } = {}) {
     return result.hints.flatMap(({ peers }) => peers.map(({ peer }) => peer.user_id));
   };
   const makeGuest = (user_id: string) => ok(world.runCluster('set_guest', { user_id, on: true }));
-  return { world, hints, namedTo, makeGuest };
+  return { world, hints, reaches, namedTo, makeGuest };
 }
 
 test('the second fetcher is referred to the first, and only it may request a connection from that one', async () => {
@@ -93,6 +93,26 @@ test('a holder without a heartbeat is at the site of its logged address', async 
   await namedTo('bob');
 
   assert.equal(await namedTo('cy', {}, siteOf(address.host, [address])), ['ann']);
+});
+
+test("a holder's network decides whether it is near, and is in no hint", async () => {
+  const { world, hints, reaches } = team();
+  const lan = { subnet: '192.168.77.0/24', router: 'office', via_vpn: true };
+  reaches.heartbeat(world.session('ann'), { addresses: [] }, 0, lan.subnet, lan);
+  const items = [{ file_name: 'plan', manifest_hash: hashOf('plan') }];
+  const hintFor = async (user: string, router: string) => {
+    const fetch = { group_id: 'g', items, fetch: 1, neighbours: 1, avoid: [], isolated: false };
+    const params = { session: world.session(user), ...fetch };
+    const call = { fingerprint: fingerprintOf(user), site: lan.subnet, lan: { ...lan, router }, params };
+    return (await hints.note(call)).hints[0]!.peers[0]!;
+  };
+
+  const named = [await hintFor('bob', 'branch'), await hintFor('cy', 'office')];
+  assert.equal(
+    named.map(({ peer, near }) => `${peer.user_id} ${near}`),
+    ['ann false', 'ann true'],
+  );
+  safety.not(/office|branch|192\.168\.77/.test(JSON.stringify(named)));
 });
 
 test('a site is a public address, or the private subnet of a daemon beside the tracker or behind a proxy', () => {

@@ -23,7 +23,7 @@ test('a changed address is reported at once, an unchanged one periodically, and 
   here.heartbeat('s', reach('10.0.0.1'), 6_000);
   assert.equal(here.takeReports(10), []);
   here.heartbeat('s', reach('10.0.0.2'), 9_000, '10.0.0');
-  assert.equal(here.takeReports(10), [[['s', reach('10.0.0.2'), '10.0.0']]]);
+  assert.equal(here.takeReports(10), [[['s', reach('10.0.0.2'), '10.0.0', null]]]);
   here.heartbeat('s', reach('10.0.0.2'), 60_000, '10.0.0');
   assert.is(here.takeReports(10).length, 1, 'a tracker that has just started must hear it');
   there.prune(60_000);

@@ -145,6 +145,32 @@ test('fetchers at three trackers are referred to each other in the order of thei
   assert.equal(parents, [ann.name, fetchers[0]!.name, fetchers[1]!.name]);
 });
 
+test("a daemon's report of its network decides who is near, and no member receives it", async () => {
+  const ann = await user(1, 18_005);
+  const bob = await user(2, 18_006);
+  const cat = await user(3, 18_007);
+  const group_id = await group(ann, bob, cat);
+  const bytes = manifest(200_000);
+  await ann.command('share_file', { group_id, file_name: 'plan', manifest: bytes });
+  const items = [{ file_name: 'plan', manifest_hash: new Uint8Array(manifestHash(bytes)) }];
+
+  const responses: unknown[] = [];
+  const isAnnNear = async (fetcher: typeof ann): Promise<boolean | undefined> => {
+    for (const daemon of [ann, bob, cat]) {
+      const lan = { subnet: '192.168.77.0/24', router: daemon === cat ? 'branch' : 'office', via_vpn: true };
+      await daemon.read('heartbeat', { epoch: daemon.epoch, downloads: [], reach: { addresses: [] }, lan });
+    }
+    const note = { group_id, items, fetch: 1, neighbours: 1, avoid: [], isolated: false };
+    const { hints } = await fetcher.read('note_fetch', note);
+    responses.push(hints, await fetcher.read('locate_batch', { group_id, items }));
+    return hints[0]?.peers.find(({ peer }) => peer.user_id === ann.name && peer.reach)?.near;
+  };
+  await until('the desk behind the same router is near', async () => (await isAnnNear(bob)) === true);
+  await until('the desk behind another router is far', async () => (await isAnnNear(cat)) === false);
+
+  safety.not(/office|branch|192\.168\.77/.test(JSON.stringify(responses)));
+});
+
 test("a session is refused under another daemon's key", async () => {
   const ann = await user(1);
   const thief = await (await cluster.client(2)).register();

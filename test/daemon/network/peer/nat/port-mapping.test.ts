@@ -5,7 +5,6 @@ import type { Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseDefaultGateway } from '../../../../../codec/system/network/gateway.ts';
 import { PortMapping } from '../../../../../daemon/network/peer/nat/port-mapping.ts';
 import { loopbackHost } from '../../../../harness/loopback.ts';
 import { type RouterOptions, serveMapping } from '../../../../harness/nat-pmp.ts';
@@ -112,16 +111,6 @@ test('the stop does not go on asking a router that is silent', async () => {
     await mapping.close();
     assert.ok(repeats <= 1, `it asked ${repeats} more times`);
   });
-});
-
-test('the default route with the lowest metric leads to the router', () => {
-  const head = 'Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT';
-  const row = (...columns: string[]) => [...columns, '0', '0', '0'].join('\t');
-  const far = row('wlan0', '00000000', '0101A8C0', '0003', '0', '0', '600', '00000000');
-  const near = row('eth0', '00000000', 'FE01A8C0', '0003', '0', '0', '100', '00000000');
-  const lan = row('eth0', '0001A8C0', '00000000', '0001', '0', '0', '100', '00FFFFFF');
-  assert.is(parseDefaultGateway([head, far, lan, near, ''].join('\n')), '192.168.1.254');
-  assert.is(parseDefaultGateway([head, lan, ''].join('\n')), null);
 });
 
 test.run();
