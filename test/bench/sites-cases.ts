@@ -112,7 +112,7 @@ function format({ seconds, bytes, connections, dials }: Measurement, sizeBytes: 
   for (const host of ['desk2', 'server', 'bob'])
     if (host in seconds) times.push(`${host} ${seconds[host]!.toFixed(2)}`);
   const ratio = (count: number): string => (count / sizeBytes).toFixed(2);
-  const lines = ['annHome', 'office', 'bobHome', 'origin', 'server']
+  const lines = ['annHome', 'office', 'branch', 'bobHome', 'origin', 'server']
     .filter((name) => name in bytes)
     .map((name) => `${name} ↑${ratio(bytes[name]!.up)} ↓${ratio(bytes[name]!.down)}`);
   return `${times.join(', ')} | ${lines.join(', ')} | ${connections} connections of ${dials} dials`;

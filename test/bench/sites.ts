@@ -13,6 +13,7 @@
 //   --only-443                the server accepts no other port
 //   --store on|off|full       a rack has no store
 //   --isolated                the desks cannot reach each other
+//   --network hub             a set-up of sites-networks.ts, which --list names too. VPNs need wg and wireguard-go
 //
 // ↑ and ↓ are a line's bytes divided by the size of the new data, where 1.05 is ideal.
 import { rmSync } from 'node:fs';
@@ -24,6 +25,7 @@ import { SiteTeam } from '../harness/site-team.ts';
 import { DSL, numbered, RENTED, type Site, Sites } from '../harness/sites.ts';
 import { World } from '../harness/world.ts';
 import { CASES, type Scene } from './sites-cases.ts';
+import { NETWORKS } from './sites-networks.ts';
 import { startLibtorrent, startSyncthing } from './sites-rivals.ts';
 
 const { values: flags } = parseArgs({
@@ -41,11 +43,13 @@ const { values: flags } = parseArgs({
     'only-443': { type: 'boolean' },
     store: { type: 'string', default: 'on' },
     isolated: { type: 'boolean' },
+    network: { type: 'string', default: 'plain' },
   },
 });
 const NAMES = v.parse(v.array(v.picklist(Object.keys(CASES))), flags.cases.split(','));
 const PRODUCTS = v.parse(v.array(v.picklist(['mt', 'syncthing', 'libtorrent'])), flags.products.split(','));
 const STORE = v.parse(v.picklist(['on', 'off', 'full']), flags.store);
+const NETWORK = NETWORKS[v.parse(v.picklist(Object.keys(NETWORKS)), flags.network)]!;
 const DESKS = numbered('desk', Number(flags.desks));
 const NODES = numbered('node', Number(flags.nodes));
 const MEMBERS = [...DESKS, 'ann', 'bob'];
@@ -58,13 +62,15 @@ function layoutOf(isRack: boolean): Record<string, Site> {
   if (isRack)
     return { rack: { line: RENTED, hosts: ['server', ...TRACKERS, 'origin', ...NODES], cableRate: RACK_CABLE_RATE } };
 
-  const office = [...DESKS, 'laptop'];
+  const branch = NETWORK.hasBranch ? DESKS.slice(DESKS.length / 2) : [];
+  const office = [...DESKS.filter((desk) => !branch.includes(desk)), 'laptop'];
   const rented = ['pinged', ...TRACKERS];
   (flags['server-in-office'] ? office : rented).push('server');
   return {
     office: { line: DSL, hosts: office },
-    annHome: { line: DSL, hosts: ['ann'] },
-    bobHome: { line: DSL, hosts: ['bob'] },
+    annHome: { line: DSL, hosts: ['ann'], ...NETWORK.homes },
+    bobHome: { line: DSL, hosts: ['bob'], ...NETWORK.homes },
+    ...(NETWORK.hasBranch && { branch: { line: DSL, hosts: branch, subnet: '192.168.1' } }),
     ...Object.fromEntries(rented.map((name) => [name, { line: RENTED }])),
   };
 }
@@ -74,6 +80,7 @@ async function startTeam(world: World, sites: Sites, isRack: boolean): Promise<S
   const team = new SiteTeam(world, sites, {
     store: isRack ? 'off' : STORE,
     releaseOf: (host) => flags.release ?? ((isRack ? NODES : MEMBERS).indexOf(host) % 2 === 1 ? flags.half : undefined),
+    serverAddress: isRack ? undefined : NETWORK.serverAddress,
     ...(flags.failover && { trackers: TRACKERS }),
     ...(flags.logs && { logLevel: 'debug' }),
   });
@@ -97,6 +104,7 @@ async function runWorld(product: string, names: readonly string[], isRack: boole
   process.once('exit', () => rmSync(world.dir, { recursive: true, force: true, maxRetries: 3 }));
   using sites = await Sites.open(layoutOf(isRack));
   if (flags.isolated && !isRack) sites.isolate([...DESKS, 'laptop']);
+  if (!isRack) NETWORK.build(sites, world.dir);
 
   const hosts = isRack ? ['origin', ...NODES] : [...MEMBERS, ...(STORE === 'on' ? ['server'] : [])];
   const team = product === 'mt' ? await startTeam(world, sites, isRack) : null;
@@ -121,5 +129,10 @@ async function main(): Promise<void> {
   }
 }
 
-if (flags.list) for (const [name, { what }] of Object.entries(CASES)) console.log(name.padEnd(18) + what);
+function list(): void {
+  for (const [name, { what }] of Object.entries(CASES)) console.log(name.padEnd(18) + what);
+  for (const [name, { what }] of Object.entries(NETWORKS)) console.log(`--network ${name}`.padEnd(26) + what);
+}
+
+if (flags.list) list();
 else await main();

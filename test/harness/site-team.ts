@@ -23,6 +23,8 @@ export interface TeamOptions {
   /** Returns the release that a host runs, or undefined for this build. */
   readonly releaseOf?: (host: string) => string | undefined;
   readonly logLevel?: string;
+  /** The address at which members reach the server, if not its public one. */
+  readonly serverAddress?: string | undefined;
 }
 
 export class SiteTeam {
@@ -129,7 +131,10 @@ export class SiteTeam {
 
   async #startServer(stored: string): Promise<void> {
     for (const port of [443, TRACKER_PORT]) this.#sites.forward('server', port);
-    const reach = ['--listen', '0.0.0.0:443', '--url', `https://${this.#sites.host('server').publicAddress}`];
+    const { serverAddress } = this.#options;
+    const url = `https://${serverAddress ?? this.#sites.host('server').publicAddress}`;
+    const reach = ['--listen', '0.0.0.0:443', '--url', url];
+    if (serverAddress) reach.push('--tracker-listen', `${serverAddress}:${TRACKER_PORT}`);
     const store = ['--store', this.#options.store === 'off' ? 'off' : stored];
     this.#onServer(
       ['server', 'start', '--registration', 'invited', '--timeout', '120', ...reach, ...store],

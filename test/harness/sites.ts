@@ -20,6 +20,8 @@ export interface Site {
   readonly hosts?: readonly string[];
   /** What each computer may send to the switch, in bytes per second. */
   readonly cableRate?: number;
+  /** The first three bytes of its computers' addresses. */
+  readonly subnet?: string;
 }
 
 interface Host {
@@ -65,6 +67,16 @@ export class Sites {
 
   host(name: string): Host {
     return this.#hosts.get(name)!;
+  }
+
+  /** The names of all computers. */
+  get hosts(): string[] {
+    return [...this.#hosts.keys()];
+  }
+
+  /** Runs a shell script on a computer. */
+  run(name: string, script: string): string {
+    return shell(this.host(name).netns, script);
   }
 
   /** Forwards a port of its router to a computer. @returns the address that other sites dial. */
@@ -144,7 +156,7 @@ export class Sites {
   }
 
   #addSite(site: string): void {
-    const { line, hosts, cableRate } = this.#layout[site]!;
+    const { line, hosts, cableRate, subnet } = this.#layout[site]!;
     const number = this.#numberOf(site);
     const router = this.#routerOf(site);
     const publicAddress = this.#lines.address(number);
@@ -153,7 +165,7 @@ export class Sites {
     shell(router, 'ip route flush dev w0; ip route add default dev w0 congctl cubic');
     if (!hosts) return void this.#hosts.set(site, { site, netns: router, address: publicAddress, publicAddress });
 
-    const lan = `192.168.${number}`;
+    const lan = subnet ?? `192.168.${number}`;
     shell(
       router,
       `ip link add name lan type bridge; ip addr add ${lan}.1/24 dev lan; ip link set lan up
