@@ -1,5 +1,5 @@
 // The guards of uploading, serving and downloading, through the control sockets of whole daemons and a real tracker.
-// The three suites share one file, because loading the programs costs more than their tests.
+// The suites share one file, because loading the programs costs more than their tests.
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -11,6 +11,8 @@ import { type MtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { KEY_BACKUP_HEAD_SIZE, KEY_BACKUP_ID } from '../../../codec/system/files/key-backups.ts';
 import { stagingName } from '../../../daemon/folder/subtree/choose-root.ts';
+import { TicketBearers } from '../../../daemon/network/peer/auth/ticket-bearers.ts';
+import { PeerServer } from '../../../daemon/network/peer/serve/peer-server.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { Leecher } from '../../harness/hostile-leecher.ts';
 import { safety } from '../../harness/safety.ts';
@@ -27,8 +29,9 @@ const bob = await team.member('bob');
 const uploading = suite('guards of an upload');
 const serving = suite('guards of a seeder');
 const downloading = suite('guards of a download');
-for (const test of [uploading, serving, downloading]) test.before.each(() => team.nextGroup());
-downloading.after(() => team.close());
+const stopping = suite('guards of a daemon that stops');
+for (const test of [uploading, serving, downloading, stopping]) test.before.each(() => team.nextGroup());
+stopping.after(() => team.close());
 
 const group = () => ({ group_id: team.groupId });
 const file = (file_name: string) => ({ ...group(), file_name });
@@ -590,6 +593,24 @@ downloading('an overwritten version is no longer counted if a later one was here
   safety.is(versions.find(({ version }) => version === 1)?.copies, 1);
 });
 
+stopping(
+  'a peer whose admission outlasts the daemon is refused, and causes no read of the closed database',
+  async () => {
+    await ann.publish('plan', 'text');
+    const eve = await stubbornMember();
+    const trackersAnswer = Promise.withResolvers();
+    mock.method(TicketBearers.prototype, 'confirm', () => trackersAnswer.promise);
+    const admit = mock.method(PeerServer.prototype, 'admit');
+    const dialled = eve.dial();
+    await until('the peer has asked', () => admit.mock.callCount() > 0);
+    await ann.daemon.close();
+    trackersAnswer.resolve();
+    await failsWith('CLOSED', admit.mock.calls[0].result);
+    safety.not((await dialled).isIn);
+  },
+);
+
 uploading.run();
 serving.run();
 downloading.run();
+stopping.run();

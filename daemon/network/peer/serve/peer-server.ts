@@ -62,6 +62,7 @@ export class PeerServer implements AdmissionGate {
   readonly #bearers: TicketBearers;
   readonly #groupConnections: GroupConnections;
   readonly #timer: Ticker;
+  #isClosed = false;
 
   constructor(ports: PeerPorts, resources: SwarmResources, log: Logger) {
     this.#ports = ports;
@@ -85,6 +86,7 @@ export class PeerServer implements AdmissionGate {
     const file = { groupId: hello.group_id, fileName: hello.file_name };
     const ticket = this.#tickets.verify(hello.ticket, { ...file, fingerprint, manifestHash: hello.manifest_hash });
     await this.#bearers.confirm(ticket);
+    this.#requireOpen();
     // The ticket may have been revoked during the confirmation.
     this.#tickets.requireValid(ticket);
 
@@ -223,13 +225,20 @@ export class PeerServer implements AdmissionGate {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#timer.stop();
     this.stop(null);
     await Promise.allSettled(this.#opening.values());
     this.stop(null);
   }
 
+  /** Refuses an admission that has outlasted the daemon, whose databases are closed by then. */
+  #requireOpen(): void {
+    if (this.#isClosed) throw new MtError('CLOSED', 'This daemon is stopping');
+  }
+
   async #openOnce(file: FileRef, manifestHash: Uint8Array): Promise<Served> {
+    this.#requireOpen();
     const key = keyOf(file, manifestHash);
     const opening = this.#opening.get(key) ?? this.#open(file, manifestHash).finally(() => this.#opening.delete(key));
     this.#opening.set(key, opening);
