@@ -12,8 +12,10 @@ const STORIES = {
     'cat sync path=Team; cat write path=Team/e/m n=1; cat write path=Team/d/b n=2; cat remove_directory name=d; cat mv path=Team/e to=Team/d; ann get name=d/b to=dl/b version=1',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
-  'a move onto a locked file stays unpublished, and loses nothing':
-    'ann sync path=src; cat sync path=src; ann write path=src/d/b n=3; ann write path=src/d/a n=4; bob lock name=d/a; cat mv path=src/d/b to=src/d/a',
+  'a file that was moved onto a locked one counts until it is edited there':
+    'ann sync path=src; cat sync path=src; ann write path=src/d/b n=3; ann write path=src/d/a n=4; bob lock name=d/a; cat mv path=src/d/b to=src/d/a; cat write path=src/d/a n=7 inPlace',
+  "a watch's file no longer counts after an edit under a name that it cannot publish":
+    'ann watch path=src; cat sync path=Team; cat write path=Team/b n=1; ann write path=src/a n=2; ann mv path=src/a to=src/b; ann write path=src/b n=3 inPlace',
 };
 
 for (const [title, story] of Object.entries(STORIES)) {

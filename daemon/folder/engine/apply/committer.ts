@@ -229,7 +229,7 @@ export class Committer {
     const { held = [], lacking = [] } = Object.groupBy(claims, (hash) => (isHeld(hash) ? 'held' : 'lacking'));
     if (lacking.length === 0 || !this.#holdings.mayRelease()) return { ...NO_CLAIMS, held };
     const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
-      !absent.has(hash) && trees.withholds(hash) ? 'withheld' : 'gone',
+      !absent.has(hash) && this.#holdings.withholds(hash) ? 'withheld' : 'gone',
     );
     const isWithheld = this.#holdings.isReconciled() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
     const isGone = gone.length > 0 && !db.progress.isWithdrawn;
@@ -249,7 +249,7 @@ export class Committer {
     const deleted = contents.deleteUnlessBundles(isGone ? released : []);
     for (const [index, hash] of hashes.entries()) {
       if (deleted.has(hash) || (haveManifests && inRows.has(hash))) continue;
-      if ((isGone && index >= held.length) || (!this.#holdings.has(hash) && !trees.withholds(hash)))
+      if ((isGone && index >= held.length) || (!this.#holdings.has(hash) && !this.#holdings.withholds(hash)))
         this.#holdings.deleteManifest(hash);
       else if (!contents.setClaimed([hash], index < held.length)) this.#rehash(hash);
     }

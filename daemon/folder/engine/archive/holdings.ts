@@ -4,7 +4,7 @@ import { join } from '../../../../codec/group-path.ts';
 import type { CopyClaim } from '../../../storage/local-content/holder.ts';
 import { heldContentOf, isOfferedChange } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
-import { isIntact, isSame, type Local } from '../../core/entries.ts';
+import { hasContent, isIntact, isSame, type Local } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
 import { UNRECONCILED } from '../../core/states.ts';
 import { hasStamp } from '../../ports/disk.ts';
@@ -47,7 +47,23 @@ export class Holdings {
 
   has(hash: string): boolean {
     const { trees, archived } = this.#workspace;
-    return trees.holding(hash).length > 0 || archived.withContent(hash).length > 0 || this.#renamed(hash).length > 0;
+    const isInRow = trees.holding(hash).some((row) => !this.#isEditedElsewhere(row));
+    return isInRow || archived.withContent(hash).length > 0 || this.#renamed(hash).length > 0;
+  }
+
+  /** Reports whether a change that may still be published has replaced the content. */
+  withholds(hash: string): boolean {
+    const { trees } = this.#workspace;
+    return trees.withholds(hash) || trees.holding(hash).some((row) => this.#isEditedElsewhere(row));
+  }
+
+  /** Reports whether a missing file waits for its new name, under which it has another content by now. */
+  #isEditedElsewhere(row: Row): boolean {
+    if (row.local || row.state !== 'waiting' || row.base!.local.kind !== 'file') return false;
+    const successors = successorsOf(row, this.#workspace.trees);
+    return (
+      successors.length > 0 && successors.every(({ local }) => hasContent(local) && !isSame(local, row.base!.local))
+    );
   }
 
   /**
@@ -68,13 +84,17 @@ export class Holdings {
 
   /**
    * Claims a waiting row's content again. If the row waits for its new name, the content may have been released while
-   * the folder was inactive.
+   * the folder was inactive, or overwritten under that name.
    */
   onWaiting(row: Row): void {
-    const { contents, trees } = this.#workspace;
+    const { contents, trees, ports } = this.#workspace;
     if (row.local || !row.remote) return;
     const hash = heldContentOf(trees.get(row.path));
-    if (hash !== null && !contents.isClaimed(hash) && this.renamedFrom(row).length > 0) contents.claim(hash);
+    if (hash === null) return;
+    const isOutdated = contents.isClaimed(hash)
+      ? !this.has(hash) && !ports.isHeldElsewhere(hash)
+      : this.renamedFrom(row).length > 0;
+    if (isOutdated) contents.claim(hash);
   }
 
   /**
@@ -88,9 +108,9 @@ export class Holdings {
 
   /** Deletes the manifests that only unpublished files had. A claimed content keeps its own until it is released. */
   dropAbandoned(): void {
-    const { contents, trees } = this.#workspace;
+    const { contents } = this.#workspace;
     for (const hash of contents.abandoned)
-      if (!contents.isClaimed(hash) && !this.has(hash) && !trees.withholds(hash)) this.deleteManifest(hash);
+      if (!contents.isClaimed(hash) && !this.has(hash) && !this.withholds(hash)) this.deleteManifest(hash);
     contents.abandoned.clear();
   }
 

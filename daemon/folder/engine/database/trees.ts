@@ -237,13 +237,17 @@ export class Trees implements TreeView {
   }
 
   /**
-   * Returns the contents for which `holding` has a row, with one statement. It tries one row for each, so the others
-   * may have one too.
+   * Returns the contents for which `holding` has a row with a local entry, with one statement. It tries one row for
+   * each, so the others may have one too.
    */
   knownHeld(hashes: readonly string[]): Set<string> {
     if (hashes.length === 0) return new Set();
     const where = 'rowid IN (SELECT (SELECT rowid FROM entries WHERE held = value LIMIT 1) FROM json_each(?))';
-    const held = new Set(this.#select(where, JSON.stringify(hashes.map(contentKey))).map(heldContentOf));
+    const held = new Set(
+      this.#select(where, JSON.stringify(hashes.map(contentKey)))
+        .filter(({ local }) => local)
+        .map(heldContentOf),
+    );
     return new Set(hashes.filter((hash) => held.has(hash)));
   }
 

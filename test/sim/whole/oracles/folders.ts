@@ -72,7 +72,9 @@ function differencesOf({ group, disks }: World, computer: Computer, folder: Fold
       return false;
     if (!wanted.has(path)) return folder.mode === 'two-way';
     // The group keeps the old path of a move that cannot be published.
-    if (!present.has(path) && named.some((other) => present.get(other) === wanted.get(path))) return false;
+    const isMovedTo = (other: string): boolean =>
+      disks.hasHad(computer.name, `${folder.path}/${other}`, wanted.get(path)!);
+    if (!present.has(path) && named.some(isMovedTo)) return false;
     return isSelected(status, path) && !(computer.hasQuota && status.state !== 'complete');
   };
   return [...new Set([...wanted.keys(), ...present.keys()])]

@@ -18,6 +18,8 @@ export class Losses {
   readonly #world: World;
   /** The latest download to each destination. */
   readonly #downloads = new Map<string, Download>();
+  /** The current step's downloads. Of those that replace a content together, only the last is warned. */
+  #together: Download[] = [];
   /** The copy of each content that was the latest to vanish, unless a user deleted it. */
   readonly #gone = new Map<string, DiskFile>();
   /** The folders when the current step began, which may move one. */
@@ -35,12 +37,14 @@ export class Losses {
     // Deleting a last copy can take its file out of the group, which would hide the loss.
     if (wasAtRest) this.#current = new Set(group.tree().values());
     const download = { who, path, kind, isSilent: false };
+    this.#together.push(download);
     this.#downloads.set(`${who}/${path}/${kind}`, download);
     return download;
   }
 
   onStep(): void {
     this.#current = new Set();
+    this.#together = [];
     this.#folders = [...this.#world.computers.values()].flatMap(({ name, folders }) =>
       folders.map(({ path }) => ({ who: name, path })),
     );
@@ -81,7 +85,7 @@ export class Losses {
     if (downloads.some(({ kind }) => kind === 'whole')) return null;
 
     const need = this.#needFor(hash);
-    if (this.#isUpdated(file)) return downloads.every(({ isSilent }) => isSilent) ? need : null;
+    if (this.#isUpdated(file)) return [...downloads, ...this.#together].every(({ isSilent }) => isSilent) ? need : null;
     if (need) return need;
     const wasInFolder = this.#folders.some((folder) => folder.who === who && isWithin(path, folder.path));
     const isInFolder = wasInFolder || path.includes('.mt-kept') || this.#world.folderAround(computers.get(who)!, path);

@@ -44,6 +44,8 @@ export class Disks {
   readonly items = new Map<string, ReadonlyMap<string, string>>();
   /** As of the last scan, by `who/path`. */
   files: ReadonlyMap<string, DiskFile> = new Map();
+  /** Each `inode hash` that a scan has seen. */
+  readonly #seen = new Set<string>();
   readonly #dir: string;
 
   constructor(dir: string) {
@@ -77,6 +79,13 @@ export class Disks {
       this.#scanBelow(found, { who: name, root: this.unpluggedAt(name, ''), isUnplugged: true }, '');
     }
     this.files = found;
+    for (const file of found.values()) this.#seen.add(`${inodeOf(file)} ${file.hash}`);
+  }
+
+  /** Reports whether the file at this path has a content, or had it before an edit in place. */
+  hasHad(who: string, path: string, hash: string): boolean {
+    const file = this.at(who, path);
+    return file !== undefined && this.#seen.has(`${inodeOf(file)} ${hash}`);
   }
 
   /** Returns the readable file at a path. */
@@ -141,6 +150,10 @@ export class Disks {
       if (file && (this.contents.has(file.hash) || !isInternal(path))) found.set(key, file);
     }
   }
+}
+
+function inodeOf({ stamp }: DiskFile): string {
+  return stamp.split(' ')[0]!;
 }
 
 /** Returns null if a daemon has just moved the entry. */
