@@ -11,8 +11,9 @@ const SLOWDOWN_RATIO = 4;
 export class PreferenceHistory {
   /** By fingerprint, oldest first. `bytesPerS` is the speed that a probe did not beat, or null for a failure. */
   readonly #findings = new Map<string, { readonly atMs: number; readonly bytesPerS: number | null }>();
-  #siteReachedAtMs = Number.NEGATIVE_INFINITY;
-  #siteMissedAtMs = Number.NEGATIVE_INFINITY;
+  /** When a supposed neighbour was last reached and missed: in the own subnet, and beyond it. */
+  readonly #reachedAtMs = { subnet: Number.NEGATIVE_INFINITY, beyond: Number.NEGATIVE_INFINITY };
+  readonly #missedAtMs = { subnet: Number.NEGATIVE_INFINITY, beyond: Number.NEGATIVE_INFINITY };
 
   /** Records that a source was unreachable, stalled, sent wrong bytes or lost a probe. */
   noteFailed(fingerprint: string, nowMs: number): void {
@@ -25,14 +26,25 @@ export class PreferenceHistory {
   }
 
   /** Records whether a daemon that seemed to be at this site could be reached directly. */
-  noteSite(isReached: boolean, nowMs: number): void {
-    if (isReached) this.#siteReachedAtMs = nowMs;
-    else this.#siteMissedAtMs = nowMs;
+  noteSite(isReached: boolean, nowMs: number, where: 'subnet' | 'beyond' = 'subnet'): void {
+    (isReached ? this.#reachedAtMs : this.#missedAtMs)[where] = nowMs;
   }
 
   /** Reports whether the local network seems to separate its computers, as a guest Wi-Fi does. */
   isIsolated(nowMs: number): boolean {
-    return nowMs - this.#siteMissedAtMs < ISOLATED_MS && nowMs - this.#siteReachedAtMs > REACHED_MS;
+    return this.#isUnreachable(['subnet', 'beyond'], nowMs);
+  }
+
+  /** Reports whether only the site's other subnets seem unreachable, as they are behind a carrier's NAT. */
+  isSubnetOnly(nowMs: number): boolean {
+    return this.#isUnreachable(['beyond'], nowMs) && !this.#isUnreachable(['subnet'], nowMs);
+  }
+
+  #isUnreachable(places: readonly ('subnet' | 'beyond')[], nowMs: number): boolean {
+    return (
+      places.some((where) => nowMs - this.#missedAtMs[where] < ISOLATED_MS) &&
+      places.every((where) => nowMs - this.#reachedAtMs[where] > REACHED_MS)
+    );
   }
 
   /** Returns the sources that have failed lately, oldest first. */

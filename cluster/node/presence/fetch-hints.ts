@@ -25,7 +25,7 @@ import { type FetchNote, FetchNotes } from './fetch-notes.ts';
 import { isNear, type Participant, planSources, type SourcePlan } from './fetch-plan.ts';
 import type { Leases } from './leases.ts';
 import type { ReachabilityCache } from './reaches.ts';
-import { allSeenFrom, seenFrom, siteOf } from './sites.ts';
+import { allSeenFrom, placeOfCaller, seenFrom, siteOf } from './sites.ts';
 
 /** A follower responds without hints if the leader takes longer. */
 const FORWARD_MS_MAX = 300;
@@ -91,11 +91,8 @@ export class FetchHints {
 
     const nowMs = performance.now();
     const { id: userId, isStore } = daemon.user;
-    const note = this.notes.renew(
-      { fingerprint, userId, site, lan, isStore, isIsolated: params.isolated },
-      params.fetch,
-      nowMs,
-    );
+    const place = placeOfCaller({ site, lan }, params);
+    const note = this.notes.renew({ fingerprint, userId, isStore, ...place }, params.fetch, nowMs);
 
     const locate = batchLocator(
       engine.state,

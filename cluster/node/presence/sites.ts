@@ -6,6 +6,7 @@ import { BlockList, isIP } from 'node:net';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
+import type { FetchNoteParams } from '../../../codec/tracker/fetch-hints.ts';
 import type { Lan } from '../../../codec/tracker/reach.ts';
 import type { Participant, Participants } from './fetch-plan.ts';
 
@@ -32,6 +33,15 @@ export function siteOf(remote: string, addresses: readonly Address[], lan?: Lan)
   if (!isPrivate(remote) && !isLoopback(remote) && !UNSPECIFIC.includes(remote)) return remote;
   const own = addresses.filter(({ host }) => isPrivate(host)).map(({ host }) => addressGroup(host));
   return (own.includes(remote) ? remote : (own[0] ?? remote)).replace(/\.\d+$/, '');
+}
+
+/** Applies what a fetcher has found out by dialling. One that reaches only its own subnet has that as its site. */
+export function placeOfCaller(
+  { site, lan }: Pick<Participant, 'site' | 'lan'>,
+  { isolated, subnet_only }: Pick<FetchNoteParams, 'isolated' | 'subnet_only'>,
+): Pick<Participant, 'site' | 'lan' | 'isIsolated'> {
+  if (subnet_only && lan?.router) return { site: `${site} ${lan.router}`, lan, isIsolated: false };
+  return { site, lan, isIsolated: isolated };
 }
 
 /** Returns a peer with its site as `own` should see it: the same router joins two sites, and another one splits one. */

@@ -79,8 +79,8 @@ export class PeerTable {
   /** Records whether a peer that the trackers place at this site was reached without a relay. */
   noteNeighbour(peer: PeerInfo, isReached: boolean, isLocal = isInPhysicalSubnet): void {
     const nowMs = performance.now();
-    // A peer in another subnet may only share a carrier's NAT, so it does not show that neighbours are unreachable.
-    if (isReached || addressesOf(peer).some(({ host }) => isLocal(host))) this.preferences.noteSite(isReached, nowMs);
+    const isInSubnet = addressesOf(peer).some(({ host }) => isLocal(host));
+    this.preferences.noteSite(isReached, nowMs, isInSubnet ? 'subnet' : 'beyond');
     if (!isReached) this.preferences.noteFailed(peer.fingerprint, nowMs);
   }
 

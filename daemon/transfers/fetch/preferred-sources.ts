@@ -191,6 +191,7 @@ export class PreferredSources {
       neighbours,
       avoid: [...new Set([...this.#history.failed(nowMs), ...this.#avoided])].slice(-AVOIDED_PEERS_MAX),
       isolated: this.#history.isIsolated(nowMs),
+      ...(this.#history.isSubnetOnly(nowMs) && { subnet_only: true as const }),
     };
     const call = this.#context.ports.trackers.noteFetch?.(params, {
       signal: this.#stop.signal,

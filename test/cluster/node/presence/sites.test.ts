@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isNear, type Participant, planSources } from '../../../../cluster/node/presence/fetch-plan.ts';
-import { allSeenFrom, siteOf } from '../../../../cluster/node/presence/sites.ts';
+import { allSeenFrom, placeOfCaller, seenFrom, siteOf } from '../../../../cluster/node/presence/sites.ts';
 
 const test = suite('sites');
 
@@ -39,5 +39,15 @@ for (const [what, texts, nearParent] of CASES) {
     assert.is(isNear(own, parent!) ? parent!.fingerprint : null, nearParent);
   });
 }
+
+test('a daemon that has missed another subnet keeps only the neighbours in its own', () => {
+  const before = daemon('a 203.0.113.1 s1 r1');
+  const own = { ...before, ...placeOfCaller(before, { isolated: true, subnet_only: true }) };
+  const peers = ['b 203.0.113.1 s1 r1', 'home 203.0.113.1 s2 r2'].map(daemon);
+  assert.equal(
+    peers.map((peer) => isNear(own, seenFrom(own, peer))),
+    [true, false],
+  );
+});
 
 test.run();

@@ -13,16 +13,32 @@ test('an address on the physical network is dialled first, and the others keep t
   assert.equal(inDialOrder(addresses, isLocal), ['192.168.1.6', '10.8.0.6', '203.0.113.1'].map(at));
 });
 
-for (const [host, isIsolated] of [
-  ['192.168.1.6', true],
-  ['192.168.2.6', false],
-] as const) {
-  test(`an unreachable peer at ${host} is avoided, and ${isIsolated ? 'isolates' : 'does not isolate'} the daemon`, () => {
+const NEXT_DESK = '192.168.1.6';
+const STRANGER = '192.168.2.6';
+const FINDINGS = [
+  { what: 'a guest Wi-Fi', missed: [STRANGER, NEXT_DESK], reached: [], isolated: true, subnetOnly: false },
+  { what: "a home behind a carrier's NAT", missed: [STRANGER], reached: [], isolated: true, subnetOnly: true },
+  {
+    what: "an office behind a carrier's NAT",
+    missed: [STRANGER],
+    reached: [NEXT_DESK],
+    isolated: false,
+    subnetOnly: true,
+  },
+  { what: 'routed VLANs', missed: [STRANGER], reached: ['192.168.2.7'], isolated: false, subnetOnly: false },
+];
+for (const { what, missed, reached, ...expected } of FINDINGS) {
+  test(`the results of dialling reveal ${what}, and each missed peer is avoided`, () => {
     const table = new PeerTable();
-    table.noteNeighbour({ user_id: 'bob', fingerprint: 'bob', address: at(host), complete: true }, false, isLocal);
+    for (const host of [...reached, ...missed]) {
+      const peer = { user_id: 'bob', fingerprint: host, address: at(host), complete: true };
+      table.noteNeighbour(peer, !missed.includes(host), isLocal);
+    }
 
-    assert.equal(table.preferences.failed(performance.now()), ['bob']);
-    assert.is(table.preferences.isIsolated(performance.now()), isIsolated);
+    const { preferences } = table;
+    const nowMs = performance.now();
+    assert.equal({ isolated: preferences.isIsolated(nowMs), subnetOnly: preferences.isSubnetOnly(nowMs) }, expected);
+    assert.equal(preferences.failed(nowMs), missed);
   });
 }
 
