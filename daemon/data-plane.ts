@@ -11,6 +11,7 @@ import type { Address, FileRef } from '../codec/ids.ts';
 import type { AdmissionLimits } from '../codec/service/admission.ts';
 import type { PeerCall } from '../codec/tracker/reach.ts';
 import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from './network/flow/folder-ports.ts';
+import type { LineMonitorPorts } from './network/flow/line-monitor.ts';
 import type {
   DataPlane,
   DataPlanePorts,
@@ -22,6 +23,7 @@ import type {
   TransferLimits,
 } from './network/flow/ports.ts';
 import { peerTlsOptions } from './network/peer/auth/tls.ts';
+import { isOnLocalNetwork } from './network/peer/connection/local-network.ts';
 import { ListenPort, type PersistedPort } from './network/peer/listen-port.ts';
 import { PeerListener } from './network/peer/listener.ts';
 import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';
@@ -79,6 +81,16 @@ export async function startDataPlane(
   }
 }
 
+function linePortsOf({ trackers, identity }: DataPlanePorts): LineMonitorPorts {
+  return {
+    tracker: () => {
+      const tracker = trackers.pingable?.();
+      return tracker && !isOnLocalNetwork(tracker) ? tracker : null;
+    },
+    clusterMs: () => identity.nowMs(),
+  };
+}
+
 const ONCE_BACK = 'what was fetched is kept, and the download goes on if that changes';
 
 class PeerDataPlane implements DataPlane {
@@ -95,6 +107,7 @@ class PeerDataPlane implements DataPlane {
   readonly #staged: StagedDownloads;
   readonly #batches: BatchFetcher;
   readonly #batchProgress = new BatchProgress();
+  readonly #line: LineMonitorPorts;
   readonly #log: Logger;
   /** Serialises session changes. */
   #sessionChanges: Promise<void> = Promise.resolve();
@@ -102,7 +115,8 @@ class PeerDataPlane implements DataPlane {
   constructor({ ports, listen, keptPort, limits, connections, db, log, onCrash }: DataPlaneOptions) {
     this.#log = log;
     this.#resources = makeResources(onCrash);
-    this.limits(limits);
+    this.#line = linePortsOf(ports);
+    this.limits({ yield: true, ...limits });
     const tls = peerTlsOptions(ports.identity);
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
@@ -206,21 +220,28 @@ class PeerDataPlane implements DataPlane {
     return [...this.#batchProgress.list(), ...this.#staged.list()].filter(({ group_id }) => group_id === groupId);
   }
 
-  limits({ up, down, scope }: LimitChange): TransferLimits {
+  limits({ up, down, scope, yield: mayYield }: LimitChange): TransferLimits {
     const { upLimiter, downLimiter } = this.#resources;
     if (up !== null) upLimiter.setRate(up);
     if (down !== null) downLimiter.setRate(down);
     if (scope) for (const limiter of [upLimiter, downLimiter]) limiter.exemptsNear = scope === 'internet';
-    return { up: upLimiter.rate, down: downLimiter.rate, scope: upLimiter.exemptsNear ? 'internet' : 'all' };
+    if (mayYield !== undefined) upLimiter.yieldWith(mayYield ? this.#line : null);
+    return {
+      up: upLimiter.rate,
+      down: downLimiter.rate,
+      scope: upLimiter.exemptsNear ? 'internet' : 'all',
+      yield: upLimiter.mayYield,
+    };
   }
 
   rates() {
-    const { upMeter, downMeter } = this.#resources;
+    const { upMeter, downMeter, upLimiter } = this.#resources;
     return {
       upload: upMeter.rate(),
       download: downMeter.rate(),
       bytesUploaded: upMeter.total,
       bytesDownloaded: downMeter.total,
+      yieldRate: upLimiter.yieldRate,
     };
   }
 

@@ -46,6 +46,7 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     private: ['folder/private-stories.ts', 'ignored and private files'],
     'private-mutants': ['folder/private-mutants.ts', 'known leaks, which the stories must catch'],
     queue: ['queue/main.ts', 'the order of fetches'],
+    line: ['line/main.ts', 'uploads that yield to other traffic'],
     swarm: ['swarm/main.ts', 'the choice of pieces; with --sites, of sources'],
     whole: ['whole/main.ts', 'stories across all features, on real daemons'],
   },

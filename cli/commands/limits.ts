@@ -9,7 +9,9 @@ import { formatLimit } from '../render/units.ts';
 export default class Limits extends BaseCommand<'limits'> {
   static override description = `Shows or sets how fast this computer may send and receive.
 
-A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520; Mbit means 1,000,000 bits per second. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.`;
+A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520; Mbit means 1,000,000 bits per second. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.
+
+Without an upload limit, uploads over the internet yield: they slow down when they delay other traffic, such as calls.`;
   static override examples = [
     'mt limits',
     { description: 'Send at most 2 MB/s, receive without a limit:', command: 'mt limits --up 2M --down 0' },
@@ -22,6 +24,10 @@ A new limit applies at once, also to running transfers, and stays after a restar
       description: 'Limit all transfers, or only those that leave the local network',
       options: LIMIT_SCOPES,
     })(),
+    yield: Flags.option({
+      description: 'Whether uploads slow down for other traffic; on by default',
+      options: ['on', 'off'] as const,
+    })(),
   };
   static override errors = [...DAEMON_ERRORS, 'INVALID_ARGUMENT'] as const;
   static override subject = 'STATE' as const;
@@ -32,13 +38,21 @@ A new limit applies at once, also to running transfers, and stays after a restar
     const up = flags.up === undefined ? null : parseRate('--up', flags.up, warn);
     const down = flags.down === undefined ? null : parseRate('--down', flags.down, warn);
     const { scope } = flags;
-    if (scope && !(await this.rpc('limits', { up: null, down: null })).scope) {
+    for (const name of ['scope', 'yield'] as const) {
+      if (!flags[name] || name in (await this.rpc('limits', { up: null, down: null }))) continue;
       const advice = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --scope', advice);
+      throw new MtError('DAEMON_VERSION', `The running daemon is too old for --${name}`, advice);
     }
 
-    const limits = await this.rpc('limits', { up, down, ...(scope && { scope }) });
+    const limits = await this.rpc('limits', {
+      up,
+      down,
+      ...(scope && { scope }),
+      ...(flags.yield && { yield: flags.yield === 'on' }),
+    });
     const lines = [`up    ${formatLimit(limits.up)}`, `down  ${formatLimit(limits.down)}`];
+    if (limits.yield && limits.up === 0) lines.push('Uploads over the internet yield to other traffic.');
+    if (limits.yield === false) lines.push('Uploads do not yield to other traffic.');
     if (limits.scope === 'internet') lines.push('The limits do not apply on the local network.');
     if (limits.scope === 'all' && (up || down || scope))
       lines.push('The limits apply on the local network too.', 'To exempt it, run: mt limits --scope internet');

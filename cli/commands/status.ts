@@ -107,5 +107,9 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
     ],
     ['rates', `${formatRate(status.upload_rate)} up, ${formatRate(status.download_rate)} down`],
   );
+  if (status.yield_rate !== undefined) {
+    const rate = formatRate(status.yield_rate);
+    lines.push(['uploads', `yield to other traffic, at ${rate} over the internet. See: mt limits --help`]);
+  }
   return lines;
 }

@@ -83,6 +83,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'losses.snapshots.name': "The snapshot's name",
   'losses.snapshot_count': 'How many such snapshots there are',
   'losses.trash_files': 'How many files in the Trash no other computer has',
+  'limits.yield': 'Whether uploads over the internet slow down for other traffic while `up` is 0',
   'limits.scope': '`all`: the limits apply to every peer. `internet`: peers on the local network are exempt',
   'losses.is_partial':
     'There were too many versions to check, so the counts of snapshots and of the Trash are lower bounds',
@@ -189,6 +190,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   missing_count: 'The number of your shares that are still missing',
   silent_disks: 'The mount points of network disks that the daemon uses and that do not answer. Absent if none',
   'singles.unavailable': 'How many of them have changed or are missing on this disk. Absent if none',
+  yield_rate: 'Present while uploads over the internet are slowed for other traffic: their limit, in bytes per second',
   'rate, upload_rate, download_rate': 'In bytes per second',
   peers: 'How many computers are sending',
   sources:

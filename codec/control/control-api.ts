@@ -212,6 +212,8 @@ export const controlApi = {
       /** The mount points in use that do not answer. Absent if there is none. */
       silent_disks: v.optional(v.array(v.string())),
       upload_rate: v.number(),
+      /** Present while uploads over the internet are slowed for other traffic. */
+      yield_rate: v.optional(v.number()),
       download_rate: v.number(),
       /** Content bytes since the daemon started. */
       bytes_uploaded: countSchema,
@@ -352,8 +354,18 @@ export const controlApi = {
   cancel_download: change(publicFileFields),
   /** Sets and returns the rate limits. null leaves a limit unchanged. */
   limits: change(
-    { up: v.nullable(rate), down: v.nullable(rate), scope: v.optional(v.picklist(LIMIT_SCOPES)) },
-    v.strictObject({ up: rate, down: rate, scope: v.optional(v.picklist(LIMIT_SCOPES)) }),
+    {
+      up: v.nullable(rate),
+      down: v.nullable(rate),
+      scope: v.optional(v.picklist(LIMIT_SCOPES)),
+      yield: v.optional(v.boolean()),
+    },
+    v.strictObject({
+      up: rate,
+      down: rate,
+      scope: v.optional(v.picklist(LIMIT_SCOPES)),
+      yield: v.optional(v.boolean()),
+    }),
   ),
   ...proxyApi,
   stop_share: change(publicFileFields),

@@ -19,6 +19,7 @@ import { KeepAlive, type KeepAliveTimes } from './keep-alive.ts';
 import { lenient } from './lenient.ts';
 import { IncomingCalls } from './rpc-incoming.ts';
 import { OutgoingCalls } from './rpc-outgoing.ts';
+import { Pings, type PongListener } from './rpc-pings.ts';
 import type {
   Api,
   CallOptions,
@@ -51,6 +52,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
   readonly #incoming: IncomingCalls;
   readonly #handshake: NodeJS.Timeout;
   readonly #keepAlive: KeepAlive | null;
+  readonly #pings = new Pings((type, payload) => this.send(type, payload));
   #helloSeen = false;
   #version = PROTOCOL_VERSION_MIN;
   #over: MtError | null = null;
@@ -177,9 +179,9 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#closed.resolve(error);
   }
 
-  /** Sends a keepalive probe. `receivedAtMs` advances if the peer responds. */
-  ping(): void {
-    this.send('ping', encodeCbor([0]));
+  /** Sends a probe. If the peer responds, `receivedAtMs` advances and `onPong` is called. */
+  ping(onPong?: PongListener): void {
+    this.#pings.ping(onPong);
   }
 
   /** Multiplies the keepalive's original probe interval and timeout by this factor. */
@@ -245,10 +247,9 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
       case 'cancel':
         return this.#incoming.onCancel(payload);
       case 'ping':
-        this.send('pong', payload);
-        return;
+        return this.#pings.onPing(payload);
       case 'pong':
-        return;
+        return this.#pings.onPong(payload);
       default:
         this.#extra.onFrame(type, payload);
     }

@@ -205,7 +205,7 @@ test('an upload limit holds, and lifting it applies to a running transfer', asyn
   await until('512 KiB are there', () => (bob.row('file')?.bytes_done ?? 0) >= MiB / 2);
   const elapsed = performance.now() - beganMs;
   assert.ok(elapsed > 1_500, `512 KiB at 256 KiB/s took ${elapsed} ms`);
-  assert.equal(alice.plane.limits({ up: 0, down: null }), { up: 0, down: 0, scope: 'all' });
+  assert.equal(alice.plane.limits({ up: 0, down: null }), { up: 0, down: 0, scope: 'all', yield: true });
   // At the old limit, the rest would outlast the wait.
   await until('it is complete', () => bob.row('file')?.state === 'complete');
   await answer;

@@ -6,7 +6,8 @@ export function withClock(body: (elapse: (ms: number) => void) => Promise<void> 
   return async () => {
     let nowMs = 1_000;
     mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
-    mock.method(performance, 'now', () => nowMs);
+    // A mocked method would record each call, which exhausts the memory in a long simulation.
+    performance.now = () => nowMs;
     try {
       await body((ms) => {
         nowMs += ms;
@@ -15,6 +16,7 @@ export function withClock(body: (elapse: (ms: number) => void) => Promise<void> 
     } finally {
       mock.timers.reset();
       mock.restoreAll();
+      Reflect.deleteProperty(performance, 'now');
     }
   };
 }

@@ -34,10 +34,16 @@ interface DownloadCall extends FileRef {
 export function limitsAtStart(settings: SettingsTable, configured: LimitChange): TransferLimits {
   const set = settings.get('limits');
   const scope = settings.get('limit_scope') ?? 'all';
-  return { up: configured.up ?? set?.up ?? 0, down: configured.down ?? set?.down ?? 0, scope };
+  return {
+    up: configured.up ?? set?.up ?? 0,
+    down: configured.down ?? set?.down ?? 0,
+    scope,
+    yield: settings.get('limit_yield') ?? true,
+  };
 }
 
-function remember(settings: SettingsTable, { up, down, scope }: LimitChange): void {
+function remember(settings: SettingsTable, { up, down, scope, yield: mayYield }: LimitChange): void {
+  if (mayYield !== undefined) settings.set('limit_yield', mayYield);
   if (scope) settings.set('limit_scope', scope);
   if (up === null && down === null) return;
   const before = settings.get('limits');

@@ -76,6 +76,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         downloads,
         ...(silent_disks.length > 0 && { silent_disks }),
         upload_rate: rates.upload,
+        ...(rates.yieldRate !== null && { yield_rate: Math.round(rates.yieldRate) }),
         download_rate: rates.download,
         bytes_uploaded: rates.bytesUploaded,
         bytes_downloaded: rates.bytesDownloaded,

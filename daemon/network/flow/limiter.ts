@@ -32,8 +32,10 @@ export class Limiter implements ScopedLimiter {
   readonly #queues = new Map<string, Request[]>();
   readonly #urgentQueues = new Map<string, Request[]>();
   #urgentTurnsInRow = 0;
+  readonly #releaseMs: number;
 
-  constructor(bytesPerS = 0) {
+  constructor(bytesPerS = 0, { releaseMs = RELEASE_MS } = {}) {
+    this.#releaseMs = releaseMs;
     this.setRate(bytesPerS);
   }
 
@@ -51,8 +53,8 @@ export class Limiter implements ScopedLimiter {
     assert(bytesPerS >= 0);
     const nowMs = performance.now();
     let tokens = this.#bucket.tokensAt(nowMs);
-    // Scale a debt so that it lasts equally long: bytes sent at the old rate are not charged at the new rate.
-    if (tokens < 0) tokens *= this.#bytesPerS > 0 ? bytesPerS / this.#bytesPerS : 0;
+    // Scale a debt so that it lasts no longer: bytes sent at a higher rate are not charged at the new one.
+    if (tokens < 0) tokens *= this.#bytesPerS > 0 ? Math.min(1, bytesPerS / this.#bytesPerS) : 0;
     this.#bytesPerS = bytesPerS;
     this.#bucket = new TokenBucket({ perSecond: bytesPerS, burst: (bytesPerS * BURST_MS) / 1000 }, nowMs, tokens);
     this.#serve();
@@ -61,7 +63,7 @@ export class Limiter implements ScopedLimiter {
   /** Returns how many bytes to send at a time under the current rate. */
   releaseSize(max: number): number {
     if (this.#bytesPerS === 0) return max;
-    return Math.min(max, Math.max(RELEASE_BYTES_MIN, Math.floor((this.#bytesPerS * RELEASE_MS) / 1000)));
+    return Math.min(max, Math.max(RELEASE_BYTES_MIN, Math.floor((this.#bytesPerS * this.#releaseMs) / 1000)));
   }
 
   /**

@@ -21,6 +21,7 @@ import type { Sha1StateCache } from '../../storage/disk/sha1-state-cache.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
 import type { FolderTransfers, NamedFolderFiles, ProofTransfers, TransferMeters } from './folder-ports.ts';
+import type { MonitoredTracker } from './line-monitor.ts';
 import type { SourceTally } from './source-tally.ts';
 
 export type DownloadRequest = InferOutput<ControlApi['download_file']['params']>;
@@ -49,6 +50,8 @@ export interface TransferLimits {
   readonly down: number;
   /** Default: all. */
   readonly scope?: LimitScope;
+  /** Without an upload limit, uploads over the internet yield to other traffic. Default: true. */
+  readonly yield?: boolean;
 }
 
 /** A value that is null or absent stays unchanged. */
@@ -56,6 +59,7 @@ export interface LimitChange {
   readonly up: number | null;
   readonly down: number | null;
   readonly scope?: LimitScope | undefined;
+  readonly yield?: boolean | undefined;
 }
 
 /** The interface for the control server. Everything except the limits concerns the logged-in user. */
@@ -85,6 +89,8 @@ export interface Downloads {
     readonly download: number;
     readonly bytesUploaded: number;
     readonly bytesDownloaded: number;
+    /** The rate to which uploads over the internet are slowed for other traffic; null while they are not. */
+    readonly yieldRate: number | null;
   };
   /** Returns the verified pieces of each running download, in the heartbeat's wire form. */
   partials(): Params<TrackerApi, 'heartbeat'>['downloads'];
@@ -218,6 +224,8 @@ export interface TrackerPort {
   ): Promise<Result<TrackerApi, 'call_peer'> & { readonly from?: Address }>;
   /** Returns the local address of the tracker connection, or null without a direct connection. */
   localEnd(): Address | null;
+  /** Returns the current tracker, if it may be pinged. A link's visitor lacks it. */
+  pingable?(): (MonitoredTracker & { readonly localAddress: string; readonly remoteAddress: string }) | null;
   /** Opens a stream to the port of the tracker with this number, before TLS. @throws if it cannot be reached. */
   connectTo(tracker: number, signal: AbortSignal): Promise<Duplex>;
   /** Reports a banned source to the trackers, once and in the background. */

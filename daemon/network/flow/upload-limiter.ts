@@ -1,7 +1,9 @@
-// The rate limiter for uploads. Without a user's limit, TCP shares the internet line equally among connections, so a
-// save would get only a fraction of it. Bulk therefore gets a limit of its own while urgent content is sent.
+// The rate limiter for uploads. Without a user's limit, content over the internet yields to other traffic once it fills
+// the router's queue (line-monitor.ts). Until then, TCP shares the line equally among connections, so a save would get
+// only a fraction of it. Bulk therefore gets a limit of its own while urgent content is sent.
 import { TokenBucket } from '../../../codec/service/token-bucket.ts';
 import { Limiter, URGENT_TURNS } from './limiter.ts';
+import { LINE_ROUND_TRIP_MS_MIN, LineMonitor, type LineMonitorPorts, type MonitoredPeer } from './line-monitor.ts';
 import { RateMeter } from './rate-meter.ts';
 
 const TICK_MS = 100;
@@ -11,8 +13,10 @@ const BULK_BYTES_PER_S_MIN = 64 * 1024;
 const DRAIN = { bytesPerMs: 100, msMax: 1_500 };
 /** The ms for which bulk may yield, so that a slow receiver of urgent content cannot starve it. */
 const YIELD_BUDGET = { burst: 20_000, perSecond: 100 };
+/** Each release waits in the router's queue, and so adds its time to the delay. */
+const LINE_RELEASE_MS = 20;
 
-interface Path {
+interface Path extends MonitoredPeer {
   readonly isNear: boolean;
   readonly isLoopback: boolean;
 }
@@ -22,15 +26,42 @@ export class UploadLimiter extends Limiter {
   readonly #urgent = new RateMeter();
   readonly #budget = new TokenBucket(YIELD_BUDGET, performance.now());
   #drainedAtMs = 0;
+  readonly #line = new Limiter(0, { releaseMs: LINE_RELEASE_MS });
+  #monitor: LineMonitor | null = null;
+
+  get mayYield(): boolean {
+    return this.#monitor !== null;
+  }
+
+  /** The rate to which uploads over the internet are slowed for other traffic; null while they are not. */
+  get yieldRate(): number | null {
+    return this.rate === 0 ? (this.#monitor?.yieldRate ?? null) : null;
+  }
+
+  /** Lets uploads yield to other traffic or, with null, ends that. */
+  yieldWith(ports: LineMonitorPorts | null): void {
+    if (this.mayYield === (ports !== null)) return;
+    this.#monitor?.stop();
+    this.#monitor = ports && new LineMonitor(ports, (bytesPerS) => this.#line.setRate(bytesPerS));
+  }
+
+  /** Returns the limiter for a connection's urgent content. */
+  forUrgent(path: Path): Limiter {
+    return this.#yields(path) ? this.#line : this.for(path);
+  }
 
   /** Returns the limiter for a connection's content that is not urgent. */
   forBulk(path: Path): Limiter {
+    if (this.#yields(path)) return this.#line;
     return this.#isUnlimitedLine(path) ? this.#bulk : this.for(path);
   }
 
-  /** Counts urgent bytes that were written to a connection, and makes bulk yield to them. */
-  noteUrgent(path: Path, bytes: number): void {
+  /** Counts content that was written to a connection. Bulk yields to urgent content. */
+  noteSent(path: Path, bytes: number, { isUrgent }: { isUrgent: boolean }): void {
     if (!this.#isUnlimitedLine(path)) return;
+    if (leavesBuilding(path)) this.#monitor?.noteSent(path, bytes);
+    if (!isUrgent) return;
+
     const nowMs = performance.now();
     this.#urgent.add(bytes, nowMs);
     this.#drainedAtMs = Math.min(nowMs + DRAIN.msMax, Math.max(nowMs, this.#drainedAtMs) + bytes / DRAIN.bytesPerMs);
@@ -40,6 +71,12 @@ export class UploadLimiter extends Limiter {
   override close(): void {
     super.close();
     this.#bulk.close();
+    this.#line.close();
+    this.yieldWith(null);
+  }
+
+  #yields(path: Path): boolean {
+    return this.#line.rate > 0 && this.#isUnlimitedLine(path) && leavesBuilding(path);
   }
 
   #isUnlimitedLine({ isNear, isLoopback }: Path): boolean {
@@ -56,4 +93,9 @@ export class UploadLimiter extends Limiter {
     }
     this.#bulk.setRate(yields ? Math.max(BULK_BYTES_PER_S_MIN, this.#urgent.rate(nowMs) / URGENT_TURNS) : 0);
   }
+}
+
+/** Reports whether a peer outside the local network is further away than another subnet of the same office. */
+function leavesBuilding({ rttMs }: Path): boolean {
+  return rttMs === null || rttMs >= LINE_ROUND_TRIP_MS_MIN;
 }

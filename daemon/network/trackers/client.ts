@@ -193,6 +193,11 @@ export class TrackerClient {
     return this.#connector.lastError;
   }
 
+  /** See TrackerConnector.pingable. */
+  get pingable(): TrackerConnection | null {
+    return this.#connector.pingable;
+  }
+
   /**
    * Sends one logged command, which is applied at most once however often it is retried.
    * @throws MtError as the trackers decided; TRACKER_UNREACHABLE, NO_QUORUM or OUTCOME_UNKNOWN at the deadline;

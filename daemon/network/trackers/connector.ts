@@ -92,6 +92,11 @@ export class TrackerConnector {
     return this.#connection;
   }
 
+  /** The connection for frequent pings; null in a large cluster, whose trackers have no time for them. */
+  get pingable(): TrackerConnection | null {
+    return this.#pace === 1 ? this.#connection : null;
+  }
+
   /** Why there is no connection; null while there is one, or before the first round ended. */
   get lastError(): MtError | null {
     return this.#connection ? null : this.#lastError;
@@ -194,8 +199,13 @@ export class TrackerConnector {
   /** Waits for a response on this connection, and drops the connection if the tracker goes silent. */
   async awaitResponse<T>(connection: TrackerConnection, answer: Promise<T>): Promise<T> {
     this.#awaited.set(connection, (this.#awaited.get(connection) ?? 0) + 1);
+    const sentAtMs = performance.now();
     try {
-      return await withLivenessCheck(connection, answer, this.timeoutFactor, (why) => this.leave(connection, why));
+      const result = await withLivenessCheck(connection, answer, this.timeoutFactor, (why) =>
+        this.leave(connection, why),
+      );
+      connection.delay.addUpperBound(performance.now() - sentAtMs, performance.now());
+      return result;
     } finally {
       const others = this.#awaited.get(connection)! - 1;
       if (others > 0) this.#awaited.set(connection, others);

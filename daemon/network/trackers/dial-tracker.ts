@@ -16,6 +16,7 @@ import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../../code
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../../codec/wire/rpc.ts';
 import { connectTcp } from '../../base/system/connect.ts';
+import { PathDelay } from '../flow/path-delay.ts';
 import { openTunnel } from './open-tunnel.ts';
 import type { Route } from './routes.ts';
 import type { ClusterTrust } from './trust.ts';
@@ -41,6 +42,8 @@ export interface TrackerConnection {
   readonly local: Address;
   /** The tracker's end: `address` with its name resolved, unless it is a tunnel. */
   readonly remote: Route;
+  /** Every call's duration is recorded here, so that the base delay is known before an upload begins. */
+  readonly delay: PathDelay;
 }
 
 export interface DialOptions {
@@ -101,7 +104,7 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
     const { localAddress = '', localPort = 0 } = tunnel?.tcp ?? socket;
     const local = { host: plainHost(localAddress), port: localPort };
     const remote = tunnel ? address : { host: plainHost(socket.remoteAddress ?? address.host), port: address.port };
-    return { address, hello, rpc, local, remote };
+    return { address, hello, rpc, local, remote, delay: new PathDelay() };
   } catch (error) {
     socket.destroy();
     if (error instanceof MtError && error.code !== 'CLOSED' && !signal.aborted) throw error;

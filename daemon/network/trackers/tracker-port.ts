@@ -53,6 +53,11 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
       return response ? { ...response.answer, from: response.local } : client.read('call_peer', params, options);
     },
     localEnd: () => (client.tracker?.address.tunnel ? null : (client.connection?.local ?? null)),
+    pingable: () => {
+      if (!client.pingable) return null;
+      const { rpc, delay, local, remote } = client.pingable;
+      return { delay, localAddress: local.host, remoteAddress: remote.host, ping: (onPong) => rpc.ping(onPong) };
+    },
     connectTo: (tracker, signal) => client.connectTo(tracker, signal),
     reportPeer: (file, { userId, fingerprint }, reason) => {
       const report = { ...fileParamsOf(file), user_id: userId, fingerprint, reason };

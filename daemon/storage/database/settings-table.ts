@@ -80,6 +80,8 @@ export const SETTINGS = {
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
   /** As last set by `mt limits --scope`. */
   limit_scope: v.picklist(LIMIT_SCOPES),
+  /** As last set by `mt limits --yield`. */
+  limit_yield: v.boolean(),
   /** The size of the read cache, as last set by `--cache`. */
   cache_bytes: countSchema,
   /** The undo period that `mt server` last gave its store. */

@@ -127,7 +127,12 @@ test('the socket serves login, complete listings, status and limits', async () =
   assert.is(status.socket, here.socket);
   assert.is(status.user_id, 'alice');
   assert.is(status.tracker.connected, true);
-  assert.equal(await mt.call('limits', { up: 1_000_000, down: null }), { up: 1_000_000, down: 0, scope: 'all' });
+  assert.equal(await mt.call('limits', { up: 1_000_000, down: null }), {
+    up: 1_000_000,
+    down: 0,
+    scope: 'all',
+    yield: true,
+  });
   await failsWith('PROTOCOL', mt.call('login', { user_id: '../..', password: 'pw' }));
 });
 

@@ -46,7 +46,7 @@ test(
     const limits = await succeeds(ann.mt('limits', '--down', '80', 'Mbit/s', '--json'));
     assert.equal(
       [JSON.parse(limits.stdout), limits.stderr],
-      [{ up: 10 * 2 ** 20, down: 10_000_000, scope: 'all' }, ''],
+      [{ up: 10 * 2 ** 20, down: 10_000_000, scope: 'all', yield: true }, ''],
     );
     assert.match((await ann.mt('limits', '--up', '10Mb/s', '--json')).stderr, 'means bytes, not bits');
     await ann.ok('create_group', 'lab');

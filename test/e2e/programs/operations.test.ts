@@ -108,16 +108,16 @@ test(
     writeFileSync(config, 'upload-limit = "1M"\nlog-level = "warn"\n');
     await daemon.start('--config', config);
     const { pid } = daemon.program;
-    assert.equal(await daemon.ok('limits'), { up: MiB, down: 0, scope: 'all' });
+    assert.equal(await daemon.ok('limits'), { up: MiB, down: 0, scope: 'all', yield: true });
     writeFileSync(config, 'upload-limit = "2M"\ndownload-limit = "5M"\nlog-level = "info"\n');
     process.kill(pid, 'SIGHUP');
     await until('the new limits hold', async () => (await daemon.ok<{ up: number }>('limits')).up === 2 * MiB);
-    assert.equal(await daemon.ok('limits'), { up: 2 * MiB, down: 5 * MiB, scope: 'all' });
+    assert.equal(await daemon.ok('limits'), { up: 2 * MiB, down: 5 * MiB, scope: 'all', yield: true });
     await until('the new level holds', () => daemon.program.stderr.includes('read again'));
     writeFileSync(config, 'upload-limit = "plenty"\n');
     process.kill(pid, 'SIGHUP');
     await until('it says so', () => daemon.program.stderr.includes('all stays as it was'));
-    assert.equal(await daemon.ok('limits'), { up: 2 * MiB, down: 5 * MiB, scope: 'all' });
+    assert.equal(await daemon.ok('limits'), { up: 2 * MiB, down: 5 * MiB, scope: 'all', yield: true });
     await daemon.program.stop();
   }, 1),
 );

@@ -11,16 +11,20 @@ test(
   inWorld(async (world) => {
     await world.startTracker(1);
     const alice = await world.daemon('alice').start('--upload-limit', '3M');
-    assert.equal(await alice.ok('limits'), { up: 3 * MiB, down: 0, scope: 'all' });
-    assert.equal(await alice.ok('limits', '--down', '2M'), { up: 3 * MiB, down: 2 * MiB, scope: 'all' });
+    assert.equal(await alice.ok('limits'), { up: 3 * MiB, down: 0, scope: 'all', yield: true });
+    assert.equal(await alice.ok('limits', '--down', '2M'), { up: 3 * MiB, down: 2 * MiB, scope: 'all', yield: true });
     assert.match((await alice.mt('limits', '--down', '2M')).stdout, 'mt limits --scope internet');
     await alice.program.kill();
     await alice.start();
-    assert.equal(await alice.ok('limits'), { up: 0, down: 2 * MiB, scope: 'all' }, 'a flag is not remembered');
+    assert.equal(
+      await alice.ok('limits'),
+      { up: 0, down: 2 * MiB, scope: 'all', yield: true },
+      'a flag is not remembered',
+    );
     await alice.ok('limits', '--up', '1M', '--scope', 'internet');
     await alice.program.stop();
     await alice.start('--download-limit', '0');
-    assert.equal(await alice.ok('limits'), { up: MiB, down: 0, scope: 'internet' });
+    assert.equal(await alice.ok('limits'), { up: MiB, down: 0, scope: 'internet', yield: true });
   }, 1),
 );
 

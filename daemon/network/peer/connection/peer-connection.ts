@@ -45,6 +45,8 @@ const SLOW_SILENT_MS_MAX = 15_000;
  */
 const ECHO_EVERY = 12;
 const FIRST_ECHOES = 3;
+/** The number of unanswered echo requests that are remembered. */
+const ECHOES_MAX = 32;
 /**
  * Blocks written to the socket but not yet taken by the kernel: enough to keep it busy, few enough for control frames
  * to overtake the rest.
@@ -134,7 +136,8 @@ export class PeerConnection {
   /** The longest observed gap between messages, or the slowest ping reply. */
   #waitMsMax = 0;
   #aliveCount = 0;
-  #echoes = new Map<number, number>();
+  #echoCount = 0;
+  readonly #echoes = new Map<number, { readonly sentAtMs: number; readonly onPong: (remoteMs: null) => void }>();
   readonly #timer: NodeJS.Timeout;
 
   constructor(options: PeerConnectionOptions) {
@@ -274,6 +277,13 @@ export class PeerConnection {
     this.#sendFrame('ticket', [ticket]);
   }
 
+  /** Sends an echo request, which waits behind the content that the socket has taken. A peer reports no clock. */
+  ping(onPong: (remoteMs: null) => void = () => {}): void {
+    this.#echoes.delete(this.#echoCount - ECHOES_MAX);
+    this.#echoes.set(++this.#echoCount, { sentAtMs: performance.now(), onPong });
+    this.#sendFrame('ping', [this.#echoCount]);
+  }
+
   /** Adds a parallel stream, for content only. A download connection passes the socket's reader. */
   addStream(socket: TLSSocket, socketReader: SocketReader | null): void {
     if (this.#over) return void socket.destroy();
@@ -382,20 +392,16 @@ export class PeerConnection {
     }
     this.#aliveCount++;
     if ((this.role === 'upload' && this.#aliveCount <= FIRST_ECHOES) || this.#aliveCount % ECHO_EVERY === 0)
-      this.#sendEcho();
+      this.ping();
     else if (nowMs - this.#main.lastSentAtMs >= ALIVE_INTERVAL_MS) this.#sendFrame('ping', [0]);
   }
 
-  #sendEcho(): void {
-    this.#echoes.set(this.#aliveCount, performance.now());
-    this.#sendFrame('ping', [this.#aliveCount]);
-  }
-
   #onPong(id: number): void {
-    const sentAtMs = this.#echoes.get(id);
-    if (sentAtMs === undefined) return;
-    this.#echoes.clear();
-    const rttMs = performance.now() - sentAtMs;
+    const echo = this.#echoes.get(id);
+    if (!echo) return;
+    this.#echoes.delete(id);
+    echo.onPong(null);
+    const rttMs = performance.now() - echo.sentAtMs;
     this.#waitMsMax = Math.max(this.#waitMsMax, rttMs + ALIVE_INTERVAL_MS);
     if (this.rttMs !== null && rttMs >= this.rttMs) return;
     this.rttMs = rttMs;

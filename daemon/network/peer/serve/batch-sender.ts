@@ -98,7 +98,7 @@ export class BatchSender {
       }
 
       const { number, reader } = next;
-      const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.for(this.#connection).releaseSize(BLOCK_SIZE);
+      const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.forUrgent(this.#connection).releaseSize(BLOCK_SIZE);
       let size: number;
       try {
         size = reader.fill(into.subarray(BLOCK_FRAME_HEADER_SIZE, end));
@@ -130,9 +130,9 @@ export class BatchSender {
     const { buffers, upLimiter, upMeter } = this.#resources;
     const connection = this.#connection;
     await new Promise<void>((resolve) => {
-      if (upLimiter.for(connection).take(block.size, connection.userId, resolve, { isUrgent: true })) resolve();
+      if (upLimiter.forUrgent(connection).take(block.size, connection.userId, resolve, { isUrgent: true })) resolve();
     });
-    upLimiter.noteUrgent(connection, block.size);
+    upLimiter.noteSent(connection, block.size, { isUrgent: true });
     writeBlockFrameHeader(buffer, block);
     upMeter.add(block.size);
     await new Promise<void>((resolve) => {

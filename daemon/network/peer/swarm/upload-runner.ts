@@ -206,7 +206,7 @@ export class UploadRunner {
 
   #limiterOf(lane: Lane, job: Job): Limiter {
     const { limiter } = this.#options;
-    return this.#isUrgent(lane, job) ? limiter.for(lane.connection) : limiter.forBulk(lane.connection);
+    return this.#isUrgent(lane, job) ? limiter.forUrgent(lane.connection) : limiter.forBulk(lane.connection);
   }
 
   #isUrgent(lane: Lane, job: Job): boolean {
@@ -215,7 +215,7 @@ export class UploadRunner {
   }
 
   #refund(lane: Lane): void {
-    this.#options.limiter.for(lane.connection).refund(lane.granted);
+    this.#options.limiter.forUrgent(lane.connection).refund(lane.granted);
     lane.granted = 0;
   }
 
@@ -224,7 +224,7 @@ export class UploadRunner {
     const { buffer, pool, piece, offset, size } = frame;
     if (!connection.isOpen) return pool.release(buffer, connection.userId);
     writeBlockFrameHeader(buffer, frame);
-    if (this.#isUrgent(lane, job)) this.#options.limiter.noteUrgent(connection, size);
+    this.#options.limiter.noteSent(connection, size, { isUrgent: this.#isUrgent(lane, job) });
     lane.sentBytes += size;
     this.#options.onContent(size, connection);
     const onTaken = (): void => {
