@@ -1,7 +1,7 @@
 // The format and size limits of the frames of codec/wire/rpc.ts.
 //
 //   hello {versions, hello}   call [id, method, params, timeoutMs]   reply [id, result]   error [id, error]
-//   event [id, item] (any number before the reply)   cancel [id]   ping [n]   pong [n]
+//   event [id, item] (any number before the reply)   cancel [id]   ping [n]   pong [n] (rpc-pings.ts)
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../errors.ts';
 import { countSchema } from '../ids.ts';
