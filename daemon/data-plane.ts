@@ -9,6 +9,7 @@ import type { Logger } from 'pino';
 import { MtError, notLoggedIn } from '../codec/errors.ts';
 import type { Address, FileRef } from '../codec/ids.ts';
 import type { AdmissionLimits } from '../codec/service/admission.ts';
+import { isOnLocalNetwork } from '../codec/system/network/interfaces.ts';
 import type { PeerCall } from '../codec/tracker/reach.ts';
 import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from './network/flow/folder-ports.ts';
 import type { LineMonitorPorts } from './network/flow/line-monitor.ts';
@@ -23,7 +24,6 @@ import type {
   TransferLimits,
 } from './network/flow/ports.ts';
 import { peerTlsOptions } from './network/peer/auth/tls.ts';
-import { isOnLocalNetwork } from './network/peer/connection/local-network.ts';
 import { ListenPort, type PersistedPort } from './network/peer/listen-port.ts';
 import { PeerListener } from './network/peer/listener.ts';
 import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';

@@ -1,12 +1,14 @@
-// The pings of one RPC connection. `ping [0]` is a keepalive, and its pong repeats it. `ping [1]` requests the other
-// side's clock, which tells the delays of the two directions apart. Releases up to 0.10.0 repeat that ping too, so a
-// clock begins at 2. Pongs come in the order of their pings.
+// The pings of one RPC connection. A pong repeats its ping, except that one number requests the other side's clock,
+// which tells the delays of the two directions apart. Releases up to 0.10.0 repeat that number too. Pongs come in the
+// order of their pings.
 import { decodeCbor, encodeCbor } from './cbor.ts';
 import { idSchema } from './rpc-wire.ts';
 
 const KEEPALIVE = encodeCbor([0]);
-const CLOCK_REQUEST = encodeCbor([1]);
-const CLOCK_MS_MIN = 2;
+/** No program that counts its pings reaches this number. */
+const CLOCK_REQUEST = encodeCbor([0xffff_ffff]);
+/** A clock's first value, so that it differs from a keepalive. */
+const CLOCK_MS_MIN = 1;
 /** A side that leaves this many clock requests unanswered gets no more. */
 const UNANSWERED_MAX = 32;
 
@@ -37,6 +39,6 @@ export class Pings {
   onPong(payload: Buffer): void {
     if (this.#listeners.length === 0 || payload.equals(KEEPALIVE)) return;
     const [remoteMs] = decodeCbor(payload, idSchema, 'pong');
-    this.#listeners.shift()!(remoteMs >= CLOCK_MS_MIN ? remoteMs : null);
+    this.#listeners.shift()!(payload.equals(CLOCK_REQUEST) ? null : remoteMs);
   }
 }

@@ -26,7 +26,7 @@ test(
       other.onPing(payload);
       elapse(10);
     }
-    assert.equal(clocks, [12, 32]);
+    assert.equal(clocks, [11, 31]);
   }),
 );
 
