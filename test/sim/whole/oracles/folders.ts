@@ -50,7 +50,7 @@ async function inspectComputer(world: World, computer: Computer): Promise<string
 async function inspectWatch(world: World, computer: Computer): Promise<string[]> {
   if (!computer.folders.some(({ group, mode }) => group === GROUP && mode === 'send')) return [];
   const { watches } = await computer.call('list_watches', {});
-  const isBusy = watches.some(({ waiting, problem, failed }) => waiting > failed.length && problem === null);
+  const isBusy = watches.some(({ waiting, problem, failed }) => waiting > 0 && problem === null && failed.length === 0);
   return isBusy && !computer.isPaused && world.group.members.has(computer.name)
     ? [`${computer.name}'s watch has files that wait`]
     : [];

@@ -99,7 +99,7 @@ export const FOLDER_STEPS: StepKinds = {
       const folder = world.receiverOf(me);
       const waitMs = waitMsFor(world, world.group.tree().values());
       const [result, tree] = await withTree(world, () => world.run(me, 'wait_for_folder', IN_GROUP, waitMs));
-      if (!result || !tree || folder?.mode !== 'two-way') return;
+      if (!result || !tree || folder?.mode !== 'two-way' || me.hasQuota) return;
       const { only, skip } = await me.call('show_folder', { ...IN_GROUP, brief: true });
       if (only.length + skip.length === 0) checkTree(world, me, folder.path, tree);
     },
