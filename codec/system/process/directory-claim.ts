@@ -125,9 +125,9 @@ function ownClaim(dir: string): Claim {
 
 function readClaim(dir: string): Claim | null {
   const path = join(dir, CLAIM_FILE);
-  return orNull(() =>
-    statSync(path).size > CLAIM_BYTES_MAX ? null : v.parse(claimSchema, JSON.parse(readFileSync(path, 'utf8'))),
-  );
+  const stats = orNull(() => statSync(path));
+  if (!stats?.isFile() || stats.size > CLAIM_BYTES_MAX) return null;
+  return orNull(() => v.parse(claimSchema, JSON.parse(readFileSync(path, 'utf8'))));
 }
 
 /**
