@@ -72,7 +72,8 @@ function addWireGuard(sites: Sites, directory: string, { prefix, length, isMesh,
   for (const own of [hub!, ...spokes]) {
     const lines = ['[Interface]', `PrivateKey = ${own.key}`, `ListenPort = ${WIREGUARD_PORT}`];
     if (own !== hub) {
-      lines.push('[Peer]', `PublicKey = ${hub!.publicKey}`, `Endpoint = ${hubEndpoint}`);
+      const endpoint = own.site === hub!.site ? `${hub!.address}:${WIREGUARD_PORT}` : hubEndpoint;
+      lines.push('[Peer]', `PublicKey = ${hub!.publicKey}`, `Endpoint = ${endpoint}`);
       lines.push('AllowedIPs = 0.0.0.0/0', 'PersistentKeepalive = 25');
     }
     for (const peer of spokes) {
