@@ -140,6 +140,10 @@ class Player {
       await world.observe();
       const wrong = await inspectFolders(world);
       if (wrong.every(({ kind }) => this.#tolerated.includes(kind))) wrong.push(...(await world.counts.inspect()));
+      // A folder may have published a change since the group was read.
+      const inspected = world.group.stamp();
+      await world.observe();
+      if (world.group.stamp() !== inspected) continue;
       world.wasAtRest = wrong.length === 0;
       if (world.wasAtRest || this.violation) return;
 
