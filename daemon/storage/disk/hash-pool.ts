@@ -1,10 +1,12 @@
 // A pool of hashing threads. It keeps the job order within each thread and reports which one is least busy. Threads
-// start with the first upload and live as long as the daemon; idle ones do not keep the process alive.
+// start when they are first needed and live as long as the daemon; idle ones do not keep the process alive.
 import { availableParallelism } from 'node:os';
 import { JobThread } from '../../base/system/job-thread.ts';
 
 /** The maximum number of threads. The whole-file SHA-1 is sequential, so more would only wait for it. */
 const THREADS_MAX = 4;
+/** Starting the threads costs about as much CPU time as hashing this, and 10 MiB of memory for each. */
+const WITHOUT_THREADS_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A hashing job. `at` and `size` are bytes in `memory`; `task` identifies the file being hashed. */
 export type HashJob =
@@ -32,9 +34,22 @@ export class HashPool {
   readonly #size: number;
   readonly #threads: HashThread[] = [];
   #taskCount = 0;
+  #withoutThreadsBytes: number;
 
-  constructor(size = Math.max(2, Math.min(THREADS_MAX, availableParallelism()))) {
+  /** @param withoutThreadsBytes how much the main thread may hash, in all, before the threads are needed. */
+  constructor(
+    size = Math.max(2, Math.min(THREADS_MAX, availableParallelism())),
+    withoutThreadsBytes = WITHOUT_THREADS_BYTES_MAX,
+  ) {
     this.#size = size;
+    this.#withoutThreadsBytes = withoutThreadsBytes;
+  }
+
+  /** Reports whether the caller is to hash a file itself, so that no thread starts. If so, it counts the file. */
+  leavesToCaller(sizeBytes: number): boolean {
+    if (this.#threads.length > 0 || sizeBytes > this.#withoutThreadsBytes) return false;
+    this.#withoutThreadsBytes -= sizeBytes;
+    return true;
   }
 
   /** Returns a unique id for one file, under which the threads keep its running hashes. */

@@ -5,7 +5,7 @@
 //                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it
 //
 // A slot is free when both threads are done.
-import { hash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import * as fastq from 'fastq';
 import { encodeManifest, type Manifest, manifestHash, ROW_SIZE, SHA1_SIZE } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -87,10 +87,14 @@ export class FileHasher {
    * when it cannot be read.
    */
   hash(request: HashRequest): Promise<Manifest> {
+    const { sizeBytes } = request;
     // A round trip to a thread costs more than hashing one small piece.
-    return request.sizeBytes <= PIECE_SIZE_MIN
-      ? hashSmall(request)
-      : this.#queue.push(() => this.#finish(this.begin(), request));
+    if (sizeBytes <= PIECE_SIZE_MIN) return hashOnMainThread(request);
+    return this.#queue.push(() => {
+      // Only the threads save SHA-1 states.
+      const isInline = sizeBytes < MULTI_BUFFER_FILE_SIZE_MIN && this.#pool.leavesToCaller(sizeBytes);
+      return isInline ? hashOnMainThread(request) : this.#finish(this.begin(), request);
+    });
   }
 
   /**
@@ -287,15 +291,31 @@ class FileTask {
   }
 }
 
-async function hashSmall(request: HashRequest): Promise<Manifest> {
+/** Hashes a file whose pieces are no larger than a chunk. Each chunk blocks the event loop for a few milliseconds. */
+async function hashOnMainThread(request: HashRequest): Promise<Manifest> {
   const { sizeBytes: size, onProgress } = request;
   const pieceSize = pieceSizeFor(size);
-  const content = new Uint8Array(size);
-  await readAll(request, content, 0);
-  const sha1 = hash('sha1', content, 'buffer');
-  const rows = size === 0 ? new Uint8Array() : new Uint8Array(Buffer.concat([sha1, hash('sha256', content, 'buffer')]));
+  const pieceCount = Math.ceil(size / pieceSize);
+  const buffer = new Uint8Array(Math.min(size, CHUNK_SIZE));
+  const whole = createHash('sha1');
+  const rows = new Uint8Array(pieceCount * ROW_SIZE);
+
+  let position = 0;
+  do {
+    const chunk = buffer.subarray(0, size - position);
+    await readAll(request, chunk, position);
+    whole.update(chunk);
+    for (let at = 0; at < chunk.length; at += pieceSize) {
+      const piece = chunk.subarray(at, at + pieceSize);
+      const rowAt = ((position + at) / pieceSize) * ROW_SIZE;
+      rows.set(hash('sha1', piece, 'buffer'), rowAt);
+      rows.set(hash('sha256', piece, 'buffer'), rowAt + SHA1_SIZE);
+    }
+    position += chunk.length;
+  } while (position < size);
+
   onProgress(size);
-  return { size, pieceSize, pieceCount: Math.ceil(size / pieceSize), sha1: new Uint8Array(sha1), rows };
+  return { size, pieceSize, pieceCount, sha1: new Uint8Array(whole.digest()), rows };
 }
 
 /** Fills `into` from `position` on. */

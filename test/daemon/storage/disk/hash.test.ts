@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from '
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -19,7 +20,7 @@ import { makeFile } from '../../../harness/files.ts';
 
 const test = suite('hash');
 const directory = mkdtempSync(join(tmpdir(), 'mt-hash-'));
-const pool = new HashPool();
+const pool = new HashPool(2, 0);
 const hasher = new FileHasher(pool);
 const PIECE = 64 * 1024;
 const CHUNK = 1024 * 1024;
@@ -94,6 +95,21 @@ for (const size of [
     expectManifest(await hashFile(path, size), readFileSync(path));
   });
 }
+
+test('the first files are hashed without threads, and later ones start them', async () => {
+  const lazy = new HashPool(1, 3 * CHUNK);
+  const starts = mock.method(lazy, 'threads');
+  const startCounts: number[] = [];
+  for (const sizeBytes of [PIECE + 1, 2 * CHUNK + PIECE + 7, CHUNK, PIECE + 1]) {
+    const path = newFile(sizeBytes);
+    await using handle = await open(path);
+    const request = { handle, sizeBytes, signal: new AbortController().signal, onProgress: () => {} };
+    expectManifest(await new FileHasher(lazy).hash(request), readFileSync(path));
+    startCounts.push(starts.mock.callCount());
+  }
+  await lazy.close();
+  assert.equal(startCounts, [0, 0, 1, 2]);
+});
 
 test('an unchanged piece reuses the SHA-1 of the earlier manifest', async () => {
   const path = newFile(3 * CHUNK + 5);
