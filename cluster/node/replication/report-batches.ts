@@ -64,7 +64,9 @@ export class ReportBatches {
    * @param proposals checked commands, in order of arrival.
    */
   pass(proposals: readonly Proposal[], isLeader: boolean, nowMs: number): Proposal[] {
-    const mayWait = isLeader && this.#state().version >= RULES_SINCE.batchedReports;
+    const { version, sessions } = this.#state();
+    // A small cluster has no large group, so its commits need not be decoded here.
+    const mayWait = isLeader && version >= RULES_SINCE.batchedReports && sessions.size >= FOLDERS_MIN;
     for (const proposal of proposals) {
       const mayBeReport = mayWait && proposal.sizeBytes <= REPORT_BYTES_MAX && isEncodedAs(proposal.data, 'commit');
       const command = mayBeReport || this.#open.size > 0 ? decodeCommand(proposal.data) : null;
