@@ -31,7 +31,6 @@ import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
 import { PeerTable } from './network/peer/peer-table.ts';
 import { PeerServer } from './network/peer/serve/peer-server.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
-import { FetchQueue } from './queue/queue.ts';
 import type { Sqlite } from './storage/database/database.ts';
 import { DestinationTable } from './storage/database/destination-table.ts';
 import { DownloadTable } from './storage/database/download-table.ts';
@@ -45,6 +44,7 @@ import { BatchFetcher } from './transfers/fetch/batch/fetcher.ts';
 import { BatchProgress } from './transfers/fetch/batch-progress.ts';
 import type { FetchContext } from './transfers/fetch/context.ts';
 import { fetchPieces } from './transfers/fetch/piece-fetch.ts';
+import { FetchService } from './transfers/fetch/service.ts';
 import type { StagedDownload } from './transfers/fetch/staged/staged-download.ts';
 import { StagedDownloads } from './transfers/fetch/staged/staged-downloads.ts';
 import { requestProof } from './transfers/proof/requester.ts';
@@ -94,7 +94,7 @@ function linePortsOf({ trackers, identity }: DataPlanePorts): LineMonitorPorts {
 const ONCE_BACK = 'what was fetched is kept, and the download goes on if that changes';
 
 class PeerDataPlane implements DataPlane {
-  readonly queue = new FetchQueue();
+  readonly fetches = new FetchService(this);
   readonly #resources;
   /** The context of fetches, which the range reader shares. */
   readonly fetching: FetchContext;
@@ -149,7 +149,7 @@ class PeerDataPlane implements DataPlane {
       mapPath: ({ id }) => join(maps, `${id}.map`),
     };
 
-    this.#manager = new DownloadManager(this.#downloading, this);
+    this.#manager = new DownloadManager(this.#downloading, this.fetches);
     this.#staged = new StagedDownloads(
       { ...this.fetching, ports, serving: this.#serving },
       join(dirname(db.name), 'staging'),

@@ -121,6 +121,7 @@ const LONG = files(
   'sim/folder/work-growth',
   'sim/folder/writers',
   'sim/keeper/keepers',
+  'sim/swarm/sites/sites',
   'soak/cluster/plant',
   // Cheaper files of little risk: latency, budgets of work, status, and tests of our own tools.
   'cli/packaging/check-node',
@@ -193,7 +194,6 @@ const RELEASE = files(
   'e2e/transfers/transfer-reasons',
   'e2e/transfers/transfer-sharing',
   'e2e/transfers/tree-growth',
-  'sim/swarm/sites/sites',
   'sim/swarm/swarm',
   'set-ups/set-ups',
 );
@@ -219,6 +219,7 @@ const REQUIRED = files(
   'sim/folder/firm',
   'sim/folder/seeds',
   'sim/keeper/keepers',
+  'sim/swarm/sites/sites',
   // The journeys that guard most against a loss or a leak.
   'sim/folder/writers',
   'e2e/folders/folder-guard',

@@ -11,6 +11,7 @@ import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { type FileIdentity, identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { Receiver, Wanted } from '../../network/flow/folder-ports.ts';
 import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
 import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
 import { encodeTreeIndex, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
@@ -20,7 +21,7 @@ import { readMembers } from './bundle-members.ts';
 import { stagingName } from './choose-root.ts';
 import { Destination } from './destination.ts';
 import type { DirectoryLock } from './directory-lock.ts';
-import { flush, type Job, runJobs } from './fetch-contents.ts';
+import { fetchContents, flush } from './fetch-contents.ts';
 import { type HashedCopy, hashCopy, ignoredAs, signatureOf, signaturesOf, statOrNull } from './inspect.ts';
 import { Installer } from './installer.ts';
 import { findKnownVersions } from './known-versions.ts';
@@ -273,30 +274,19 @@ function stage(local: HashedCopy | null, run: LockedRun): Promise<Bundle> {
 
 /** Fetches the bundle into a staging directory, reusing what the destination has. */
 async function fetchBundle(local: HashedCopy | null, staging: string, run: Run): Promise<Bundle> {
-  const { groupId, request, file, progress, signal } = run;
+  const { request, file, progress } = run;
   makeDirectory(staging, { mode: 0o700 });
   const destination = join(staging, STAGED);
   if (local) run.offers.own.set(local.hash, local);
 
   let bundle: Bundle | undefined;
-  const fetch: Job = async (onActivity) => {
-    const { manifest, tree } = await run.transfers.fetchToStaging({
-      groupId,
-      fileName: request.file_name,
-      hash: hexOf(file.manifest_hash),
-      sizeBytes: file.size,
-      basis: local && pathsOf(local).length > 0 ? local.hash : null,
-      destination,
-      peer: request.peer,
-      signal,
-      onActivity,
-      tally: run.tally,
-      onFetched: (bytes) => progress.addFetched(bytes),
-      onProgress: (bytesDone) => progress.advance(STAGED, bytesDone),
-    });
+  const basis = local && pathsOf(local).length > 0 ? local.hash : null;
+  const content = { fileName: request.file_name, hash: hexOf(file.manifest_hash), sizeBytes: file.size, basis };
+  const stage: Receiver<Wanted>['stage'] = async (_, fetch) => {
+    const { manifest, tree } = await fetch({ destination, onProgress: (bytes) => progress.advance(STAGED, bytes) });
     bundle = { manifest, tree: tree!, members: await readMembers(tree!, new TreeScanner(destination, run)) };
   };
-  await runJobs([fetch], { ...run, peer: request.peer });
+  await fetchContents<Wanted>([{ ...content, isBundle: true }], { ...run, peer: request.peer }, { stage });
   return bundle!;
 }
 

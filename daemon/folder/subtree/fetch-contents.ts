@@ -1,5 +1,4 @@
-// Schedules the transfers of a tree: it groups files by content, packs the small ones into batches, and repeats what
-// found no source.
+// Has the fetch service deliver a tree's contents, and repeats what found no source.
 
 import { randomUUID } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -12,19 +11,12 @@ import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
-import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
-import { inTurn } from '../../network/flow/in-turn.ts';
+import type { FolderTransfers, Receiver, Wanted } from '../../network/flow/folder-ports.ts';
 import type { SourceTally } from '../../network/flow/source-tally.ts';
-import type { Turn } from '../../queue/queue.ts';
-import { hashBytes } from '../../storage/disk/hash-bytes.ts';
 import { AWAITING_TURN } from '../../transfers/fetch/reasons.ts';
 import type { TreeProgress } from './tree-progress.ts';
 import type { SubtreeEntry } from './write-subtree.ts';
 
-const BATCH_FILES_MAX = 500;
-const BATCH_BYTES_MAX = 16 * 1024 * 1024;
-/** The jobs that a run has in the daemon's queue: enough to replace those that find no source. */
-const QUEUED_JOBS_MAX = 16;
 /** How long to wait for a source: the same as for a single download. */
 const SOURCELESS_MS_MAX = 30_000;
 const RETRY_MS = 1_000;
@@ -38,24 +30,19 @@ export interface Transfer {
   readonly progress: TreeProgress;
   readonly tally?: SourceTally;
   readonly signal: AbortSignal;
-  /** Restricts the sources of batches to this user's daemons. */
+  /** Restricts the sources to this user's daemons. */
   readonly peer: string | null;
 }
 
 /** A content, and the files that have it. */
-export interface Content<T> extends WantedContent {
+export interface Content<T> extends Wanted {
   readonly files: readonly T[];
 }
 
-/** One transfer. After an error, another call continues it. */
-export type Job = (onActivity: Turn['report']) => Promise<void>;
-
-interface BatchReceiver<T> {
-  /** Stores a verified file. `bytes` is valid only during the call. */
-  write(file: T, bytes: Uint8Array, manifest: Uint8Array): void;
-  /** Called for a content that the group no longer has. Without it, that error ends the run. */
-  onGone?(files: readonly T[]): void;
-  /** Called after each attempt, even a failed one. */
+interface TreeReceiver<T> extends Pick<Receiver<T>, 'write' | 'stage'> {
+  /** Called for a small content that the group no longer has. Without it, that error ends the run. */
+  onGone?(content: T): void;
+  /** Called after each batch, even a failed one. */
   afterBatch?(): Promise<void>;
 }
 
@@ -66,93 +53,53 @@ export function isSmall({ kind, size }: Pick<SubtreeEntry, 'kind' | 'size'>): bo
 /** Groups files by content. @param nameOf returns the name under which the trackers locate a file. */
 export function contentsOf<T extends SubtreeEntry>(all: readonly T[], nameOf: (file: T) => string): Content<T>[] {
   return [...Map.groupBy(all, ({ hash }) => hexOf(hash!))].map(([hash, files]) => {
-    return { hash, files, fileName: nameOf(files[0]!), sizeBytes: files[0]!.size, basis: null };
+    const { size, kind } = files[0]!;
+    return { hash, files, fileName: nameOf(files[0]!), sizeBytes: size, basis: null, isBundle: kind !== 'file' };
   });
-}
-
-/** Returns one job for each batch of small contents. */
-export function batchJobs<T extends SubtreeEntry>(
-  contents: readonly Content<T>[],
-  { groupId, transfers, progress, signal, peer, tally }: Transfer,
-  receiver: BatchReceiver<T>,
-): Job[] {
-  return splitIntoBatches(contents).map((pending) => async (onActivity) => {
-    const deliver = (content: Content<T>, bytes: Uint8Array, manifest: Uint8Array): void => {
-      for (const file of content.files) receiver.write(file, bytes, manifest);
-      pending.delete(content);
-    };
-
-    try {
-      const empty = new Uint8Array();
-      for (const content of pending) if (content.sizeBytes === 0) deliver(content, empty, hashBytes(empty).manifest);
-
-      const items = [...pending];
-      const errors = await transfers.fetchBatch({
-        groupId,
-        items: items.map((item) => ({ ...item, tally })),
-        signal,
-        peer,
-        onActivity,
-        onFetched: (bytes) => progress.addFetched(bytes),
-        onContent: (index, bytes, { manifest }) => deliver(items[index]!, bytes, manifest),
-      });
-
-      for (const [index, error] of errors) {
-        if (error.code !== 'NO_SUCH_FILE' || !receiver.onGone) throw error;
-        receiver.onGone(items[index]!.files);
-        pending.delete(items[index]!);
-      }
-    } finally {
-      await receiver.afterBatch?.();
-    }
-  });
-}
-
-function splitIntoBatches<T extends WantedContent>(contents: readonly T[]): Set<T>[] {
-  const batches: Set<T>[] = [];
-  let bytes = Number.POSITIVE_INFINITY;
-  for (const content of contents) {
-    bytes += content.sizeBytes;
-    if (bytes > BATCH_BYTES_MAX || batches.at(-1)!.size === BATCH_FILES_MAX) {
-      batches.push(new Set());
-      bytes = content.sizeBytes;
-    }
-    batches.at(-1)!.add(content);
-  }
-  return batches;
 }
 
 /**
- * Runs the jobs as bulk, in a lane of their own. One without a source is repeated after the others.
+ * Fetches the contents as bulk, in a lane of their own. Those without a source are repeated after the others.
  * @throws MtError the latest such failure, after SOURCELESS_MS_MAX without progress; any other error at once.
  */
-export async function runJobs(jobs: readonly Job[], { transfers, progress, signal }: Transfer): Promise<void> {
-  const pending = new Set(jobs);
-  const lane = randomUUID();
-  const failed = new AbortController();
-  const waiting = AbortSignal.any([signal, failed.signal]);
-
-  const attempt = async (job: Job, turn: Turn): Promise<void> => {
-    progress.waitsFor = null;
-    try {
-      await job(turn.report);
-      pending.delete(job);
-    } catch (error) {
-      if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) failed.abort(error);
-      else if (progress.stall(error.message) >= SOURCELESS_MS_MAX)
-        failed.abort(
-          new MtError(error.code, error.reason, 'What was fetched is kept. Repeat the command to continue.'),
-        );
-    }
+export async function fetchContents<T extends Wanted>(
+  contents: readonly T[],
+  { groupId, transfers, progress, signal, peer, tally }: Transfer,
+  tree: TreeReceiver<T>,
+): Promise<void> {
+  const pending = new Set<T>(contents.map((content) => ({ ...content, tally })));
+  const requireTransient = (error: unknown): void => {
+    if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) throw error;
+    if (progress.stall(error.message) >= SOURCELESS_MS_MAX)
+      throw new MtError(error.code, error.reason, 'What was fetched is kept. Repeat the command to continue.');
+  };
+  const receiver: Receiver<T> = {
+    write: (content, bytes, fetched) => {
+      tree.write!(content, bytes, fetched);
+      pending.delete(content);
+    },
+    stage: async (content, fetch) => {
+      await tree.stage!(content, fetch);
+      pending.delete(content);
+    },
+    finish: async (_, { errors, failure }) => {
+      await tree.afterBatch?.();
+      if (failure) requireTransient(failure);
+      for (const [content, error] of errors) {
+        if (error.code !== 'NO_SUCH_FILE' || !tree.onGone) requireTransient(error);
+        else if (pending.delete(content)) tree.onGone(content);
+      }
+    },
   };
 
+  const onStart = (): void => {
+    progress.waitsFor = null;
+  };
+  const onFetched = (bytes: number): void => progress.addFetched(bytes);
+  const order = { groupId, peer, priority: 'bulk', lane: randomUUID(), receiver, signal, onStart, onFetched } as const;
   while (pending.size > 0) {
     progress.waitsFor = AWAITING_TURN.message;
-    await forEachConcurrently([...pending], QUEUED_JOBS_MAX, (job) => {
-      const turn = transfers.queue.request({ priority: 'bulk', lane, sizeBytes: 0 });
-      return inTurn(turn, waiting, () => attempt(job, turn));
-    }).catch((error: unknown) => failed.abort(error));
-    failed.signal.throwIfAborted();
+    await transfers.fetches.request([...pending], order);
     if (pending.size > 0) await sleep(RETRY_MS, null, { signal }).catch(() => {});
   }
 }

@@ -16,22 +16,12 @@ import { timeSliced } from '../../../codec/time-slices.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { StagedContent } from '../../network/flow/folder-ports.ts';
-import type { Turn } from '../../queue/queue.ts';
+import type { Staging as Place, StagedContent } from '../../network/flow/folder-ports.ts';
 import { ifSupported, isUnsupported, type NewModes } from '../../storage/disk/permissions.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import { isSameSignature } from '../core/download-plan.ts';
 import { type DirectoryLock, STAGING } from './directory-lock.ts';
-import {
-  batchJobs,
-  type Content,
-  contentsOf,
-  flush,
-  isSmall,
-  type Job,
-  runJobs,
-  type Transfer,
-} from './fetch-contents.ts';
+import { type Content, contentsOf, fetchContents, flush, isSmall, type Transfer } from './fetch-contents.ts';
 import { type HashedCopy, type Hashing, hashCopy, signaturesOf, statOrNull } from './inspect.ts';
 import { TreeScanner } from './scan-tree.ts';
 import type { Offers } from './tree-downloads.ts';
@@ -75,12 +65,13 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
       isSmall(content.files[0]!) ? 'small' : 'large',
     );
     await transfers.discardStaging(join(root, STAGING), new Set(large.map(({ hash }) => join(root, STAGING, hash))));
-    const swarms = large.map(
-      (content): Job =>
-        (onActivity) =>
-          stageLarge(content, staging, onActivity),
-    );
-    await runJobs([...batchJobs(small, staging, { write }), ...swarms], staging);
+    const based = large.map((content) => ({ ...content, basis: staging.bases.get(content.files[0]!.path) ?? null }));
+    await fetchContents([...small, ...based], staging, {
+      write: (content, bytes, { manifest }) => {
+        for (const file of content.files) write(file, bytes, manifest);
+      },
+      stage: (content, transfer) => stageLarge(content, staging, transfer),
+    });
   };
 
   const missing = await resume(entries, staging);
@@ -132,24 +123,15 @@ type Described = Pick<StagedContent, 'manifest' | 'tree'>;
 async function stageLarge(
   content: Content<SnapshotEntry>,
   staging: Staging,
-  onActivity: Turn['report'],
+  fetch: (place: Place) => Promise<StagedContent>,
 ): Promise<void> {
-  const { root, groupId, transfers, progress, signal } = staging;
+  const { root, progress } = staging;
   const first = content.files[0]!;
   const destination = join(root, STAGING, content.hash);
+  const onProgress = (bytesDone: number): void => progress.advance(first.path, bytesDone);
   const described =
     (await copyLocal(first.hash!, destination, staging)) ??
-    (await transfers.fetchToStaging({
-      ...content,
-      basis: staging.bases.get(first.path) ?? null,
-      groupId,
-      destination,
-      signal,
-      onActivity,
-      announcesAtOnce: true,
-      onFetched: (bytes) => progress.addFetched(bytes),
-      onProgress: (bytesDone) => progress.advance(first.path, bytesDone),
-    }));
+    (await fetch({ destination, announcesAtOnce: true, onProgress }));
 
   staging.lock.check();
   // The first file comes last, because it takes the staged content itself.

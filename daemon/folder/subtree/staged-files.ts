@@ -9,9 +9,9 @@ import { errnoOf } from '../../../codec/system/base/errno.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { Turn } from '../../queue/queue.ts';
+import type { StagedContent, Staging } from '../../network/flow/folder-ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
-import { batchJobs, contentsOf, flush, isSmall, type Job, runJobs } from './fetch-contents.ts';
+import { contentsOf, fetchContents, flush, isSmall } from './fetch-contents.ts';
 import { inspect } from './inspect.ts';
 import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
 import { applyNewModes, type NamedEntry, resetModes } from './write-subtree.ts';
@@ -44,29 +44,23 @@ export class StagedFiles {
     }
     await this.#installStaged();
 
-    const contents = contentsOf(small, ({ fileName }) => fileName);
-    const batches = batchJobs(contents, run, {
-      write: (file, bytes, manifest) => {
-        const path = this.#staging.at(stagedName(file));
-        run.lock.checkBeforeCreating();
-        writeFileSync(path, bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
-        applyNewModes(path, run.modes);
-        this.#staged.push({ file, manifest });
-        run.progress.advance(file.path, file.size);
+    const nameOf = ({ fileName }: NamedEntry): string => fileName;
+    const large = files
+      .filter((file) => !isSmall(file))
+      .map((file) => ({
+        ...contentsOf([file], nameOf)[0]!,
+        basis: run.removals.get(file.path)?.[0]?.entry.content?.hash ?? null,
+      }));
+    await fetchContents([...contentsOf(small, nameOf), ...large], run, {
+      write: ({ files }, bytes, { manifest }) => {
+        for (const file of files) this.#write(file, bytes, manifest);
       },
-      onGone: (gone) => {
-        for (const file of gone) this.#declined.push(file);
+      stage: ({ files }, fetch) => this.#stageLarge(files[0]!, fetch),
+      onGone: ({ files }) => {
+        for (const file of files) this.#declined.push(file);
       },
       afterBatch: () => this.#installStaged(),
     });
-    const swarms = files
-      .filter((file) => !isSmall(file))
-      .map(
-        (file): Job =>
-          (onActivity) =>
-            this.#fetchLarge(file, onActivity),
-      );
-    await runJobs([...batches, ...swarms], run);
     return this.#declined;
   }
 
@@ -83,23 +77,20 @@ export class StagedFiles {
     return true;
   }
 
-  async #fetchLarge(file: NamedEntry, onActivity: Turn['report']): Promise<void> {
-    const { groupId, peer, signal, progress, transfers, removals, modes } = this.#run;
+  #write(file: NamedEntry, bytes: Uint8Array, manifest: Uint8Array): void {
+    const { lock, modes, progress } = this.#run;
+    const path = this.#staging.at(stagedName(file));
+    lock.checkBeforeCreating();
+    writeFileSync(path, bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
+    applyNewModes(path, modes);
+    this.#staged.push({ file, manifest });
+    progress.advance(file.path, file.size);
+  }
+
+  async #stageLarge(file: NamedEntry, fetch: (staging: Staging) => Promise<StagedContent>): Promise<void> {
+    const { progress, modes } = this.#run;
     const destination = join(this.#staging.path, stagedName(file));
-    const { manifest, tree } = await transfers.fetchToStaging({
-      groupId,
-      fileName: file.fileName,
-      hash: hexOf(file.hash!),
-      sizeBytes: file.size,
-      basis: removals.get(file.path)?.[0]?.entry.content?.hash ?? null,
-      destination,
-      peer,
-      signal,
-      onActivity,
-      tally: this.#run.tally,
-      onFetched: (bytes) => progress.addFetched(bytes),
-      onProgress: (bytesDone) => progress.advance(file.path, bytesDone),
-    });
+    const { manifest, tree } = await fetch({ destination, onProgress: (bytes) => progress.advance(file.path, bytes) });
     await resetModes(destination, file, modes);
     await this.#run.destination.noteBundle(file, destination);
     await this.#install([{ file, manifest, tree }]);

@@ -8,7 +8,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import type { Activity } from '../../queue/activity.ts';
-import type { FetchQueue } from '../../queue/queue.ts';
+import type { Dispatcher, Want } from '../../queue/dispatcher.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { CopyClaim } from '../../storage/local-content/holder.ts';
 import type { SourceTally } from './source-tally.ts';
@@ -39,7 +39,7 @@ export interface BatchRequest {
   /** At most BATCH_ITEMS_MAX files of 1 to SMALL_FILE_BYTES_MAX bytes, each content once. */
   readonly items: readonly WantedContent[];
   /** The root of the requesting folder, and the hashes that it has just failed to find among its own files. */
-  readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> };
+  readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> } | undefined;
   /** Restricts the sources to this user's daemons. */
   readonly peer?: string | null;
   /** Called with the size of each file that came from a peer. */
@@ -88,10 +88,53 @@ export interface StagedContent extends FetchedContent {
   readonly tree: Uint8Array | null;
 }
 
-/** The interface through which a folder has the data plane download content. */
-export interface FolderTransfers {
-  /** The daemon's queue. A caller waits for its turn there before it fetches. */
-  readonly queue: FetchQueue;
+/** A content in the fetch service. The object identifies it there. */
+export interface Wanted extends WantedContent {
+  readonly isBundle: boolean;
+}
+
+/** The place of a large content or a bundle. */
+export type Staging = Pick<
+  StagingRequest,
+  'destination' | 'predecessors' | 'claimSpace' | 'announcesAtOnce' | 'onProgress'
+>;
+
+/** Stages a caller's contents. Small files need `write`, and all others `stage`. */
+export interface Receiver<T> {
+  /** Offers what the caller may have of a batch's contents. The service verifies it. */
+  reuse?(hashes: string[], offer: (hash: string, bytes: Uint8Array) => void): Promise<BatchRequest['searched']>;
+  /** Stores a verified file. `bytes` is valid only during the call. */
+  write?(content: T, bytes: Uint8Array, fetched: FetchedContent): void;
+  stage?(content: T, fetch: (staging: Staging) => Promise<StagedContent>): Promise<void>;
+  /** Called after each job, within its turn. `failure` is what ended the whole job early, if anything did. */
+  finish(contents: readonly T[], outcome: { errors: ReadonlyMap<T, MtError>; failure: unknown }): Promise<void>;
+}
+
+/** How to fetch some contents. Orders with the same lane and receiver share batches. */
+export interface Order<T>
+  extends Pick<Want, 'priority' | 'lane' | 'pace'>,
+    Pick<BatchRequest, 'groupId' | 'peer' | 'onFetched'> {
+  readonly receiver: Receiver<T>;
+  readonly signal?: AbortSignal;
+  /** Called when a job stops waiting. */
+  readonly onStart?: () => void;
+}
+
+/** The fetch service, through which folders, keepers, trees and downloads wait for content. */
+export interface Fetches {
+  readonly dispatcher: Dispatcher;
+  /**
+   * Resolves when each content was finished or cancelled.
+   * @throws what `finish` threw, or MtError CANCELLED when aborted. Either cancels the other contents.
+   */
+  request<T extends Wanted>(contents: readonly T[], order: Order<T>): Promise<void>;
+  isWaiting(content: Wanted): boolean;
+  /** Withdraws a content. If its job has started, it still gets `finish`, and that job stops unless others need it. */
+  cancel(content: Wanted): void;
+}
+
+/** The two ways in which the service transfers content. */
+export interface Transports {
   /**
    * Fetches many small files, from copies on this computer if possible.
    * @returns the error of each item that did not arrive, by index.
@@ -103,6 +146,11 @@ export interface FolderTransfers {
    * @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED, INTEGRITY …
    */
   fetchToStaging(request: StagingRequest): Promise<StagedContent>;
+}
+
+/** The interface through which a folder has the data plane download content. */
+export interface FolderTransfers {
+  readonly fetches: Fetches;
   /** Deletes the unfinished transfers into a staging area, except those to `wanted` destinations. */
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
 }

@@ -20,7 +20,7 @@ import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { Sha1StateCache } from '../../storage/disk/sha1-state-cache.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
-import type { FolderTransfers, NamedFolderFiles, ProofTransfers, TransferMeters } from './folder-ports.ts';
+import type { FolderTransfers, NamedFolderFiles, ProofTransfers, TransferMeters, Transports } from './folder-ports.ts';
 import type { MonitoredTracker } from './line-monitor.ts';
 import type { SourceTally } from './source-tally.ts';
 
@@ -147,6 +147,7 @@ export interface DataPlane
   extends Downloads,
     DataPlaneEvents,
     FolderTransfers,
+    Transports,
     ProofTransfers,
     Pick<TransferMeters, 'runningFetches'> {
   /** Fetches pieces to repair a share (piece-fetch.ts). */

@@ -14,11 +14,12 @@ import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { diskAnswers, requireAnswer } from '../../base/system/network-disks.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
 import { SourceTally } from '../../network/flow/source-tally.ts';
+import type { Admission } from '../../queue/admission.ts';
 import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
-import type { StallReason } from '../fetch/reasons.ts';
+import { AWAITING_TURN, type StallReason } from '../fetch/reasons.ts';
 import { retractPartial } from '../fetch/retract.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
@@ -34,8 +35,7 @@ import { chooseBasis } from './placement.ts';
 import { locateSuccessor, locateWithdrawn, mayBeForeignPart, storedStallReasonOf, swarmRequestOf } from './record.ts';
 import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
-import { Admission, type Scheduler } from './scheduling.ts';
-import { fillPart } from './small-downloads.ts';
+import { fillPart, type Scheduler } from './scheduling.ts';
 import { DownloadState } from './state.ts';
 
 /** A download keeps its slot for this long without a source, which a peer may need to list its pieces. */
@@ -44,9 +44,9 @@ const SOURCELESS_GRACE_MS = 1_000;
 const RETRY_ANNOUNCE_MS = 30_000;
 
 export class Download {
-  readonly #context: DownloadContext;
+  readonly #context: DownloadContext & { readonly scheduler: Scheduler };
   readonly #state: DownloadState;
-  readonly #admission: Admission;
+  readonly #admission: Admission<StallReason>;
   #open: OpenDownload | null = null;
   /** Set after a disk error: open descriptors may stay dead when the disk returns. */
   #mustReopen = false;
@@ -83,7 +83,7 @@ export class Download {
     this.#state = new DownloadState(context, record);
     this.#bytesKnown = bytesKnown;
     this.#located = located;
-    this.#admission = new Admission(context.scheduler, {
+    this.#admission = context.scheduler.admissionOf({
       record: () => this.record,
       wake: () => this.#then(() => this.#run()),
       fill: (bytes) => this.#fill(bytes),
@@ -238,7 +238,8 @@ export class Download {
   reason(): StallReason | null {
     const known = storedStallReasonOf(this.record, this.#isStopped);
     if (known !== undefined) return known;
-    return this.#open?.isConnected ? this.#open.stallReason() : this.#admission.reason;
+    if (this.#open?.isConnected) return this.#open.stallReason();
+    return this.#admission.stall ?? (this.#admission.isWaiting ? AWAITING_TURN : null);
   }
 
   /** Whether it is running, or will run again by itself. */
@@ -253,7 +254,7 @@ export class Download {
       this.#located = await locateWithdrawn(this.#context.ports.trackers, this.record);
       this.#state.clearPause();
     }
-    if (!this.isDue || !this.#admission.request(this.#located)) {
+    if (!this.isDue || !this.#isAdmitted()) {
       // The trackers' response will be out of date.
       this.#located = null;
       return;
@@ -280,7 +281,12 @@ export class Download {
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
     // A pause may have ended the turn meanwhile.
-    if (this.isDue && !this.#open.isConnected && this.#admission.request(this.#located)) this.#connect(this.#open);
+    if (this.isDue && !this.#open.isConnected && this.#isAdmitted()) this.#connect(this.#open);
+  }
+
+  /** Enters the queue, unless it is in it. A download that must wait is woken later. */
+  #isAdmitted(): boolean {
+    return this.#admission.request(this.#context.scheduler.findingOf(this.record, this.#located));
   }
 
   #connect(open: OpenDownload): void {

@@ -13,6 +13,7 @@ import { fileArgument } from '../../../codec/system/base/shell-word.ts';
 import { allSettled } from '../../base/system/concurrently.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
+import type { Fetches } from '../../network/flow/folder-ports.ts';
 import type {
   DownloadCallOptions,
   DownloadRequest,
@@ -45,7 +46,6 @@ import { isReplaced } from './newer-version.ts';
 import type { DownloadOutcome } from './outcome.ts';
 import { destinationBusyError, downloadResultOf, requireVersion, stepsAt, storedError } from './results.ts';
 import { Scheduler } from './scheduling.ts';
-import type { Transfers } from './small-downloads.ts';
 import { answerIfUpToDate, previewResult } from './up-to-date.ts';
 
 const PROGRESS_MS = 200;
@@ -91,8 +91,8 @@ export class DownloadManager implements Managed {
   #timer: Ticker | null = null;
   #userId: string | null = null;
 
-  constructor(context: DownloadContext, transfers: Transfers) {
-    this.#context = { ...context, scheduler: new Scheduler(context.ports, transfers) };
+  constructor(context: DownloadContext, fetches: Fetches) {
+    this.#context = { ...context, scheduler: new Scheduler(context.ports, fetches) };
     for (const record of context.table.all()) {
       const isDone = record.phase === 'complete' || record.phase === 'failed';
       const bytes = isDone

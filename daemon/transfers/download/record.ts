@@ -24,7 +24,14 @@ export function swarmRequestOf(record: DownloadRecord, mapPath: string, tally: S
  * Returns the reference by which the download is located. The newest version is left unnamed, so that its download
  * follows a newer version.
  */
-function versionRef({ groupId, fileName, version, isEarlier, isRemoved, manifestHash }: DownloadRecord): VersionRef {
+export function versionRef({
+  groupId,
+  fileName,
+  version,
+  isEarlier,
+  isRemoved,
+  manifestHash,
+}: DownloadRecord): VersionRef {
   return { groupId, fileName, ...(isEarlier && (isRemoved ? { manifestHash } : { version })) };
 }
 

@@ -488,7 +488,7 @@ downloading("a bundle's download into a directory says that it ends with its cal
   bob.write('out/notes', 'mine');
   const events: object[] = [];
   const request = { ...file('set'), destination: bob.path('out'), no_target_directory: true };
-  const { queue } = bob.daemon.context.dataPlane;
+  const { queue } = bob.daemon.context.dataPlane.fetches.dispatcher;
   const turns = Array.from({ length: 64 }, (_, index) =>
     queue.request({ priority: 'bulk', lane: `${index}`, sizeBytes: 0 }),
   );

@@ -1,9 +1,9 @@
 // The data plane between the simulated computers.
 import { MtError } from '../../../codec/errors.ts';
 import type { EnginePorts } from '../../../daemon/folder/engine/workspace/engine-ports.ts';
-import { FetchQueue } from '../../../daemon/queue/queue.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { NoSeeders } from '../../../daemon/transfers/fetch/reasons.ts';
+import { FetchService } from '../../../daemon/transfers/fetch/service.ts';
 import { unpack } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Sim } from './sim.ts';
@@ -27,33 +27,34 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
       },
     },
     transfers: {
-      queue: new FetchQueue(),
-      async fetchBatch({ items, onContent, signal }) {
-        const errors = new Map<number, MtError>();
-        computer.requestedCount += items.length;
-        if (computer.fetches === 'hang') await new Promise(() => {});
-        for (const [index, { fileName, hash }] of items.entries()) {
+      fetches: new FetchService({
+        async fetchBatch({ items, onContent, signal }) {
+          const errors = new Map<number, MtError>();
+          computer.requestedCount += items.length;
+          if (computer.fetches === 'hang') await new Promise(() => {});
+          for (const [index, { fileName, hash }] of items.entries()) {
+            await process.gate();
+            if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
+            const sources = sim.trackers.holdersOf(fileName, hash).filter(serves);
+            const found = sources.flatMap(({ engine }) => engine?.view.holdings.read(hash) ?? []);
+            const good = found.find((bytes) => hashBytes(bytes).hash === hash);
+            if (good && computer.fetches !== 'fail')
+              onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
+            else errors.set(index, new NoSeeders(fileName));
+          }
+          return errors;
+        },
+        // Only bundles come this way. Their uploader is always online.
+        async fetchToStaging({ fileName, hash, destination, signal }) {
           await process.gate();
           if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
-          const sources = sim.trackers.holdersOf(fileName, hash).filter(serves);
-          const found = sources.flatMap(({ engine }) => engine?.view.holdings.read(hash) ?? []);
-          const good = found.find((bytes) => hashBytes(bytes).hash === hash);
-          if (good && computer.fetches !== 'fail')
-            onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
-          else errors.set(index, new NoSeeders(fileName));
-        }
-        return errors;
-      },
-      // Only bundles come this way. Their uploader is always online.
-      async fetchToStaging({ fileName, hash, destination, signal }) {
-        await process.gate();
-        if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
-        if (!computer.isOnline) throw new NoSeeders(fileName);
-        const bundle = sim.bundles.get(hash)!;
-        process.step(`unpack ${hash.slice(0, 8)}`);
-        const tree = unpack(computer.fs, bundle, destination.slice('/folder/'.length));
-        return { manifest: bundle.manifest, tree, attributes: null };
-      },
+          if (!computer.isOnline) throw new NoSeeders(fileName);
+          const bundle = sim.bundles.get(hash)!;
+          process.step(`unpack ${hash.slice(0, 8)}`);
+          const tree = unpack(computer.fs, bundle, destination.slice('/folder/'.length));
+          return { manifest: bundle.manifest, tree, attributes: null };
+        },
+      }),
       discardStaging: async () => {},
     },
   };

@@ -1,7 +1,8 @@
-// Simulates the queue of fetches.
+// Simulates the queue of fetches, and the fetch service above it.
 //
 //   npm run sim -- queue [--seeds 300] [--seed 42]
 import { parseArgs } from 'node:util';
+import { ServiceSimulation } from './service.ts';
 import { QueueSimulation } from './simulation.ts';
 
 const { values } = parseArgs({ options: { seeds: { type: 'string', default: '300' }, seed: { type: 'string' } } });
@@ -11,6 +12,7 @@ let finishedCount = 0;
 for (const seed of seeds) {
   try {
     finishedCount += new QueueSimulation(seed).run().finishedCount;
+    finishedCount += (await new ServiceSimulation(seed).run()).finishedCount;
   } catch (error) {
     console.error(`Replay with: npm run sim -- queue --seed ${seed}`);
     throw error;

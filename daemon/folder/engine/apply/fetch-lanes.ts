@@ -2,7 +2,8 @@
 // room. Only the few paths that may pass them are kept in memory.
 
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { FEW_FILES_MAX, type Priority, SMALL_FETCH_BYTES_MAX, type Turn } from '../../../queue/queue.ts';
+import type { Order, Wanted } from '../../../network/flow/folder-ports.ts';
+import { FEW_FILES_MAX, type Priority, SMALL_FETCH_BYTES_MAX } from '../../../queue/queue.ts';
 import { hasContent, type Remote, type Row } from '../../core/entries.ts';
 import { inFetchOrder } from '../database/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -23,8 +24,8 @@ export interface Lane {
   readonly publisher: string;
   /** Empty for bulk. */
   readonly paths: Set<string>;
-  /** The turn of its latest fetch. The next fetch is formed once that one runs. */
-  turn: Turn | null;
+  /** The contents of its latest request. The next one is formed once they run. */
+  requested: readonly Wanted[];
 }
 
 export class FetchLanes {
@@ -60,6 +61,7 @@ export class FetchLanes {
 
   /** Returns a lane's first rows, or none while it must wait. An empty lane is forgotten. */
   next(lane: Lane, limit: number): Row[] {
+    const isWaiting = (other: Lane): boolean => this.#isWaiting(other);
     if (isWaiting(lane)) return [];
     const isBulk = lane.priority === 'bulk';
     if (isBulk && [...this.#lanes.values()].filter(isWaiting).length >= WAITING_MAX) return [];
@@ -69,14 +71,27 @@ export class FetchLanes {
     return rows.slice(0, limit);
   }
 
-  /** Enters a lane's next fetch in the daemon's queue. */
-  request(lane: Lane, sizeBytes: number): Turn {
+  /** Requests a lane's next contents from the fetch service. */
+  request<T extends Wanted>(lane: Lane, contents: T[], order: Pick<Order<T>, 'receiver' | 'signal'>): Promise<void> {
     const { ports, groupId, wake } = this.#workspace;
-    lane.turn = ports.transfers.queue.request({ priority: lane.priority, lane: `${groupId} ${lane.name}`, sizeBytes });
-    if (isWaiting(lane)) void lane.turn.ready.then(wake);
-    this.#lanes.delete(lane.name);
-    this.#lanes.set(lane.name, lane);
-    return lane.turn;
+    const { priority, name } = lane;
+    const onStart = (): unknown => hasToWait && wake();
+    const ended = ports.transfers.fetches.request(contents, {
+      ...order,
+      groupId,
+      priority,
+      lane: `${groupId} ${name}`,
+      onStart,
+    });
+    lane.requested = contents;
+    const hasToWait = this.#isWaiting(lane);
+    this.#lanes.delete(name);
+    this.#lanes.set(name, lane);
+    return ended;
+  }
+
+  #isWaiting({ requested }: Lane): boolean {
+    return requested.some((content) => this.#workspace.ports.transfers.fetches.isWaiting(content));
   }
 
   #bulkRows({ state, publisher }: Lane, limit: number): Row[] {
@@ -103,7 +118,7 @@ export class FetchLanes {
     const state = queuedStateOf(remote);
     const isLong = priority !== 'bulk' && remote.size > DOCUMENT_BYTES_MAX;
     const name = `${publisher} ${priority} ${isLong ? 'long' : state}`;
-    const lane = this.#lanes.get(name) ?? { name, priority, state, publisher, paths: new Set(), turn: null };
+    const lane = this.#lanes.get(name) ?? { name, priority, state, publisher, paths: new Set(), requested: [] };
     this.#lanes.set(name, lane);
     return lane;
   }
@@ -121,10 +136,6 @@ function savesAmong(rows: readonly Row[]): Row[] {
     if (bytes <= SMALL_FETCH_BYTES_MAX) saves.push(row);
   }
   return saves;
-}
-
-function isWaiting({ turn }: Lane): boolean {
-  return turn?.place === 'waiting';
 }
 
 function queuedStateOf({ kind, size }: Remote): QueuedState {

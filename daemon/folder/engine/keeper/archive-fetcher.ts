@@ -1,12 +1,9 @@
 // Downloads versions straight into the archive: retired ones, and current ones that cannot take their name.
 
-import { MtError, toMtError } from '../../../../codec/errors.ts';
+import { MtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
-import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import type { FetchedContent, StagedContent, WantedContent } from '../../../network/flow/folder-ports.ts';
-import { inTurn } from '../../../network/flow/in-turn.ts';
-import type { Turn } from '../../../queue/queue.ts';
-import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
+import type { Receiver, StagedContent, Wanted } from '../../../network/flow/folder-ports.ts';
+import { NoSeeders } from '../../../transfers/fetch/reasons.ts';
 import { NO_LOCAL } from '../../core/entries.ts';
 import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
@@ -18,12 +15,10 @@ import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { InventoryItem } from './inventory.ts';
 
-const BATCH_FILES_MAX = 200;
-
-interface Job {
-  readonly items: readonly InventoryItem[];
-  readonly abort: AbortController;
-  readonly turn: Turn;
+interface Fetch extends Wanted {
+  readonly item: InventoryItem;
+  isCancelled: boolean;
+  staged: StagedContent | null;
 }
 
 export class ArchiveFetcher {
@@ -31,9 +26,9 @@ export class ArchiveFetcher {
   readonly #archive: Archive;
   readonly #tasks: TaskQueue;
   readonly #onEnd: (item: InventoryItem, error: MtError | null) => void;
-  /** The queued downloads by hash, in the order of priority. */
-  #queue = new Map<string, InventoryItem>();
-  readonly #jobs = new Set<Job>();
+  /** By hash: the fetches that wait, run, or are about to be adopted. */
+  readonly #fetches = new Map<string, Fetch>();
+  #stopCount = 0;
 
   constructor(
     { workspace, archive }: Deps,
@@ -47,7 +42,7 @@ export class ArchiveFetcher {
   }
 
   get isBusy(): boolean {
-    return this.#jobs.size > 0;
+    return this.#fetches.size > 0;
   }
 
   /** The staging directory. It is separate from the engine's, which the engine cleans up itself. */
@@ -56,7 +51,7 @@ export class ArchiveFetcher {
   }
 
   has(hash: string): boolean {
-    return this.#queue.has(hash) || [...this.#jobs].some(({ items }) => items.some((item) => item.hash === hash));
+    return this.#fetches.has(hash);
   }
 
   /**
@@ -64,104 +59,83 @@ export class ArchiveFetcher {
    * queue.
    */
   async set(items: readonly InventoryItem[]): Promise<void> {
-    const { disk } = this.#workspace;
-    this.#queue = new Map(items.map((item) => [item.hash, item]));
-    for (const { items, abort } of this.#jobs) if (!items.every(({ hash }) => this.#queue.has(hash))) abort.abort();
+    const { disk, ports, record, signal } = this.#workspace;
+    this.#cancelExcept(new Set(items.map(({ hash }) => hash)));
+    const stopCount = this.#stopCount;
     if (items.length > 0) makeDirectoryOnce(disk, this.#directory);
     if (!disk.stat(this.#directory)) return;
     // Whole files that a crash left.
     if (!this.isBusy) for (const name of disk.list(this.#directory)) if (!name.includes('.')) this.#remove(name);
     const directory = `${disk.root}/${this.#directory}`;
-    await this.#workspace.ports.transfers.discardStaging(
-      directory,
-      new Set(items.map(({ hash }) => `${directory}/${hash}`)),
-    );
-    for (const job of this.#jobs) for (const { hash } of job.items) this.#queue.delete(hash);
-    this.#start();
+    await ports.transfers.discardStaging(directory, new Set(items.map(({ hash }) => `${directory}/${hash}`)));
+    if (stopCount !== this.#stopCount) return;
+
+    const added: Fetch[] = [];
+    for (const item of items) {
+      const { fileName, hash, sizeBytes, treeBytes } = item;
+      if (this.#fetches.has(hash)) continue;
+      const isBundle = treeBytes > 0;
+      added.push({ fileName, hash, sizeBytes, basis: null, isBundle, item, isCancelled: false, staged: null });
+      this.#fetches.set(hash, added.at(-1)!);
+    }
+    const { groupId } = record;
+    const order = { groupId, priority: 'bulk', lane: `${groupId} archive`, receiver: this.#receiver, signal } as const;
+    // It rejects only when the folder closes.
+    ports.transfers.fetches.request(added, order).catch(() => {});
   }
 
   /** Cancels all downloads, and keeps their partial files. */
   stop(): void {
-    this.#queue.clear();
-    for (const { abort } of this.#jobs) abort.abort();
+    this.#stopCount++;
+    this.#cancelExcept(new Set());
   }
 
-  /** Enters jobs in the daemon's queue, until one has to wait. */
-  #start(): void {
-    const { ports, record, signal } = this.#workspace;
-    const isWaiting = ({ turn }: Job): boolean => turn.place === 'waiting';
-    while (this.#queue.size > 0 && !signal.aborted && ![...this.#jobs].some(isWaiting)) {
-      const first = this.#queue.values().next().value!;
-      const items = isSmall(first) ? [...this.#queue.values()].filter(isSmall).slice(0, BATCH_FILES_MAX) : [first];
-      for (const { hash } of items) this.#queue.delete(hash);
-      const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0);
-      const turn = ports.transfers.queue.request({ priority: 'bulk', lane: `${record.groupId} archive`, sizeBytes });
-      const job = { items, abort: new AbortController(), turn };
-      if (isWaiting(job)) void turn.ready.then(() => turn.place !== 'ended' && this.#start());
-      this.#jobs.add(job);
-      void this.#run(job);
+  /** Cancels the running fetches of other contents, and all waiting ones, whose order may have changed. */
+  #cancelExcept(hashes: ReadonlySet<string>): void {
+    const { fetches } = this.#workspace.ports.transfers;
+    for (const [hash, fetch] of this.#fetches) {
+      if (fetches.isWaiting(fetch)) this.#fetches.delete(hash);
+      else if (hashes.has(hash)) continue;
+      fetch.isCancelled = true;
+      fetches.cancel(fetch);
     }
   }
 
-  async #run(job: Job): Promise<void> {
-    const workspace = this.#workspace;
-    const signal = AbortSignal.any([workspace.signal, job.abort.signal]);
-    const staged = new Map<InventoryItem, StagedContent>();
-    let errorOf: (item: InventoryItem) => MtError | null;
-    try {
-      const errors = await inTurn(job.turn, signal, () => this.#fetch(job, staged, signal));
-      await this.#tasks.change(() => {
-        signal.throwIfAborted();
-        for (const [item, content] of staged) this.#adopt(item, content);
-      });
-      errorOf = (item) =>
-        staged.has(item) ? null : (errors.get(item) ?? new MtError('NO_SEEDERS', 'No computer sent it'));
-    } catch (error) {
-      errorOf = () =>
-        signal.aborted ? new MtError('CANCELLED', 'Cancelled') : explainFailure(error, workspace.record);
-      for (const { hash } of staged.keys()) this.#remove(hash);
-    }
-    this.#jobs.delete(job);
-    if (workspace.signal.aborted) return;
-    this.#start();
-    for (const item of job.items) this.#onEnd(item, errorOf(item));
-  }
+  readonly #receiver: Receiver<Fetch> = {
+    write: (fetch, bytes, content) => {
+      fetch.staged = { ...content, tree: null };
+      this.#workspace.disk.write(join(this.#directory, fetch.hash), bytes);
+    },
+    stage: async (fetch, transfer) => {
+      fetch.staged = await transfer({ destination: `${this.#workspace.disk.root}/${this.#directory}/${fetch.hash}` });
+    },
+    finish: async (fetches, { errors, failure }) => {
+      // A bundle's files are durable already.
+      const paths = fetches.flatMap(({ hash, staged }) => (staged && !staged.tree ? join(this.#directory, hash) : []));
+      if (paths.length > 0) failure ||= await this.#workspace.disk.flush(paths, []).catch((error: unknown) => error);
+      // The engine may be busy for long, so the turn ends first.
+      void this.#adoptAll(fetches, errors, failure);
+    },
+  };
 
-  /** Fills `staged` with durable files. @returns the errors of single items. */
-  async #fetch(
-    { items, turn }: Job,
-    staged: Map<InventoryItem, StagedContent>,
-    signal: AbortSignal,
-  ): Promise<Map<InventoryItem, MtError>> {
-    const { disk, record } = this.#workspace;
-    const common = { groupId: record.groupId, signal, onActivity: turn.report };
-    const first = items[0]!;
-    if (!isSmall(first)) {
-      const destination = `${disk.root}/${join(this.#directory, first.hash)}`;
-      staged.set(
-        first,
-        await this.#workspace.ports.transfers.fetchToStaging({ ...wantedOf(first), ...common, destination }),
-      );
-      return new Map();
-    }
-
-    const stage = (item: InventoryItem, bytes: Uint8Array, content: FetchedContent): void => {
-      staged.set(item, { ...content, tree: null });
-      disk.write(join(this.#directory, item.hash), bytes);
+  async #adoptAll(fetches: readonly Fetch[], errors: ReadonlyMap<Fetch, MtError>, failure: unknown): Promise<void> {
+    const { signal, record } = this.#workspace;
+    const adopt = (): void => {
+      signal.throwIfAborted();
+      for (const { item, staged, isCancelled } of fetches) if (staged && !isCancelled) this.#adopt(item, staged);
     };
-    const empty = new Uint8Array();
-    for (const item of items) if (item.sizeBytes === 0) stage(item, empty, { ...hashBytes(empty), attributes: null });
+    failure ||= await this.#tasks.change(adopt).catch((error: unknown) => error);
 
-    const wanted = items.filter((item) => !staged.has(item));
-    const onContent = (index: number, bytes: Uint8Array, content: FetchedContent): void =>
-      stage(wanted[index]!, bytes, content);
-    const request = { ...common, items: wanted.map(wantedOf), onContent };
-    const errors =
-      wanted.length > 0 ? await this.#workspace.ports.transfers.fetchBatch(request) : new Map<number, MtError>();
-
-    const paths = [...staged.keys()].map(({ hash }) => join(this.#directory, hash));
-    await disk.flush(paths, []);
-    return new Map([...errors].map(([index, error]) => [wanted[index]!, toMtError(error)]));
+    for (const { hash, staged, isCancelled } of fetches) {
+      if (staged && (failure || isCancelled)) this.#remove(hash);
+      this.#fetches.delete(hash);
+    }
+    if (signal.aborted) return;
+    for (const fetch of fetches) {
+      if (fetch.isCancelled) this.#onEnd(fetch.item, new MtError('CANCELLED', 'Cancelled'));
+      else if (failure) this.#onEnd(fetch.item, explainFailure(failure, record));
+      else this.#onEnd(fetch.item, fetch.staged ? null : (errors.get(fetch) ?? new NoSeeders(fetch.fileName)));
+    }
   }
 
   #adopt({ hash, path, sizeBytes }: InventoryItem, { manifest, tree }: StagedContent): void {
@@ -185,12 +159,4 @@ export class ArchiveFetcher {
       // The next call of `set` deletes it.
     }
   }
-}
-
-function isSmall({ sizeBytes, treeBytes }: InventoryItem): boolean {
-  return treeBytes === 0 && sizeBytes <= SMALL_FILE_BYTES_MAX;
-}
-
-function wantedOf({ fileName, hash, sizeBytes }: InventoryItem): WantedContent {
-  return { fileName, hash, sizeBytes, basis: null };
 }

@@ -4,18 +4,21 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
 import { type DownloadStart, DownloadStarts } from '../../../../daemon/control/files/download-starts.ts';
+import { Dispatcher } from '../../../../daemon/queue/dispatcher.ts';
 
 const test = suite('download starts');
 
 test('a call waits until an earlier download has begun, not until it has ended', async () => {
+  const dispatcher = new Dispatcher(() => 0);
   const starts = new DownloadStarts();
   const running: DownloadStart[] = [];
   for (let index = 0; index < 100; index++)
-    void starts.run('/got/f', (start) => new Promise(() => running.push(start)));
-  assert.is(running.length, 16);
+    void starts.run(dispatcher, '/got/f', (start) => new Promise(() => running.push(start)));
+  await settle();
+  assert.is(running.length, 8);
   running[0]!.onBegun();
   await settle();
-  assert.is(running.length, 17);
+  assert.is(running.length, 9);
   assert.is(
     running.findIndex(({ isBulk }) => isBulk),
     8,
@@ -23,6 +26,7 @@ test('a call waits until an earlier download has begun, not until it has ended',
 });
 
 test("the trackers' outage fails the waiting calls at once, and no later call", async () => {
+  const dispatcher = new Dispatcher(() => 0);
   const starts = new DownloadStarts();
   let attemptCount = 0;
   const fail = async (): Promise<void> => {
@@ -30,10 +34,10 @@ test("the trackers' outage fails the waiting calls at once, and no later call", 
     throw new MtError('NO_QUORUM', 'Too few trackers are running');
   };
   const codes = await Promise.all(
-    Array.from({ length: 100 }, () => starts.run('/got/f', fail).catch(({ code }) => code)),
+    Array.from({ length: 100 }, () => starts.run(dispatcher, '/got/f', fail).catch(({ code }) => code)),
   );
-  assert.equal({ attemptCount, codes: [...new Set(codes)] }, { attemptCount: 16, codes: ['NO_QUORUM'] });
-  assert.is(await starts.run('/got/f', async () => 'fetched'), 'fetched');
+  assert.equal({ attemptCount, codes: [...new Set(codes)] }, { attemptCount: 8, codes: ['NO_QUORUM'] });
+  assert.is(await starts.run(dispatcher, '/got/f', async () => 'fetched'), 'fetched');
 });
 
 test.run();

@@ -11,8 +11,8 @@ import { FolderDb } from '../../../../daemon/folder/engine/database/folder-db.ts
 import { Trees } from '../../../../daemon/folder/engine/database/trees.ts';
 import { ServedContents } from '../../../../daemon/folder/service/served-contents.ts';
 import type { StagingRequest } from '../../../../daemon/network/flow/folder-ports.ts';
-import { FetchQueue } from '../../../../daemon/queue/queue.ts';
 import type { CopyPurpose } from '../../../../daemon/storage/local-content/holder.ts';
+import { FetchService } from '../../../../daemon/transfers/fetch/service.ts';
 import { safety } from '../../../harness/safety.ts';
 
 const CLIP: Remote = {
@@ -49,7 +49,7 @@ async function stagedFolder(root: string) {
 
   const { signal } = closing;
   const { promise: staged, resolve: wake } = Promise.withResolvers<void>();
-  const ports = { transfers: { queue: new FetchQueue(), fetchToStaging } };
+  const ports = { transfers: { fetches: new FetchService({ fetchToStaging } as never) } };
   const workspace = { db, trees, record, disk, signal, ports, wake, stagingDirectory: '' };
   const budget = { measure: () => {}, needOf: () => 0, claim: () => true, onWritten: () => {} };
   const fetcher = new Fetcher(workspace as never, null as never, budget as never);

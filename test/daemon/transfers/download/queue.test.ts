@@ -6,9 +6,10 @@ import * as assert from 'uvu/assert';
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { SourceTally } from '../../../../daemon/network/flow/source-tally.ts';
 import { PRIORITIES } from '../../../../daemon/queue/queue.ts';
 import type { DownloadRecord } from '../../../../daemon/storage/database/download-table.ts';
-import { Admission, Scheduler } from '../../../../daemon/transfers/download/scheduling.ts';
+import { Scheduler } from '../../../../daemon/transfers/download/scheduling.ts';
 import { manifestOf } from '../../../harness/files.ts';
 import { openFilesOf } from '../../../harness/open-files.ts';
 import { safety } from '../../../harness/safety.ts';
@@ -39,7 +40,7 @@ const startAll = (daemon: TestDaemon) =>
 /** Takes every slot. @returns the function that frees them. */
 function occupy({ plane }: TestDaemon): () => void {
   const turns = PRIORITIES.flatMap((priority) =>
-    NAMES.map((lane) => plane.queue.request({ priority, lane, sizeBytes: 0 })),
+    NAMES.map((lane) => plane.fetches.dispatcher.queue.request({ priority, lane, sizeBytes: 0 })),
   );
   return () => {
     for (const turn of turns) turn.end();
@@ -140,28 +141,31 @@ test('a parked download stops blaming the trackers once they respond', async ({ 
     publisher: 'alice',
     peer: null,
     sizeBytes: 2,
-  };
-  const admission = new Admission(new Scheduler(ports, bob.plane), {
-    record: () => record as unknown as DownloadRecord,
+  } as unknown as DownloadRecord;
+  const scheduler = new Scheduler(ports, bob.plane.fetches);
+  const admission = scheduler.admissionOf({
+    tally: new SourceTally(),
+    record: () => record,
     wake: () => {},
     fill: async () => false,
   });
   const causeAfterOutage = async () => {
     admission.park({ code: 'NO_QUORUM', ...withCause('No tracker can say who has this file', 'offline') });
-    admission.request(await ports.trackers.locateFile(file, {}));
-    return admission.reason?.cause;
+    admission.request(scheduler.findingOf(record, await ports.trackers.locateFile(file, {})));
+    return admission.stall?.cause ?? admission.stage;
   };
   occupy(bob);
-  assert.is(await causeAfterOutage(), 'awaiting_turn');
+  assert.is(await causeAfterOutage(), 'queued');
   await alice.stop();
   assert.is(await causeAfterOutage(), 'no_source');
 });
 
 test("one publisher's parked downloads do not delay the poll for another's", ({ world, bob }) => {
-  const scheduler = new Scheduler(world.portsOf(bob), bob.plane);
+  const scheduler = new Scheduler(world.portsOf(bob), bob.plane.fetches);
   const woken: string[] = [];
   for (const publisher of ['alice', 'alice', 'alice', 'carol']) {
-    const admission = new Admission(scheduler, {
+    const admission = scheduler.admissionOf({
+      tally: new SourceTally(),
       record: () => ({ groupId: GROUP, publisher, peer: null }) as DownloadRecord,
       wake: () => woken.push(publisher),
       fill: async () => false,
