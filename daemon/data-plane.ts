@@ -34,6 +34,7 @@ import { closeResources, makeResources } from './network/peer/swarm/resources.ts
 import type { Sqlite } from './storage/database/database.ts';
 import { DestinationTable } from './storage/database/destination-table.ts';
 import { DownloadTable } from './storage/database/download-table.ts';
+import type { ServableShare } from './storage/database/share-table.ts';
 import type { PieceFile } from './storage/disk/piece-file.ts';
 import type { CopyClaim } from './storage/local-content/holder.ts';
 import type { DownloadContext } from './transfers/download/context.ts';
@@ -163,6 +164,10 @@ class PeerDataPlane implements DataPlane {
 
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     return this.#manager.download(request, options);
+  }
+
+  listAsComplete(files: readonly ServableShare[]): Promise<void> {
+    return this.#manager.listAsComplete(files);
   }
 
   list() {

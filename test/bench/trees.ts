@@ -1,10 +1,11 @@
-// npm run bench -- trees [--files 2000] [--mib 260] [--file-kib 10240] [--only files|crowd]: the ways to fetch a tree,
-// beside `mt keep`. `files`: what a new daemon spends on many small files. `crowd`: what the origin sends when six
-// daemons fetch at once.
+// npm run bench -- trees [--files 2000] [--mib 260] [--file-kib 10240] [--only files|crowd] [--release 0.9.0]: the
+// ways to fetch a tree, beside `mt keep`. `files`: what a new daemon spends on many small files. `crowd`: what the
+// origin sends when six daemons fetch at once.
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Folder } from '../harness/folders.ts';
+import { unpackRelease } from '../harness/release.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { memoryOf, processorMsOf } from './process-costs.ts';
 
@@ -14,6 +15,7 @@ const { values } = parseArgs({
     mib: { type: 'string', default: '260' },
     'file-kib': { type: 'string', default: '10240' },
     only: { type: 'string' },
+    release: { type: 'string' },
   },
 });
 const MIB = 1024 * 1024;
@@ -21,6 +23,7 @@ const FILES_PER_DIRECTORY = 200;
 const CROWD_SIZE = 6;
 
 const world = new World({ trackerCount: 1 });
+if (values.release) world.bins = unpackRelease(values.release, world.dir);
 
 /** Runs `mt` without the harness's time limit. */
 async function mt({ member, group }: Folder, command: string, ...words: string[]): Promise<void> {

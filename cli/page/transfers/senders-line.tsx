@@ -14,7 +14,9 @@ const SAMPLE_MS = 2_000;
 
 export function SendersLine({ groupId }: { groupId: Id }) {
   const { data, problem } = useQuery('count_copies', { group_id: groupId }, SAMPLE_MS);
-  const members = problem ? [] : (data?.senders ?? []).filter(({ user_id }) => user_id !== null);
+  const members = problem
+    ? []
+    : (data?.senders ?? []).filter(({ user_id, is_caller }) => user_id !== null && !is_caller);
   const sending = members.filter(({ state }) => state === 'sending');
   const shown = sending.length > 0 ? sending : members.filter(({ state }) => state === 'offline');
   const isOffline = sending.length === 0;

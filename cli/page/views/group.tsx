@@ -28,6 +28,7 @@ import {
   manages,
   requestCounts,
 } from '../state/page-state.ts';
+import { SendersLine } from '../transfers/senders-line.tsx';
 import { ShareDialog, sendPicked, useGroupDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { RequestBadge } from './groups.tsx';
@@ -56,6 +57,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
     [data, hasNone, isServerDown.value],
   );
   const isStopped = problems[0]?.severity === 'stopped';
+  const isStoreBehind = groups.value?.find(({ group_id }) => group_id === groupId)?.store_problem === 'behind';
   const isStale = problem !== null;
   const progress = `${data?.status} ${data?.devices.filter(({ up_to_date }) => up_to_date).length}`;
 
@@ -94,6 +96,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
       )}
       {statusLine ??
         ((hasNone || data) && <SyncOffer groupId={groupId} kept={hasNone ? null : data} onChanged={refresh} />)}
+      {!folder && (hasNone || data) && isStoreBehind && <SendersLine groupId={groupId} />}
       {!folder && problems.length > 0 && (
         <div class="status-line">
           <ProblemList folder={data!} problems={problems} onChanged={refresh} />

@@ -76,6 +76,8 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
         );
       }
       await modes.select(request.group_id, (before) => paths.reduce(withSelected, before));
+      // A folder that cannot work now says so while the command waits.
+      engine.prioritise(paths).catch(() => {});
       if (!detach) await untilFetched(engine, paths, waiting);
       return { ...totalsAt(engine, paths), missing };
     },

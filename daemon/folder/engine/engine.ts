@@ -341,6 +341,11 @@ export class Engine {
     return this.#tasks.change(() => {});
   }
 
+  /** Fetches these files before all bulk. */
+  prioritise(paths: readonly string[]): Promise<void> {
+    return this.#tasks.change(() => this.#deps.fetcher.prioritise(paths));
+  }
+
   /** Returns a verified large file that waits in the staging area. It is no copy, and gives no proof. */
   stagedWith(hash: string): { readonly diskPath: string; readonly manifest: Uint8Array } | null {
     return this.#deps.fetcher.stagedWith(hash);

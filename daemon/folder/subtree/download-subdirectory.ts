@@ -16,6 +16,7 @@ import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { hidesMappedWrites } from '../../base/system/local-disks.ts';
+import { FEW_FILES_MAX } from '../../queue/queue.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { newModesIn, setPermissions } from '../../storage/disk/permissions.ts';
 import { isUntouched } from '../../transfers/download/newer-version.ts';
@@ -52,6 +53,9 @@ import {
   storableEntries,
   totalSize,
 } from './write-subtree.ts';
+
+/** How long a detached run fetches small files itself: at least, and for each file. */
+const AT_ONCE_MS = { first: 1_000, each: 1 };
 
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
 type Outcome = Pick<Fetched, 'state' | 'warning' | 'up_to_date' | 'steps'>;
@@ -159,7 +163,7 @@ async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Ou
   }
 
   const failure = failureOf(entries, changes, run);
-  const awaited = new Set(run.state === 'complete' ? [] : missing.flatMap(({ hash }) => (hash ? hexOf(hash) : [])));
+  const awaited = new Set(request.detach ? missing.flatMap(({ hash }) => (hash ? hexOf(hash) : [])) : []);
   // A failed run deletes nothing: a leftover may be the last copy of a moved file that has not arrived.
   const deletes = !failure && request.delete === true;
   const leftovers = await settleLeftovers({ ...run, wanted, source: request.path, deletes, awaited });
@@ -274,7 +278,7 @@ async function writeEntries(missing: readonly NamedEntry[], run: SubdirectoryRun
   const writable = missing.filter(({ path }) => !blocked.has(path));
   await using staging = await run.directory.enter(run.staging);
   const files = writable.filter(({ hash }) => hash);
-  await fetchFiles(files, staging, run);
+  await fetchFiles(run.request.detach ? await fetchAtOnce(files, staging, run) : files, staging, run);
 
   for (const entry of writable.filter(({ kind }) => kind === 'link')) {
     // It is made beside its place: that may be on another disk, and Windows needs to see what kind its target is.
@@ -295,6 +299,29 @@ async function writeDirectory(entry: NamedEntry, run: SubdirectoryRun): Promise<
   if (makeDirectory(installer.at(entry.path))) applyNewModes(installer.at(entry.path), run.modes);
   complete(entry, run);
   return true;
+}
+
+/**
+ * Fetches the many small files of a detached run directly, for about as long as it would take to store them as
+ * downloads. @returns the files that need a download, which also meets any error again and reports it.
+ */
+async function fetchAtOnce(
+  files: readonly NamedEntry[],
+  staging: DirectoryHandle,
+  run: SubdirectoryRun,
+): Promise<readonly NamedEntry[]> {
+  const running = runningDownloads(run);
+  const small = files.filter((file) => isSmall(file) && !running.has(file.fileName) && !isObstructed(file, run));
+  if (small.length <= FEW_FILES_MAX) return files;
+
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), AT_ONCE_MS.first + AT_ONCE_MS.each * small.length);
+  const staged = new StagedFiles(run, staging);
+  await staged.fetch(small, { signal: AbortSignal.any([run.signal, late.signal]), sourcelessMsMax: 0 }).catch(() => {});
+  clearTimeout(timer);
+  await run.transfers.listAsComplete(staged.shared);
+  const arrived = new Set(staged.shared.map(({ fileName }) => fileName));
+  return files.filter(({ fileName }) => !arrived.has(fileName));
 }
 
 async function fetchFiles(files: readonly NamedEntry[], staging: DirectoryHandle, run: SubdirectoryRun): Promise<void> {

@@ -32,6 +32,8 @@ export interface Transfer {
   readonly signal: AbortSignal;
   /** Restricts the sources to this user's daemons. */
   readonly peer: string | null;
+  /** Overrides how long to wait for a source. */
+  readonly sourcelessMsMax?: number;
 }
 
 /** A content, and the files that have it. */
@@ -64,13 +66,13 @@ export function contentsOf<T extends SubtreeEntry>(all: readonly T[], nameOf: (f
  */
 export async function fetchContents<T extends Wanted>(
   contents: readonly T[],
-  { groupId, transfers, progress, signal, peer, tally }: Transfer,
+  { groupId, transfers, progress, signal, peer, tally, sourcelessMsMax = SOURCELESS_MS_MAX }: Transfer,
   tree: TreeReceiver<T>,
 ): Promise<void> {
   const pending = new Set<T>(contents.map((content) => ({ ...content, tally })));
   const requireTransient = (error: unknown): void => {
     if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) throw error;
-    if (progress.stall(error.message) >= SOURCELESS_MS_MAX)
+    if (progress.stall(error.message) >= sourcelessMsMax)
       throw new MtError(error.code, error.reason, 'What was fetched is kept. Repeat the command to continue.');
   };
   const receiver: Receiver<T> = {

@@ -11,7 +11,7 @@ import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { StagedContent, Staging } from '../../network/flow/folder-ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
-import { contentsOf, fetchContents, flush, isSmall } from './fetch-contents.ts';
+import { contentsOf, fetchContents, flush, isSmall, type Transfer } from './fetch-contents.ts';
 import { inspect } from './inspect.ts';
 import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
 import { applyNewModes, type NamedEntry, resetModes } from './write-subtree.ts';
@@ -23,6 +23,8 @@ interface Verified {
 }
 
 export class StagedFiles {
+  /** The files that are installed and shared so far. */
+  readonly shared: ServableShare[] = [];
   readonly #run: SubdirectoryRun;
   readonly #staging: DirectoryHandle;
   readonly #staged: Verified[] = [];
@@ -34,7 +36,7 @@ export class StagedFiles {
   }
 
   /** Fetches and shares the files. @returns those that need an ordinary download. */
-  async fetch(files: readonly NamedEntry[]): Promise<NamedEntry[]> {
+  async fetch(files: readonly NamedEntry[], limits: Partial<Transfer> = {}): Promise<NamedEntry[]> {
     const run = this.#run;
     const leftovers = new Set(await readdir(this.#staging.root));
     const small: NamedEntry[] = [];
@@ -51,16 +53,20 @@ export class StagedFiles {
         ...contentsOf([file], nameOf)[0]!,
         basis: run.removals.get(file.path)?.[0]?.entry.content?.hash ?? null,
       }));
-    await fetchContents([...contentsOf(small, nameOf), ...large], run, {
-      write: ({ files }, bytes, { manifest }) => {
-        for (const file of files) this.#write(file, bytes, manifest);
+    await fetchContents(
+      [...contentsOf(small, nameOf), ...large],
+      { ...run, ...limits },
+      {
+        write: ({ files }, bytes, { manifest }) => {
+          for (const file of files) this.#write(file, bytes, manifest);
+        },
+        stage: ({ files }, fetch) => this.#stageLarge(files[0]!, fetch),
+        onGone: ({ files }) => {
+          for (const file of files) this.#declined.push(file);
+        },
+        afterBatch: () => this.#installStaged(),
       },
-      stage: ({ files }, fetch) => this.#stageLarge(files[0]!, fetch),
-      onGone: ({ files }) => {
-        for (const file of files) this.#declined.push(file);
-      },
-      afterBatch: () => this.#installStaged(),
-    });
+    );
     return this.#declined;
   }
 
@@ -126,6 +132,7 @@ export class StagedFiles {
     }
     await flush(directory.path, [], [...new Set(installed.map(({ path }) => dirname(path)))]);
     await share(installed, run);
+    this.shared.push(...installed);
   }
 }
 

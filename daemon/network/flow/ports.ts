@@ -70,6 +70,8 @@ export interface Downloads {
    * daemon.
    */
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult>;
+  /** Lists these durable files as finished downloads. */
+  listAsComplete(files: readonly ServableShare[]): Promise<void>;
   /** Lists every download that this daemon remembers, oldest first. */
   list(): DownloadRow[];
   /** Returns which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */

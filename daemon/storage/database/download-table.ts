@@ -4,6 +4,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
 import { type Sqlite, syncDatabase, withoutFsync } from './database.ts';
+import type { ServableShare } from './share-table.ts';
 
 /**
  *   downloading ◀──▶ paused          finishing: all pieces are verified, and the rename is pending
@@ -100,6 +101,20 @@ interface Row {
 /** The value of `is_earlier` for a file that was removed from its group. */
 const REMOVED = 2;
 
+/** The fields that only an unfinished download uses. */
+const NOTHING_TO_FETCH = {
+  partPath: '',
+  force: false,
+  placement: {},
+  peer: null,
+  publisher: '',
+  manifest: new Uint8Array(),
+  version: 1,
+  isEarlier: false,
+  isRemoved: false,
+  isKept: false,
+};
+
 export class DownloadTable {
   readonly #insert: Statement<unknown[]>;
   readonly #all: Statement<[number], Row>;
@@ -195,6 +210,18 @@ export class DownloadTable {
 
     const blank = { reasonCode: null, reason: null, inode: null, settled: false, bootId: null, bytesFetched: 0 };
     return { ...download, ...blank, phase: 'downloading', id: Number(lastInsertRowid) };
+  }
+
+  /** Stores files that arrived by other means as complete, in one transaction, so that none can be resumed. */
+  addComplete(userId: string, files: readonly ServableShare[]): DownloadRecord[] {
+    const add = ({ groupId, fileName, path, manifestHash, sizeBytes, inode }: ServableShare): DownloadRecord => {
+      const file = { userId, groupId, fileName, destination: path, manifestHash, sizeBytes, createdAt: Date.now() };
+      return this.change(this.add({ ...NOTHING_TO_FETCH, ...file }), { phase: 'complete', settled: true, inode });
+    };
+    return withoutFsync(
+      this.#db,
+      this.#db.transaction(() => files.map(add)),
+    );
   }
 
   /** Updates a download, and returns the new record. */

@@ -25,6 +25,7 @@ import type {
 import type { SourceTally } from '../../network/flow/source-tally.ts';
 import { FEW_FILES_MAX } from '../../queue/queue.ts';
 import type { Placement } from '../../storage/database/download-table.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import { verifiedBytes } from '../../storage/disk/resume.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { requireFreeDestination } from '../../storage/disk/unpack.ts';
@@ -127,6 +128,19 @@ export class DownloadManager implements Managed {
     // A download that had all its pieces when it was joined may have missed a newer version, which this caller wants.
     const isOld = isJoined && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
     return isOld ? await this.download(request, options) : answer;
+  }
+
+  async listAsComplete(files: readonly ServableShare[]): Promise<void> {
+    const userId = this.#context.ports.identity.userId();
+    if (userId === null) throw notLoggedIn();
+    const keyOf = (file: FileRef): string => userFileKey(userId, file);
+    for (const file of files) {
+      const earlier = this.#downloads.get(keyOf(file));
+      if (earlier && !earlier.isActive) await this.#remove(earlier);
+    }
+    const unlisted = files.filter((file) => !this.#downloads.has(keyOf(file)) && !this.#starting.has(keyOf(file)));
+    for (const record of this.#context.table.addComplete(userId, unlisted))
+      this.#add(new Download(this.#context, record, 0, null));
   }
 
   list(): DownloadRow[] {

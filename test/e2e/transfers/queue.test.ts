@@ -64,6 +64,31 @@ scenario("two saves pass a slow publisher's clips, and both versions survive", a
   assert.not(readdirSync(bob.path('lab')).some((name) => name.startsWith('clip')));
 });
 
+scenario(
+  "a pinned clip passes its slow publisher's other clips, whether it is next in its lane or not",
+  async (world) => {
+    const { home, bob } = await world.people('home', 'bob');
+    await world.group('lab', home, bob);
+    await home.ok('limits', '--up', '100K');
+    for (const person of [home, bob]) mkdirSync(person.path('lab'));
+    for (let index = 0; index < 9; index++) home.file(`lab/clip${index}`, 17 * MiB);
+    await home.ok('sync', 'lab', home.path('lab'));
+    await home.ok('wait', 'lab');
+    await bob.ok('sync', 'lab', bob.path('lab'));
+    const running = async () => (await downloadsOf(bob)).map(({ file_name }) => file_name);
+    await until('clips are being fetched', async () => (await running()).length === 4);
+
+    const waiting = Array.from({ length: 9 }, (_, index) => `clip${index}`);
+    const first = await running();
+    const [next, , last] = waiting.filter((name) => !first.includes(name));
+    for (const name of [next!, last!]) {
+      await bob.ok('pin', 'lab', name, '--detach');
+      await until(`${name} is being fetched`, async () => (await running()).includes(name));
+    }
+    assert.is((await running()).length, 6);
+  },
+);
+
 scenario('1,000 concurrent calls all arrive, with fewer than 200 open files', async (world) => {
   const { alice, bob, names } = await publishSet(world, 1_000);
   const client = connect({ socket: bob.socket });

@@ -34,6 +34,8 @@ export class FetchLanes {
   readonly #lanes = new Map<string, Lane>();
   /** The small files and edits that were queued since the last call of `open`. */
   #arrivals: Row[] = [];
+  /** The paths of the latest `mt pin`. The selection names only those that it did not include before. */
+  awaited: ReadonlySet<string> = new Set();
 
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
@@ -46,8 +48,8 @@ export class FetchLanes {
     trees.setState(row.path, queuedStateOf(remote));
     this.#laneOf(remote, 'bulk');
 
-    const isAwaited = record.selection.pinned?.includes(row.path) || db.progress.locks?.[remote.id]?.holder === userId;
-    if (isAwaited) this.#promote(row, 'interactive');
+    const isPinned = this.awaited.has(row.path) || record.selection.pinned?.includes(row.path);
+    if (isPinned || db.progress.locks?.[remote.id]?.holder === userId) this.#promote(row, 'interactive');
     else if (remote.size <= SMALL_FETCH_BYTES_MAX || hasContent(row.local)) this.#arrivals.push(row);
   }
 
