@@ -132,12 +132,16 @@ const manifestHashBytes = v.pipe(
 );
 
 /** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
+/** A ping from this number on requests the peer's clock, which tells the delays of the two directions apart. */
+export const CLOCK_PING_MIN = 2 ** 32;
+
 const payloads = {
   /** Without a cause: another member must not choose which notice or button the page shows. */
   refused: bareErrorSchema,
   ticket: v.tuple([ticketBytes]),
   ping: v.tuple([countSchema]),
-  pong: v.tuple([countSchema]),
+  /** The ping's number, and the clock in ms if that number requests it. Releases up to 0.10.0 send no clock. */
+  pong: v.union([v.tuple([countSchema, countSchema]), v.tuple([countSchema])]),
   /** Each side's first notification: its verified pieces. The highest bit of byte 0 is piece 0. */
   bitfield: v.tuple([bitfieldBytes]),
   /** The sender has verified these pieces. */

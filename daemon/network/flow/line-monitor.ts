@@ -1,6 +1,7 @@
 // Times pings to the tracker and to the receivers while content leaves over the internet, and applies the limit that
 // the controller derives from them. The pings wait in the same router queue as a call's packets. An idle daemon sends
 // none.
+import type { PongListener } from '../../../codec/wire/rpc-pings.ts';
 import { PathDelay } from './path-delay.ts';
 import { type Observation, YieldController } from './yield-controller.ts';
 
@@ -16,7 +17,7 @@ export const LINE_ROUND_TRIP_MS_MIN = 2;
 
 export interface Pingable {
   /** Sends a ping. The pong may carry the host's clock, and may never come. */
-  ping(onPong: (remoteMs: number | null) => void): void;
+  ping(onPong: PongListener): void;
 }
 
 export interface MonitoredPeer extends Pingable {

@@ -9,7 +9,7 @@ interface Case extends Scenario {
 
 /** A ping of 24 ms stays under 125 ms, with 80 % of the line. */
 const CALLS_WORK = { least: { used: 0.8 }, most: { queueMs: 100 } };
-/** Late feedback, or the bursts that follow stalls, make the queue vary more. */
+/** Late feedback, bursts after stalls and the search for a higher rate make the queue vary more. */
 const ROUGH = { least: { used: 0.8 }, most: { queueMs: 130 } };
 const NEVER_LIMITED = { most: { limited: 0 } };
 const FAST = { bytesPerS: 12e6, queueMsMax: 30 };
@@ -21,8 +21,8 @@ const stalls = (random: Prng, chance: number, msMax: number) => ({
 
 export const CASES: Readonly<Record<string, Case>> = {
   'one desk': { measured: [5, 35], ...CALLS_WORK },
-  'a released tracker': { tracker: 'released', measured: [5, 35], ...CALLS_WORK },
-  'a tracker in the office': { tracker: 'local', measured: [5, 35], ...CALLS_WORK },
+  'a released tracker and receiver': { isReleased: true, measured: [5, 35], ...CALLS_WORK },
+  'a tracker in the office': { isTrackerLocal: true, measured: [5, 35], ...CALLS_WORK },
   'an upload that outlasts the base history': { measured: [340, 400], ...CALLS_WORK },
   'a line of 1 Mbit/s': { at: () => ({ bytesPerS: 125_000, queueMsMax: 1_000 }), measured: [20, 80], ...CALLS_WORK },
   'a fast line with a long queue': { at: () => ({ bytesPerS: 12e6 }), measured: [5, 35], ...CALLS_WORK },
@@ -63,7 +63,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   'a busy CPU': { at: (_, random) => stalls(random, 0.05, 120), measured: [10, 50], ...ROUGH },
   'a busy CPU on a fast line': {
-    tracker: 'released',
+    isReleased: true,
     at: (_, random) => ({ ...FAST, ...stalls(random, 0.5, 400) }),
     measured: [5, 45],
     ...NEVER_LIMITED,
@@ -86,6 +86,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     measured: [10, 50],
     ...CALLS_WORK,
   },
+  'a receiver that fills its own uplink, without a distant tracker': {
+    isTrackerLocal: true,
+    at: (second, random) => ({ downlinkMs: second < 10 ? 0 : random.int(170, 250) }),
+    measured: [10, 50],
+    ...CALLS_WORK,
+  },
   "during another program's upload": {
     at: (second) => ({ hasOtherUpload: second > 15 }),
     measured: [20, 50],
@@ -95,7 +101,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   "after another program's upload": {
     at: (second) => ({ hasOtherUpload: second > 15 && second < 30 }),
     measured: [35, 65],
-    ...CALLS_WORK,
+    ...ROUGH,
   },
   "after another program's long upload": {
     at: (second) => ({ hasOtherUpload: second < 80 && second > 1 }),

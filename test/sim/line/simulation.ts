@@ -42,7 +42,9 @@ const DSL: Conditions = {
 export interface Scenario {
   /** The second at which each desk begins to upload. */
   readonly starts?: readonly number[];
-  readonly tracker?: 'current' | 'released' | 'local';
+  readonly isTrackerLocal?: true;
+  /** The tracker and the receiver report no clock. */
+  readonly isReleased?: true;
   /** The seconds between which the figures are measured. The run ends with the second. */
   readonly measured: readonly [number, number];
   /** Returns what differs from a DSL line at this second. Each call may draw anew. */
@@ -132,6 +134,7 @@ class Desk {
   readonly limiter = new UploadLimiter();
   readonly #office: Office;
   readonly #startMs: number;
+  readonly #isReleased: boolean;
   readonly #trackerDelay = new PathDelay();
   readonly #peer = {
     fingerprint: 'receiver',
@@ -148,14 +151,15 @@ class Desk {
   ) {
     this.#office = office;
     this.#startMs = startMs;
+    this.#isReleased = scenario.isReleased ?? false;
     const ping = (onPong: (remoteMs: number | null) => void): void => {
       const { now, outMs, backMs } = office.trip();
       const remoteMs = office.nowMs + outMs + now.trackerMs;
-      const deliver = () => onPong(scenario.tracker === 'released' ? null : remoteMs);
+      const deliver = () => onPong(scenario.isReleased ? null : remoteMs);
       office.pongs.push({ atMs: remoteMs + backMs, deliver });
     };
     this.limiter.yieldWith({
-      tracker: () => (scenario.tracker === 'local' ? null : { delay: this.#trackerDelay, ping }),
+      tracker: () => (scenario.isTrackerLocal ? null : { delay: this.#trackerDelay, ping }),
       clusterMs: () => clusterMs + office.nowMs,
     });
   }
@@ -183,10 +187,11 @@ class Desk {
     }
   }
 
-  #pingPeer(onPong: (remoteMs: null) => void): void {
+  #pingPeer(onPong: (remoteMs: number | null) => void): void {
     const { now, outMs, backMs } = this.#office.trip();
     const bufferMs = (1000 * this.flow.bufferedBytes) / Math.min(this.flow.bytesPerS, now.bytesPerS);
-    this.#office.pongs.push({ atMs: this.#office.nowMs + bufferMs + outMs + backMs, deliver: () => onPong(null) });
+    const remoteMs = this.#office.nowMs + bufferMs + outMs;
+    this.#office.pongs.push({ atMs: remoteMs + backMs, deliver: () => onPong(this.#isReleased ? null : remoteMs) });
   }
 }
 

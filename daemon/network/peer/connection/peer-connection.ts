@@ -7,6 +7,7 @@ import { plainHost } from '../../../../codec/ids.ts';
 import { RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
 import {
   BLOCK_HEADER_SIZE,
+  CLOCK_PING_MIN,
   decodePeerFrame,
   encodePeerFrame,
   isPeerFrameType,
@@ -16,6 +17,7 @@ import {
 } from '../../../../codec/peer/peer-messages.ts';
 import { isOnLocalNetwork } from '../../../../codec/system/network/interfaces.ts';
 import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
+import type { PongListener } from '../../../../codec/wire/rpc-pings.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
@@ -137,7 +139,7 @@ export class PeerConnection {
   #waitMsMax = 0;
   #aliveCount = 0;
   #echoCount = 0;
-  readonly #echoes = new Map<number, { readonly sentAtMs: number; readonly onPong: (remoteMs: null) => void }>();
+  readonly #echoes = new Map<number, { readonly sentAtMs: number; readonly onPong: PongListener | undefined }>();
   readonly #timer: NodeJS.Timeout;
 
   constructor(options: PeerConnectionOptions) {
@@ -185,11 +187,11 @@ export class PeerConnection {
     switch (type) {
       case 'ping': {
         const [id] = decodePeerFrame(type, payload);
-        if (id > 0) this.#sendFrame('pong', [id]);
+        if (id > 0) this.#sendFrame('pong', id >= CLOCK_PING_MIN ? [id, Math.round(performance.now())] : [id]);
         return;
       }
       case 'pong':
-        return this.#onPong(decodePeerFrame(type, payload)[0]);
+        return this.#onPong(decodePeerFrame(type, payload));
       case 'refused':
         return this.close(MtError.fromWire(decodePeerFrame(type, payload)));
       case 'ticket': {
@@ -277,11 +279,11 @@ export class PeerConnection {
     this.#sendFrame('ticket', [ticket]);
   }
 
-  /** Sends an echo request, which waits behind the content that the socket has taken. A peer reports no clock. */
-  ping(onPong: (remoteMs: null) => void = () => {}): void {
+  /** Sends an echo request, which waits behind the content that the socket has taken. */
+  ping(onPong?: PongListener): void {
     this.#echoes.delete(this.#echoCount - ECHOES_MAX);
     this.#echoes.set(++this.#echoCount, { sentAtMs: performance.now(), onPong });
-    this.#sendFrame('ping', [this.#echoCount]);
+    this.#sendFrame('ping', [this.#echoCount + (onPong ? CLOCK_PING_MIN : 0)]);
   }
 
   /** Adds a parallel stream, for content only. A download connection passes the socket's reader. */
@@ -396,11 +398,12 @@ export class PeerConnection {
     else if (nowMs - this.#main.lastSentAtMs >= ALIVE_INTERVAL_MS) this.#sendFrame('ping', [0]);
   }
 
-  #onPong(id: number): void {
+  #onPong([number, remoteMs]: readonly [number, number?]): void {
+    const id = number % CLOCK_PING_MIN;
     const echo = this.#echoes.get(id);
     if (!echo) return;
     this.#echoes.delete(id);
-    echo.onPong(null);
+    echo.onPong?.(remoteMs ?? null);
     const rttMs = performance.now() - echo.sentAtMs;
     this.#waitMsMax = Math.max(this.#waitMsMax, rttMs + ALIVE_INTERVAL_MS);
     if (this.rttMs !== null && rttMs >= this.rttMs) return;

@@ -160,4 +160,26 @@ test('the acceptor measures the round trip before it sends content, and keeps th
   }, null);
 });
 
+test('a pong has a clock only on request, and one without it is accepted too', async () => {
+  await withLink(async (link, dialler) => {
+    const pongs: Buffer[] = [];
+    const parser = new FrameParser(
+      (type) => peerPayloadMax(type, 'acceptor', true),
+      (type, payload) => (type === 'pong' ? pongs.push(Buffer.from(payload)) : link.onFrame(type, payload)),
+    );
+    dialler.on('data', (chunk: Buffer) => parser.push(chunk));
+    const clocks: (number | null)[] = [];
+    for (let count = 0; count < 2; count++) link.ping((remoteMs) => clocks.push(remoteMs));
+    link.ping();
+    await until('it has answered its own pings', () => pongs.length >= 3);
+    const [first, second, plain] = pongs.map((payload) => decodePeerFrame('pong', payload));
+    assert.is(plain!.length, 1);
+
+    link.onFrame('pong', pongs[0]!);
+    link.onFrame('pong', pong(second![0]));
+    assert.type(first![1], 'number');
+    assert.equal(clocks, [first![1], null]);
+  });
+});
+
 test.run();
