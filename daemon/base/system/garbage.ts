@@ -8,6 +8,4 @@ import { setFlagsFromString } from 'node:v8';
 export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   setFlagsFromString('--heap-growing-percent=25');
-  // V8's own collections after a burst of work would only precede the fuller one of `returnMemoryWhenIdle`.
-  setFlagsFromString('--memory-reducer-gc-count=0');
 }
