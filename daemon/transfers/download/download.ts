@@ -66,6 +66,8 @@ export class Download {
   sourcelessSinceMs: number | null = null;
   /** When it last had a source or was connecting, by performance.now(). */
   #hopefulAtMs = 0;
+  /** Whether this computer had the content when the download last lacked a source. */
+  #hadLocalCopy = false;
   readonly waiters = new Waiters();
   readonly tally = new SourceTally();
 
@@ -232,6 +234,19 @@ export class Download {
     if (!lacksSource || (open.isConnecting && hasCause(open.stallReason(), 'connecting'))) this.#hopefulAtMs = nowMs;
     const stall = nowMs - this.#hopefulAtMs > SOURCELESS_GRACE_MS && open.stallReason();
     if (stall && !admission.idle()) this.#park(stall);
+    else if (stall) this.#reopenForLocalCopy();
+  }
+
+  /**
+   * Starts again once a local copy has appeared, as when its disk returns. Until then, peers get this download's few
+   * pieces instead of that copy.
+   */
+  #reopenForLocalCopy(): void {
+    const hadCopy = this.#hadLocalCopy;
+    this.#hadLocalCopy = this.#context.ports.copies.has(this.record, 'own');
+    if (hadCopy || !this.#hadLocalCopy) return;
+    this.#mustReopen = true;
+    this.#then(() => this.#run());
   }
 
   /** Returns why the download is stalled, or null. */

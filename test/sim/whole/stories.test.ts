@@ -10,6 +10,8 @@ const STORIES = {
     'bob publish_item path=src/i/a n=1; cat remove name=i; bob publish_item path=src/i/c n=2; ann restore name=i version=1',
   'a deleted file can be downloaded after another directory has taken the name of its own':
     'cat sync path=Team; cat write path=Team/e/m n=1; cat write path=Team/d/b n=2; cat remove_directory name=d; cat mv path=Team/e to=Team/d; ann get name=d/b to=dl/b version=1',
+  'a copy is served when its disk returns, though a download of it was waiting on the same computer':
+    'bob publish path=src/a n=1; bob unplug path=src; bob get name=a to=dl/a update; bob plug path=src',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
   'a file that was moved onto a locked one counts until it is edited there':
