@@ -4,6 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findBrowser } from '../../cli/page/browser.ts';
+import { visit } from '../../cli/page/visit.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { writeFiles } from '../../harness/offsite.ts';
 import { safety } from '../../harness/safety.ts';
@@ -11,17 +13,18 @@ import { type Computer, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { StoredTeam } from '../../harness/stored-team.ts';
 import { until } from '../../harness/until.ts';
+import type { World } from '../../harness/world.ts';
 
 const test = suite('files without a safe copy');
 const MIB = 2 ** 20;
 
-function story(name: string, refusal: string | null, body: (team: StoredTeam) => Promise<void>): void {
+function story(name: string, refusal: string | null, body: (team: StoredTeam, world: World) => Promise<void>): void {
   if (!name.includes(process.env.CASE ?? '')) return;
   testOrSkip(
     test,
     name,
     refusal,
-    withComputers((add, world) => body(new StoredTeam(world, add))),
+    withComputers((add, world) => body(new StoredTeam(world, add), world)),
   );
 }
 
@@ -93,6 +96,23 @@ for (const mode of ['sync', 'keep']) {
     });
   });
 }
+
+const noBrowser = findBrowser() ? null : 'no browser was found';
+story("without a folder, the owner's page shows a slow upload as progress", noBrowser, async (team, world) => {
+  const { server, bob } = team;
+  await team.found();
+  await server.mt('unsync', 'lab');
+  await bob.ok('limits', '--up', '100K', '--scope', 'all');
+  writeRandom(bob, ['Team/clip'], 20 * MIB);
+  await bob.ok('wait', 'lab');
+  const { socket } = await server.ok<{ socket: string }>('daemon', 'status');
+  await visit(world, { name: 'ann', socket }, async ({ page }) => {
+    await page.evaluate("location.hash = '#/group/lab'");
+    await page.getByText(/Receiving 1 file .* from bob’s computer/).waitFor();
+    assert.is(await page.getByText('The server lacks some files').count(), 0);
+    if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/slow-upload.png` });
+  });
+});
 
 story('turning the store off needs --yes if one edit would then destroy a snapshot', null, async (team) => {
   const { server, bob } = team;
