@@ -8,15 +8,24 @@
 // the others' queue for its base, and a long upload its own.
 import { BASE_PERIOD_MS, type DelayReading } from './path-delay.ts';
 
-/** The queueing delay at which limiting begins: the RFC's highest target. A line with a shorter queue is left alone. */
-const TRIGGER_MS = 100;
+/**
+ * The queueing delay at which limiting begins. A fast upload may keep the RFC's highest target, 100 ms. Receivers alone
+ * cannot limit one, since their delay includes the socket's buffer.
+ */
+const TRIGGER_MS = {
+  slow: { withTracker: 60, withoutTracker: 110 },
+  fast: { withTracker: 110, withoutTracker: Number.POSITIVE_INFINITY },
+};
+const FAST_BYTES_PER_S = 3_000_000;
+/** The queue must last this many base delays, since a lost packet also delays the pings behind it. */
+const TRIGGER_ROUND_TRIPS = 4;
 /** A queue this long means that the line has changed, so its rate is measured again. */
 const OVERFLOW_MS = 150;
 /**
  * The queueing delay to keep. It is `perDoublingMs` lower at twice `atBytesPerS`, so that desks on one line converge to
  * equal shares.
  */
-const TARGET = { ms: 35, atBytesPerS: 500_000, perDoublingMs: 10, msMin: 25, msMax: 55 };
+const TARGET = { ms: 35, atBytesPerS: 500_000, perDoublingMs: 10, msMin: 25, msMax: 45 };
 /** A slowdown ends after `msMax` if the delay has another cause. */
 const SLOWDOWN = { msMin: 250, msMax: 2_000, drainedMs: 80 };
 /** The lowest limit. It keeps receivers from timing out. */
@@ -67,6 +76,8 @@ export class YieldController {
   #state: { readonly name: 'unlimited' } | Slowdown | Paced = { name: 'unlimited' };
   #limit = 0;
   #peak = 0;
+  /** Since when the queue has been longer than the trigger. */
+  #longSinceMs: number | null = null;
   /** The last observations, oldest first. Invariant: not empty. */
   readonly #history: Observation[];
 
@@ -106,8 +117,15 @@ export class YieldController {
     const delay = delayOf(now);
     const state = this.#state;
     const isNewPeriod = Math.floor(now.clusterMs / BASE_PERIOD_MS) > Math.floor(before.clusterMs / BASE_PERIOD_MS);
+    const triggers = this.sentRate(1_000) >= FAST_BYTES_PER_S ? TRIGGER_MS.fast : TRIGGER_MS.slow;
+    const triggerMs = now.tracker ? triggers.withTracker : triggers.withoutTracker;
+    this.#longSinceMs = delay && delay.standingMs > triggerMs ? (this.#longSinceMs ?? now.nowMs) : null;
     if (state.name === 'unlimited') {
-      if (delay && delay.standingMs > TRIGGER_MS) this.#slowDown(now.nowMs, null);
+      const baseMs = Math.min(
+        ...(now.tracker ? [now.tracker] : now.peers).map((path) => path.roundTripMs - path.standingMs),
+      );
+      if (this.#longSinceMs !== null && now.nowMs - this.#longSinceMs >= TRIGGER_ROUND_TRIPS * baseMs)
+        this.#slowDown(now.nowMs, null);
     } else if (state.name === 'slowdown') this.#continueSlowdown(state, delay, now.nowMs);
     else if (state.hasSettled && delay && delay.queueMs > OVERFLOW_MS) this.#slowDown(now.nowMs, null);
     else if (isNewPeriod) this.#slowDown(now.nowMs, state.estimate);
@@ -129,7 +147,7 @@ export class YieldController {
 
   #pace(state: Paced, delay: Delay, { nowMs, elapsedMs }: { nowMs: number; elapsedMs: number }): void {
     const isUsed = this.sentRate(1_000) >= USED_PART * this.#limit;
-    if (isUsed || delay.standingMs > TRIGGER_MS) state.usedAtMs = nowMs;
+    if (isUsed || this.#longSinceMs !== null) state.usedAtMs = nowMs;
     if (nowMs - state.usedAtMs > UNUSED_MS_MAX) return this.lift();
 
     const targetMs = targetMsAt(state.estimate);

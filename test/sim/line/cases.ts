@@ -75,6 +75,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     least: { used: 0.9 },
   },
   'a fast line': { at: () => FAST, measured: [5, 35], ...NEVER_LIMITED },
+  'a fast line to a far receiver, without a distant tracker': {
+    isTrackerLocal: true,
+    at: () => ({ ...FAST, baseMs: 100 }),
+    measured: [5, 35],
+    ...NEVER_LIMITED,
+  },
   'a far tracker': { at: () => ({ ...FAST, trackerMs: 300 }), measured: [5, 35], ...NEVER_LIMITED },
   'a tracker that becomes slow': {
     at: (second, random) => ({ ...FAST, trackerMs: second < 8 ? 100 : random.int(300, 900) }),
