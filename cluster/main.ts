@@ -13,7 +13,6 @@ import { notifySystemd } from '../codec/service/notify.ts';
 import { IS_SUPERVISED, reportToSupervisor } from '../codec/service/supervised.ts';
 import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
-import { delayJitOptimisation } from '../codec/system/process/compiler.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { guardOutput, printAnswer } from '../codec/system/process/output.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
@@ -136,7 +135,6 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   await beginRegistration(tracker.engine!, registration);
   registration = null;
   endStartUp();
-  delayJitOptimisation();
   limitHeapGrowth();
   new PerformanceObserver(limitHeapGrowth).observe({ type: 'gc' });
 

@@ -9,7 +9,6 @@ import { IS_SUPERVISED, reportToSupervisor } from '../codec/service/supervised.t
 import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { shellWord } from '../codec/system/base/shell-word.ts';
-import { delayJitOptimisation } from '../codec/system/process/compiler.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { exitWithoutThreads } from '../codec/system/process/libc.ts';
 import { printAnswer } from '../codec/system/process/output.ts';
@@ -19,6 +18,7 @@ import { enterDirectory } from '../codec/system/process/working-directory.ts';
 import { type DaemonArguments, parseArguments, USAGE } from './base/process/arguments.ts';
 import { detach, logFileIn } from './base/process/detach.ts';
 import { recordStart } from './base/process/last-start.ts';
+import { delayJitOptimisation } from './base/system/compiler.ts';
 import { keepHeapSmall } from './base/system/garbage.ts';
 import { hasNetworkCall, POOL_THREADS } from './base/system/network-disks.ts';
 import { limitsAtStart } from './control/files/transfers.ts';
