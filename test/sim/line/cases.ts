@@ -46,6 +46,11 @@ export const CASES: Readonly<Record<string, Case>> = {
     measured: [20, 50],
     ...CALLS_WORK,
   },
+  'a line that becomes slower than the floor': {
+    at: (second) => ({ bytesPerS: second < 15 ? 2e6 : 2.5e5 }),
+    measured: [140, 180],
+    ...CALLS_WORK,
+  },
   'a line that speeds up': {
     at: (second) => ({ bytesPerS: second < 15 ? 1e6 : 8e6 }),
     measured: [25, 50],
