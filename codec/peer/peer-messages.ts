@@ -131,10 +131,10 @@ const manifestHashBytes = v.pipe(
   v.check(({ length }) => length === HASH_SIZE, 'a SHA-256'),
 );
 
-/** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
 /** A ping from this number on requests the peer's clock, which tells the delays of the two directions apart. */
 export const CLOCK_PING_MIN = 2 ** 32;
 
+/** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
 const payloads = {
   /** Without a cause: another member must not choose which notice or button the page shows. */
   refused: bareErrorSchema,

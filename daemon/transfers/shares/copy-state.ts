@@ -31,7 +31,7 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
     return stats.isFile() && sizeBytes === copy.sizeBytes && mtimeNs === copy.mtimeNs ? 'renumbered' : 'changed';
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return 'away';
-    // The disk may have returned since the first look.
+    // The disk may have returned since the first stat.
     return !(await isEmpty(dirname(copy.path))) && (await isMissing(copy.path)) ? 'absent' : 'away';
   }
 }
