@@ -29,7 +29,8 @@ export function isPrivate(host: string): boolean {
  * @param addresses its own addresses. They decide if `remote` is loopback, or a proxy's private address.
  */
 export function siteOf(remote: string, addresses: readonly Address[], lan?: Lan): string {
-  if (lan?.via_vpn) return lan.subnet;
+  // Without the prefix, a false subnet could name a public address, and hints would reveal who is behind it.
+  if (lan?.via_vpn) return `vpn ${lan.subnet}`;
   if (!isPrivate(remote) && !isLoopback(remote) && !UNSPECIFIC.includes(remote)) return remote;
   const own = addresses.filter(({ host }) => isPrivate(host)).map(({ host }) => addressGroup(host));
   return (own.includes(remote) ? remote : (own[0] ?? remote)).replace(/\.\d+$/, '');

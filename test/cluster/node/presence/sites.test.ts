@@ -19,6 +19,7 @@ const CASES: [what: string, fetchers: string[], nearParent: string | null][] = [
   ['desks behind a VPN share a site', ['a 100.64.0.2 s1 r1 vpn', 'b 100.64.0.3 s1 r1 vpn'], 'a'],
   ['they do so without a known router', ['a 100.64.0.2 s1 - vpn', 'b 100.64.0.3 s1 r1 vpn'], 'a'],
   ["a VPN's exit address makes no site", ['a 203.0.113.1 s1 r1 vpn', 'b 203.0.113.1 s2 r2 vpn'], null],
+  ['a false subnet does not join a public address', ['a 203.0.113.1 s1 r1', 'b 192.0.2.1 203.0.113.1 - vpn'], null],
   ['one subnet behind two routers is two sites', ['a 172.17.0.1 s1 r1', 'b 172.17.0.1 s1 r2'], null],
   ['IPv4 and IPv6 behind one router are one site', ['a 2001:db8:: s1 r1', 'b 203.0.113.1 s1 r1'], 'a'],
   ["an office's VLANs share its line", ['a 203.0.113.1 s1 r1', 'b 203.0.113.1 s2 r2'], 'a'],
