@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { DownloadTable, type NewDownload } from '../../../../daemon/storage/database/download-table.ts';
 import { Download } from '../../../../daemon/transfers/download/download.ts';
+import { Scheduler } from '../../../../daemon/transfers/download/scheduling.ts';
 
 const test = suite<{ dir: string }>('download store');
 test.before.each((context) => {
@@ -62,7 +63,8 @@ test('a settled download leaves its manifest to the share; a number is never use
 test('no source is needed while the basis is searched', ({ dir }) => {
   const db = openDaemonDatabase(join(dir, 'peer.sqlite'));
   const store = new DownloadTable(db);
-  const download = new Download({ store } as never, store.add(SOME), 0, null);
+  const scheduler = new Scheduler({} as never, { dispatcher: null } as never);
+  const download = new Download({ store, scheduler } as never, store.add(SOME), 0, null);
   download.noteSources();
   assert.is(download.sourcelessSinceMs, null);
   db.close();
