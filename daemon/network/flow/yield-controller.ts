@@ -30,8 +30,14 @@ const TARGET = { ms: 35, atBytesPerS: 500_000, perDoublingMs: 10, msMin: 25, msM
 const SLOWDOWN = { msMin: 250, msMax: 2_000, drainedMs: 80 };
 /** The lowest limit. It keeps receivers from timing out. */
 export const FLOOR_BYTES_PER_S = 32 * 1024;
-/** Outside slowdowns, the floor is this part of the recent peak, so that another upload cannot starve this one. */
-const PEAK = { part: 1 / 5, halfLifeMs: 60_000 };
+/**
+ * Outside slowdowns, the limit is at least each of these parts of the peak rate, so that another upload cannot starve
+ * this one. They decay, because the line may have become slower instead.
+ */
+const FLOORS = [
+  { part: 1 / 5, halfLifeMs: 60_000 },
+  { part: 1 / 9, halfLifeMs: 4 * 3_600_000 },
+];
 /** The change of the limit for each ms off the target: at once, and per second of the estimate. */
 const GAIN = { proportional: 0.0016, integral: 0.0009 };
 /** Without a queue, the estimate's growth per second doubles every second, from `min` to `max`. */
@@ -75,7 +81,7 @@ interface Paced {
 export class YieldController {
   #state: { readonly name: 'unlimited' } | Slowdown | Paced = { name: 'unlimited' };
   #limit = 0;
-  #peak = 0;
+  readonly #floors = FLOORS.map((floor) => ({ ...floor, bytesPerS: 0 }));
   /** Since when the queue has been longer than the trigger. */
   #longSinceMs: number | null = null;
   /** The last observations, oldest first. Invariant: not empty. */
@@ -159,8 +165,10 @@ export class YieldController {
     // As in the RFC, a limit that is not used does not grow.
     if (growth < 0 || isUsed) state.estimate *= Math.exp((growth * Math.min(elapsedMs, 1000)) / 1000);
 
-    this.#peak = Math.max(this.#peak / 2 ** (elapsedMs / PEAK.halfLifeMs), Math.min(state.estimate, this.sentRate()));
-    const floor = Math.max(FLOOR_BYTES_PER_S, PEAK.part * this.#peak);
+    const rate = Math.min(state.estimate, this.sentRate());
+    for (const floor of this.#floors)
+      floor.bytesPerS = Math.max(floor.bytesPerS / 2 ** (elapsedMs / floor.halfLifeMs), floor.part * rate);
+    const floor = Math.max(FLOOR_BYTES_PER_S, ...this.#floors.map(({ bytesPerS }) => bytesPerS));
     state.estimate = Math.max(floor, state.estimate);
     this.#limit = Math.max(floor, state.estimate * (1 + GAIN.proportional * offTargetMs));
   }

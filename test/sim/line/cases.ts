@@ -109,6 +109,11 @@ export const CASES: Readonly<Record<string, Case>> = {
     least: { used: 0.1 },
     most: { used: 0.3 },
   },
+  "during another program's long upload, whose queue rises and falls": {
+    at: (second) => ({ queueMsMax: 30, jitterMs: second < 10 ? 0 : 600 - 180 * (1 - (second % 7) / 7) ** 3 }),
+    measured: [240, 300],
+    least: { used: 0.043 },
+  },
   "after another program's upload": {
     at: (second) => ({ hasOtherUpload: second > 15 && second < 30 }),
     measured: [35, 65],
