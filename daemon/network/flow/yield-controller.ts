@@ -82,6 +82,8 @@ export class YieldController {
   #state: { readonly name: 'unlimited' } | Slowdown | Paced = { name: 'unlimited' };
   #limit = 0;
   readonly #floors = FLOORS.map((floor) => ({ ...floor, bytesPerS: 0 }));
+  /** The tracker's shortest round trip during this upload. */
+  #trackerMsMin = Number.POSITIVE_INFINITY;
   /** Since when the queue has been longer than the trigger. */
   #longSinceMs: number | null = null;
   /** The last observations, oldest first. Invariant: not empty. */
@@ -123,9 +125,15 @@ export class YieldController {
     const delay = delayOf(now);
     const state = this.#state;
     const isNewPeriod = Math.floor(now.clusterMs / BASE_PERIOD_MS) > Math.floor(before.clusterMs / BASE_PERIOD_MS);
-    const triggers = this.sentRate(1_000) >= FAST_BYTES_PER_S ? TRIGGER_MS.fast : TRIGGER_MS.slow;
+    const isFast = this.sentRate(1_000) >= FAST_BYTES_PER_S;
+    const triggers = isFast ? TRIGGER_MS.fast : TRIGGER_MS.slow;
     const triggerMs = now.tracker ? triggers.withTracker : triggers.withoutTracker;
-    this.#longSinceMs = delay && delay.standingMs > triggerMs ? (this.#longSinceMs ?? now.nowMs) : null;
+    this.#trackerMsMin = Math.min(this.#trackerMsMin, now.tracker?.roundTripMs ?? Number.POSITIVE_INFINITY);
+    // The route may have become longer before a fast upload began, so only a rise since then limits it.
+    const needsRise = isFast && state.name === 'unlimited' && now.tracker !== null;
+    const riseMs = needsRise ? now.tracker.roundTripMs - this.#trackerMsMin : Number.POSITIVE_INFINITY;
+    const isLong = delay !== null && Math.min(delay.standingMs, riseMs) > triggerMs;
+    this.#longSinceMs = isLong ? (this.#longSinceMs ?? now.nowMs) : null;
     if (state.name === 'unlimited') {
       const baseMs = Math.min(
         ...(now.tracker ? [now.tracker] : now.peers).map((path) => path.roundTripMs - path.standingMs),

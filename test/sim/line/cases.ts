@@ -86,6 +86,11 @@ export const CASES: Readonly<Record<string, Case>> = {
     measured: [5, 35],
     ...NEVER_LIMITED,
   },
+  'a fast line whose route became longer before the upload': {
+    at: (second) => ({ ...FAST, baseMs: second < 4 ? 5 : 200 }),
+    measured: [5, 35],
+    ...NEVER_LIMITED,
+  },
   'a far tracker': { at: () => ({ ...FAST, trackerMs: 300 }), measured: [5, 35], ...NEVER_LIMITED },
   'a tracker that becomes slow': {
     at: (second, random) => ({ ...FAST, trackerMs: second < 8 ? 100 : random.int(300, 900) }),
