@@ -168,6 +168,10 @@ export function isInPhysicalSubnet(host: string, addresses = currentAddresses())
   return !isOwn && addresses.some((own) => own.kind === 'physical' && isInSubnet(host, own));
 }
 
+export function isPublicIPv4(host: string): boolean {
+  return isIPv4(host) && !isLoopback(host) && !PRIVATE_IPV4.test(host);
+}
+
 /**
  * Reports whether a socket's peer is on the local network. Loopback and the router do not count, because proxies,
  * container engines and NAT forward connections from anywhere under those addresses. A doubtful peer counts as far:

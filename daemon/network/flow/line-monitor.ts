@@ -12,7 +12,7 @@ const ROUND = { bytesPerPing: 6_000, msMax: 1_000 };
 const IDLE_MS = 3_000;
 /** A smaller upload is over before a limit could apply. */
 const UNMONITORED_BYTES = 64 * 1024;
-/** A host that responds faster is in the same building, whatever its address. */
+/** A host that responds faster is probably in the same building. */
 export const LINE_ROUND_TRIP_MS_MIN = 2;
 
 export interface Pingable {

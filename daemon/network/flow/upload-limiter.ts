@@ -19,6 +19,8 @@ const LINE_RELEASE_MS = 20;
 interface Path extends MonitoredPeer {
   readonly isNear: boolean;
   readonly isLoopback: boolean;
+  /** Its address is a public one. */
+  readonly isPublic: boolean;
 }
 
 export class UploadLimiter extends Limiter {
@@ -96,6 +98,6 @@ export class UploadLimiter extends Limiter {
 }
 
 /** Reports whether a peer outside the local network is further away than another subnet of the same office. */
-function leavesBuilding({ rttMs }: Path): boolean {
-  return rttMs === null || rttMs >= LINE_ROUND_TRIP_MS_MIN;
+function leavesBuilding({ rttMs, isPublic }: Path): boolean {
+  return isPublic || rttMs === null || rttMs >= LINE_ROUND_TRIP_MS_MIN;
 }

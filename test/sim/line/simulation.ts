@@ -140,6 +140,7 @@ class Desk {
     fingerprint: 'receiver',
     isNear: false,
     isLoopback: false,
+    isPublic: true,
     rttMs: null as number | null,
     ping: this.#pingPeer.bind(this),
   };

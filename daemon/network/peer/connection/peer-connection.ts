@@ -15,7 +15,7 @@ import {
   peerPayloadMax,
   type Welcome,
 } from '../../../../codec/peer/peer-messages.ts';
-import { isOnLocalNetwork } from '../../../../codec/system/network/interfaces.ts';
+import { isOnLocalNetwork, isPublicIPv4 } from '../../../../codec/system/network/interfaces.ts';
 import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import type { PongListener } from '../../../../codec/wire/rpc-pings.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
@@ -109,6 +109,7 @@ export class PeerConnection {
   /** The connection is direct and stays on a local network, so it does not use the site's internet line. */
   readonly isNear: boolean;
   readonly isLoopback: boolean;
+  readonly isPublic: boolean;
   readonly takesRuns: boolean;
   /** A requested range may be sent in one frame if it begins its piece. Delta downloads expect blocks. */
   readonly takesWholeRanges: boolean;
@@ -150,7 +151,9 @@ export class PeerConnection {
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;
     this.isNear = !this.isRelayed && isOnLocalNetwork(options.socket);
-    this.isLoopback = !this.isRelayed && isLoopback(plainHost(options.socket.remoteAddress ?? ''));
+    const host = plainHost(options.socket.remoteAddress ?? '');
+    this.isLoopback = !this.isRelayed && isLoopback(host);
+    this.isPublic = isPublicIPv4(host);
     this.takesRuns = options.takesRuns ?? false;
     this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
     this.welcome = options.welcome ?? {};

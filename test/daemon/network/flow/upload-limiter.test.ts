@@ -75,6 +75,7 @@ test(
   withClock((elapse) => {
     const { limiter } = congest(elapse);
     assert.ok(limiter.forBulk(FAR).rate > 0);
+    assert.ok(limiter.forBulk({ ...FAR, rttMs: 0.4, isPublic: true }).rate > 0);
     assert.is(limiter.forUrgent(FAR), limiter.forBulk(FAR));
     for (const local of LOCAL_PATHS) assert.is(limiter.forBulk({ ...FAR, ...local }).rate, 0);
   }),
