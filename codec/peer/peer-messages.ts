@@ -171,8 +171,8 @@ const payloads = {
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
   /**
-   * The flag marks a download's request, which adds the low 32 bits of the inode numbers that it is to delete. A daemon
-   * before 0.11.0 ignores both, and checks only its receiving folders.
+   * Each copy has the low 32 bits of the inode numbers that are to be deleted. The flag marks a download's request. A
+   * daemon before 0.11.0 ignores both, and checks only its receiving folders.
    */
   confirm: v.tuple([
     piece,

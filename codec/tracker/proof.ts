@@ -14,7 +14,7 @@ import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 /** The most bytes that one copy takes in a `confirm` frame, apart from its path. */
 export const CONFIRM_ITEM_BYTES = 41;
-/** The most inode numbers that a download sends with one copy. */
+/** The most inode numbers that are sent with one copy. */
 export const CONFIRM_INODES_MAX = 256;
 /** The most bytes that each of them adds, with its share of the list's header. */
 export const CONFIRM_INODE_BYTES = 6;

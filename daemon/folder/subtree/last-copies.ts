@@ -77,7 +77,7 @@ async function prove(
   const inodesOf = (hash: string): number[] => evictions.get(hash)!.slice(0, CONFIRM_INODES_MAX).map(shortInodeOf);
   const proof = await gatherProof(
     proofPorts,
-    needed.map((hash) => ({ hash, paths: [null], others: 1, inodes: inodesOf(hash) })),
+    needed.map((hash) => ({ hash, paths: [null], others: 1, inodes: [inodesOf(hash)] })),
   );
   for (const [hash, verdict] of proof.verdicts) if (typeof verdict === 'string') kept.set(hash, verdict);
   return proof;

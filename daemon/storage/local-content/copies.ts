@@ -117,9 +117,8 @@ export class LocalCopies {
   async confirm(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]> {
     // Decided before any disk is read: a file that is read during its eviction may be gone when the response leaves.
     const withheld = [...this.#withheld].filter((eviction) => eviction.groupId === groupId);
-    const open = claims
-      .filter(({ hash }) => !withheld.some(({ hashes }) => hashes.has(hash)))
-      .filter((claim) => !this.#hasRequestersFile(groupId, claim));
+    const shared = this.#sharedWithRequester(groupId, claims);
+    const open = claims.filter(({ hash }) => !shared.has(hash) && !withheld.some(({ hashes }) => hashes.has(hash)));
 
     // The holders' checks are synchronous, and must not block on a silent network mount.
     await Promise.all(this.#holders.map((holder) => holder.probe?.(groupId)));
@@ -135,11 +134,19 @@ export class LocalCopies {
     return claims.map((claim) => confirmed.has(claim));
   }
 
-  /** Reports whether a copy here is the very file that the requester deletes. A chance match only keeps that file. */
-  #hasRequestersFile(groupId: string, { hash, inodes }: CopyClaim): boolean {
-    if (!inodes?.length) return false;
-    const copies = this.find({ groupId, manifestHash: Buffer.from(hash, 'hex') }, 'peer');
-    return [...copies].some((copy) => inodes.includes(shortInodeOf(copy)));
+  /**
+   * Returns the contents of which a copy here is the very file that the requester deletes. A chance match only keeps
+   * that file.
+   */
+  #sharedWithRequester(groupId: string, claims: readonly CopyClaim[]): Set<string> {
+    const shared = new Set<string>();
+    for (const [hash, ofContent] of Map.groupBy(claims, (claim) => claim.hash)) {
+      const inodes = new Set(ofContent.flatMap((claim) => claim.inodes ?? []));
+      if (inodes.size === 0) continue;
+      const copies = this.find({ groupId, manifestHash: Buffer.from(hash, 'hex') }, 'peer');
+      if ([...copies].some((copy) => inodes.has(shortInodeOf(copy)))) shared.add(hash);
+    }
+    return shared;
   }
 
   /** Confirms none of these contents until the result is disposed of, because a download is deleting its copies. */

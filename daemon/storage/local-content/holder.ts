@@ -54,7 +54,7 @@ export interface CopyClaim {
 }
 
 /** Returns the low 32 bits of a file's inode number. The device is left out: each client of a volume has its own. */
-export function shortInodeOf({ inode }: FileIdentity): number {
+export function shortInodeOf({ inode }: Pick<FileIdentity, 'inode'>): number {
   return Number(BigInt.asUintN(32, inode));
 }
 

@@ -24,7 +24,8 @@ export interface ProofRequirement {
   /** Each of these must be confirmed by `others` daemons. */
   readonly paths: readonly (string | null)[];
   readonly others: number;
-  readonly inodes?: CopyClaim['inodes'];
+  /** For each of `paths`, the files to be deleted. A daemon that has one of those very files does not confirm. */
+  readonly inodes?: readonly CopyClaim['inodes'][];
 }
 
 /** Why there is no proof. `last_copy`: the trackers list no other holder, online or not. */
@@ -81,10 +82,10 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
     // No folder has a file at NO_PATH, so a daemon of any release checks only its archive.
     const answer = await ports.confirm(
       holder,
-      claims.map(({ tally, path }) => ({
+      claims.map(({ tally, path, at }) => ({
         hash: tally.hash,
         path: archived.has(tally) ? NO_PATH : path,
-        ...(tally.inodes && { inodes: tally.inodes }),
+        ...(tally.inodes && { inodes: tally.inodes[at] }),
       })),
     );
     if (answer === 'older') for (const tally of new Set(claims.map((claim) => claim.tally))) tally.olderCount++;
