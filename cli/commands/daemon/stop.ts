@@ -38,7 +38,7 @@ export default class DaemonStop extends BaseCommand<'daemon stop'> {
     if (elsewhere) this.warning(`${elsewhere.message}. Stop it there.`);
     const text =
       pid === null
-        ? `mini-torrent is not running (no daemon answers at ${socket}).`
+        ? `mini-torrent is not running${elsewhere ? ' on this computer' : ''} (no daemon answers at ${socket}).`
         : `Stopped mini-torrent (process ${pid}).`;
     this.done({ stopped: pid, ...(isForGood && { at_login: startsAtLogin(socket) }) }, `${text}${atLogin}`);
   }
