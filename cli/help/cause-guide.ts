@@ -83,6 +83,7 @@ const OF_ERRORS: Record<keyof typeof ERROR_CAUSES, Entry> = {
   not_writable: ['The daemon is not allowed to write <path>', 'Check its permissions. If another program has it open, close it there'],
   disk_away: ['The disk of <path> does not answer', 'Check that it is still connected and mounted'],
   part_missing: ['The partial file of a download is gone, or was replaced', 'Mount its disk, and the download continues. Otherwise `mt resume_download` fetches the missing pieces again'],
+  shared_directory: ['Another daemon of <user> syncs or keeps the group in <path>, such as in a home on a file server', 'Give each computer its own directory, or end the folder on the other one'],
   own_data: ["The daemon's private data is in <path>", 'Name another directory'],
   other_network: ['The invitation is for another server than the one that this daemon uses', 'Join with a second daemon, which has its own `--data-dir` and `--socket`'],
 

@@ -46,6 +46,10 @@ export const ERROR_CAUSES = {
   not_writable: titled<'path'>(({ path }) => `mini-torrent is not allowed to write "${path}"`, 'Check its permissions. If another program has it open, close it there'),
   disk_away: titled<'path'>(({ path }) => `The disk of "${path}" does not answer`, 'Check that it is still connected'),
   part_missing: titled('The unfinished download cannot be found', 'It continues when its disk is connected again'),
+  shared_directory: titled<'path' | 'user'>(
+    ({ path, user }) => `Another computer of ${user} already syncs ${path}`,
+    'Choose another folder',
+  ),
   own_data: titled<'path'>(({ path }) => `${path} holds mini-torrent’s own data`, 'Choose another folder'),
   other_network: titled('This invitation is for another server than the one that this computer uses', null),
 

@@ -6,6 +6,7 @@
 //   commit {evict, proof} ──▶ log     tree-rpc.ts: refused unless the confirming daemons still hold the content
 //
 // A download (log rules 11) may rely on any holder. It says so in both requests, and sends `evict_downloads`.
+// Since protocol 12, a `confirm` of the all-zero hash asks for a probe (daemon/folder/service/shared-directory.ts).
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';

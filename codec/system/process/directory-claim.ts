@@ -152,6 +152,7 @@ function inUseError(dir: string, claim: Claim | null, { isCertain }: { isCertain
   const message = `${holder} ${isCertain ? 'already uses' : 'may still use'} the data directory ${dir}`;
   const advice = ['Use it there, or stop it there first.'];
   if (!isCertain) advice.push(`If you are sure that it no longer runs, delete ${shellWord(join(dir, CLAIM_FILE))}.`);
+  advice.push("Each computer also needs its own synced folders, or they delete each other's files.");
   advice.push(`To run another one here, ${localDiskAdvice(dir)}`);
   return new MtError('DATA_DIR_LOCKED', withCause(message, 'runs_elsewhere', { host }), advice.join(' '));
 }

@@ -116,6 +116,10 @@ export class Folders implements FolderPort {
     return this.#deps.isStore();
   }
 
+  get transfers(): ProofTransfers {
+    return this.#deps.transfers();
+  }
+
   of(groupId: string): Folder[] {
     const folders = this.#folders;
     if (this.#index.folders !== folders)

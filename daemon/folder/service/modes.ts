@@ -44,6 +44,7 @@ import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import { inheritanceSourceOf } from './inheritance-source.ts';
 import { requireMovable, requireNoWriters } from './move-check.ts';
+import { requireUnshared } from './shared-directory.ts';
 
 /** The most active folders. Each has a database and a stream of notifications. */
 export const FOLDERS_MAX = 200;
@@ -412,6 +413,12 @@ export class Modes {
     const beginsReceiving = folder !== undefined && !isReceiver(folder.record) && requested.mode !== 'send';
     const change = { ...(beginsReceiving && settingsOfNewReceiver(folder.record)), ...requested };
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
+
+    // A store that takes over thousands of directories must not ask the members about each.
+    if (requested.mode !== 'send' && !(there && isReceiver(there.record)) && !this.#folders.isStore) {
+      const own = this.#folders.of(groupId).map(({ record }) => record);
+      await requireUnshared({ client: this.#client, transfers: this.#folders.transfers, groupId, path, own, wait });
+    }
 
     // A folder that moves here replaces the one that this directory had.
     const replaced = moved && there !== moved ? there : undefined;

@@ -13,6 +13,7 @@ import type { ContentKey, CopyClaim, CopyPurpose, Holder, LocalCopy } from '../.
 import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder, RunningFolders } from './folder.ts';
+import { hasProbe } from './shared-directory.ts';
 
 export class ServedContents implements Holder, NamedFolderFiles {
   readonly #folders: RunningFolders;
@@ -42,7 +43,11 @@ export class ServedContents implements Holder, NamedFolderFiles {
 
   confirm(groupId: string, claims: readonly CopyClaim[]): boolean[] {
     const answers = this.#offering(groupId, 'peer').map(({ engine }) => engine.confirm(claims));
-    return claims.map((_, index) => answers.some((answer) => answer[index] === true));
+    const folders = this.#folders.of(groupId);
+    return claims.map(
+      (claim, index) =>
+        answers.some((answer) => answer[index] === true) || folders.some(({ record }) => hasProbe(record, claim)),
+    );
   }
 
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[] {
