@@ -168,6 +168,7 @@ export function isInPhysicalSubnet(host: string, addresses = currentAddresses())
   return !isOwn && addresses.some((own) => own.kind === 'physical' && isInSubnet(host, own));
 }
 
+/** Reports whether an address is IPv4, and neither loopback nor private. 100.64/10 counts as public. */
 export function isPublicIPv4(host: string): boolean {
   return isIPv4(host) && !isLoopback(host) && !PRIVATE_IPV4.test(host);
 }

@@ -19,7 +19,7 @@ const LINE_RELEASE_MS = 20;
 interface Path extends MonitoredPeer {
   readonly isNear: boolean;
   readonly isLoopback: boolean;
-  /** Its address is a public one. */
+  /** The socket's remote address, which may be a relay's, is a public IPv4 address. */
   readonly isPublic: boolean;
 }
 
