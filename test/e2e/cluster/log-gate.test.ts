@@ -25,7 +25,16 @@ const PATHS = ['f', 'd', 'd/f', 'd/e', 'd/e/f', 'new', 'new/f'];
 const CANDIDATES: readonly unknown[] = [
   '0123456789abcdef',
   ...['', 'a', 'A b', 'a/b', 'a\u2215b', '.a', '\u00e9', '\ufeffa', '\ud800', 'a\n', 'x'.repeat(64), 'x'.repeat(255)],
-  ...['0'.repeat(12), '0'.repeat(32), '0'.repeat(40), '0'.repeat(64), '127.0.0.1', '::1', 'https://a.example'],
+  ...[
+    '0'.repeat(6),
+    '0'.repeat(12),
+    '0'.repeat(32),
+    '0'.repeat(40),
+    '0'.repeat(64),
+    '127.0.0.1',
+    '::1',
+    'https://a.example',
+  ],
   ...[-1, 0, 1, 2, 1_000, 65_535, 2 ** 31, 2 ** 53 - 1],
   ...[0, 16, 20, 32, 64].map((length) => new Uint8Array(length)),
 ];
