@@ -27,6 +27,8 @@ export class Counts {
   readonly #unreported = new Map<string, Set<string>>();
   /** The `who/name/hash` of each version that its user has stopped. */
   readonly #stopped = new Set<string>();
+  /** The same, also after a command that may share it again. A folder keeps it stopped until its file changes. */
+  readonly #everStopped = new Set<string>();
 
   /** The computers that may not have reported that their folder is back. */
   readonly #hadMissingFolder = new Set<string>();
@@ -58,7 +60,7 @@ export class Counts {
   }
 
   onStopped(who: string, name: string, hashes: readonly string[]): void {
-    for (const hash of hashes) this.#stopped.add(`${who}/${name}/${hash}`);
+    for (const hash of hashes) for (const set of [this.#stopped, this.#everStopped]) set.add(`${who}/${name}/${hash}`);
   }
 
   /** Called before a command that may share this name again, or the files below it. */
@@ -152,6 +154,7 @@ export class Counts {
       if (hasMissingFolder(computer) || this.#hadMissingFolder.has(who)) return false;
       if (this.#shares.some((one) => one.who === who && one.name === name && one.hash === sha1 && !one.isAway))
         return true;
+      if (this.#everStopped.has(`${who}/${name}/${sha1}`)) return false;
       const folder = this.#world.receiverOf(computer);
       const isRunning = folder && this.#isReporting(computer) && computer.isFolderUpToDate;
       return (

@@ -123,6 +123,8 @@ export const FOLDER_STEPS: StepKinds = {
       const request = { ...IN_GROUP, paths: [name], detach: false };
       const [result, tree] = await withTree(world, () => world.run(me, 'pin', request, 2 * BRIEF_MS));
       if (!result || !tree || !world.wasAtRest || folder?.mode !== 'two-way') return;
+      // Otherwise its user may have removed the file, in a change that cannot be published.
+      if (!me.isFolderUpToDate) return;
       const absent = [...tree].filter(
         ([path]) => isWithin(path, name) && !world.disks.at(me.name, `${folder.path}/${path}`),
       );
