@@ -397,8 +397,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'a daemon confirms the very file that another deletes',
     file: 'daemon/storage/local-content/copies.ts',
-    find: '!this.#hasRequestersFile(groupId, claim)',
-    replace: 'claim',
+    find: '!shared.has(hash) && ',
+    replace: '',
     test: [LAST_COPIES, 'from the same directory'],
   },
   {
