@@ -138,8 +138,8 @@ export class YieldController {
       const baseMs = Math.min(
         ...(now.tracker ? [now.tracker] : now.peers).map((path) => path.roundTripMs - path.standingMs),
       );
-      if (this.#longSinceMs !== null && now.nowMs - this.#longSinceMs >= TRIGGER_ROUND_TRIPS * baseMs)
-        this.#slowDown(now.nowMs, null);
+      const waitMs = TRIGGER_ROUND_TRIPS * (needsRise ? this.#trackerMsMin : baseMs);
+      if (this.#longSinceMs !== null && now.nowMs - this.#longSinceMs >= waitMs) this.#slowDown(now.nowMs, null);
     } else if (state.name === 'slowdown') this.#continueSlowdown(state, delay, now.nowMs);
     else if (state.hasSettled && delay && delay.queueMs > OVERFLOW_MS) this.#slowDown(now.nowMs, null);
     else if (isNewPeriod) this.#slowDown(now.nowMs, state.estimate);

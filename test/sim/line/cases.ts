@@ -87,7 +87,8 @@ export const CASES: Readonly<Record<string, Case>> = {
     ...NEVER_LIMITED,
   },
   'a fast line whose route became longer before the upload': {
-    at: (second) => ({ ...FAST, baseMs: second < 4 ? 5 : 200 }),
+    // A lost packet later delays the pings by a round trip.
+    at: (second) => ({ ...FAST, baseMs: second < 4 ? 5 : 200, jitterMs: second > 10 && second < 10.8 ? 200 : 0 }),
     measured: [5, 35],
     ...NEVER_LIMITED,
   },
