@@ -18,51 +18,6 @@ export const AWAITING_TURN: StallReason = {
   ...withCause('Waiting for other downloads on this computer', 'awaiting_turn'),
 };
 
-interface Stall {
-  /** The number of peers that the trackers list, and of those that are connected. */
-  readonly known: number;
-  readonly connected: number;
-  /** Whether a peer with the whole file is online, but not connected. */
-  readonly lacksSeeder: boolean;
-  /** Connected peers that have a missing piece. */
-  readonly useful: number;
-  /** The peers that could not be connected, with the reason. */
-  readonly failures: readonly { readonly userId: string; readonly error: MtError }[];
-  /** Why the trackers cannot be queried; null when they can. */
-  readonly trackers: { readonly code: string; readonly message: string } | null;
-  readonly onlyUser: string | null;
-  readonly changedHolder: string | undefined;
-  /** Peers that were banned for what they sent; not among the known ones. */
-  readonly banned: number;
-  /** Whether the trackers have listed the peers yet. */
-  readonly isLocated: boolean;
-  /** The download limit in bytes per second, if it is what stalls reading; otherwise null. */
-  readonly limit: number | null;
-}
-
-/** Explains a stall from the download's observable state. */
-export function explainStall(
-  { ports, resources }: FetchContext,
-  { sources, swarm }: { readonly sources: Sources; readonly swarm: Swarm },
-  onlyUser: string | null,
-): StallReason {
-  const limit = resources.downLimiter.rate;
-  const connections = [...swarm.connections('download')];
-  return reasonOf({
-    known: sources.knownCount,
-    banned: sources.bannedCount,
-    connected: connections.length,
-    lacksSeeder: sources.lacksSeeder,
-    useful: swarm.stats.sources || Number(sources.isFollowing),
-    failures: sources.failures(),
-    trackers: ports.trackers.connectionError() ?? sources.locateError,
-    isLocated: sources.isLocated,
-    changedHolder: sources.changedHolder,
-    onlyUser,
-    limit: limit > 0 && connections.some((connection) => connection.isPaused) ? limit : null,
-  });
-}
-
 const RELAY_ADVICE = 'The routers between you may need a relay. For the command that starts one, run: mt doctor';
 
 const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
@@ -71,31 +26,43 @@ const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OV
  * Chooses the most specific reason for a stall. The codes are public (`reason_code`): they may be added to, never
  * changed.
  */
-function reasonOf(stall: Stall): StallReason {
-  const { known, banned, connected, useful, failures, trackers, isLocated, onlyUser, limit } = stall;
-  if (limit !== null) {
+export function explainStall(
+  { ports, resources }: FetchContext,
+  { sources, swarm }: { readonly sources: Sources; readonly swarm: Swarm },
+  onlyUser: string | null,
+): StallReason {
+  const connections = [...swarm.connections('download')];
+  const limit = resources.downLimiter.rate;
+  if (limit > 0 && connections.some(({ isPaused }) => isPaused)) {
     return {
       code: 'LIMITED',
       ...withCause(`The download limit of this daemon is ${count(limit, 'byte')} per second (mt limits)`, 'limited'),
     };
   }
+
+  // Connected peers that have a missing piece.
+  const useful = swarm.stats.sources || Number(sources.isFollowing);
   if (useful > 0) {
     const who =
       useful === 1 ? 'a peer that limits its uploads or serves' : `${useful} peers that limit their uploads or serve`;
     return { code: 'WAITING', ...withCause(`Waiting for ${who} others first`, 'queued') };
   }
-  const changed = changedHolderReason(stall.changedHolder);
-  if (changed && !trackers && !stall.lacksSeeder) return { code: 'NO_SEEDERS', ...changed };
-  if (connected > 0 && !stall.lacksSeeder) {
+
+  const trackerError = ports.trackers.connectionError() ?? sources.locateError;
+  const changed = changedHolderReason(sources.changedHolder);
+  if (changed && !trackerError && !sources.lacksSeeder) return { code: 'NO_SEEDERS', ...changed };
+  const connected = connections.length;
+  if (connected > 0 && !sources.lacksSeeder) {
     const who = connected === 1 ? 'The only peer online has' : `The ${connected} peers online have`;
     return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
   }
 
   // No source is known.
-  if (trackers && known === 0) {
+  const { knownCount: known, bannedCount: banned, isLocated } = sources;
+  if (trackerError && known === 0) {
     return {
-      code: trackers.code,
-      ...withCause(`No tracker can say who has this file: ${trackers.message}`, 'offline'),
+      code: trackerError.code,
+      ...withCause(`No tracker can say who has this file: ${trackerError.message}`, 'offline'),
     };
   }
   if (known === 0 && !isLocated)
@@ -107,6 +74,7 @@ function reasonOf(stall: Stall): StallReason {
   if (known === 0) return nobodyOnline(onlyUser);
 
   // Sources are known, but none delivers.
+  const failures = sources.failures();
   const refused = failures.find(({ error }) => REFUSALS.has(error.code));
   if (refused) {
     const { userId, error } = refused;
