@@ -9,7 +9,7 @@ import { NEIGHBOURS_MAX } from '../../../codec/limits.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
 import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
-import { dial } from '../../network/peer/dial.ts';
+import { type DialOptions, dial } from '../../network/peer/dial.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
 import { chooseDials, type DialCandidate } from '../../sources/neighbours.ts';
 import type { FetchContext } from './context.ts';
@@ -53,14 +53,8 @@ interface Source {
 /** The receiver of new connections. */
 interface ConnectionSink {
   readonly isBanned: (fingerprint: string) => boolean;
-  /** A large transfer: use parallel streams for a lone source. */
-  readonly isBulk?: boolean;
-  /** As in `DialOptions`. */
-  readonly isForRanges?: boolean;
-  readonly takesRuns?: boolean;
-  readonly wantsSha1States?: () => boolean;
-  /** The bitfield of local pieces. */
-  readonly have?: () => Uint8Array;
+  /** `isBulk` holds only for a lone source. */
+  readonly dialOptions?: Pick<DialOptions, 'isBulk' | 'isForRanges' | 'takesRuns' | 'wantsSha1States' | 'have'>;
   readonly onConnected: (connection: PeerConnection) => void;
   /** Passes a renewed ticket to the open connections. */
   readonly onTicket: (ticket: Uint8Array) => void;
@@ -70,10 +64,12 @@ interface ConnectionSink {
 export function swarmSinkOf(swarm: Swarm): ConnectionSink {
   return {
     isBanned: (fingerprint) => swarm.isBanned(fingerprint),
-    isBulk: swarm.file.content.manifest.size >= BULK_BYTES_MIN,
-    takesRuns: true,
-    wantsSha1States: () => swarm.sha1Chain?.wantsStates ?? false,
-    have: () => swarm.bitfield,
+    dialOptions: {
+      isBulk: swarm.file.content.manifest.size >= BULK_BYTES_MIN,
+      takesRuns: true,
+      wantsSha1States: () => swarm.sha1Chain?.wantsStates ?? false,
+      have: () => swarm.bitfield,
+    },
     onConnected: (connection) => swarm.addConnection(connection),
     onTicket: (ticket) => {
       for (const connection of swarm.connections('download')) connection.sendTicket(ticket);
@@ -127,14 +123,12 @@ export class Sources {
 
   /** The number of peers that could be sources. */
   get knownCount(): number {
-    return this.#sources.size - this.bannedCount;
+    return this.#usable().length;
   }
 
   /** The number of listed peers that are banned. */
   get bannedCount(): number {
-    let count = 0;
-    for (const fingerprint of this.#sources.keys()) if (this.#options.isBanned(fingerprint)) count++;
-    return count;
+    return this.#sources.size - this.knownCount;
   }
 
   /** Whether a peer that has not failed yet is being dialled. */
@@ -154,9 +148,7 @@ export class Sources {
 
   /** Whether a listed peer with the whole content is not connected. */
   get lacksSeeder(): boolean {
-    return [...this.#sources.values()].some(
-      ({ state, info }) => info.complete && state !== 'linked' && !this.#options.isBanned(info.fingerprint),
-    );
+    return this.#usable().some(({ state, info }) => info.complete && state !== 'linked');
   }
 
   /** Whether the trackers have listed the peers yet. */
@@ -171,8 +163,8 @@ export class Sources {
 
   /** Returns the sources that are not connected, with the reason. */
   failures(): { userId: string; error: MtError }[] {
-    return [...this.#sources.values()].flatMap(({ state, error, info }) =>
-      state === 'linked' || !error || this.#options.isBanned(info.fingerprint) ? [] : [{ userId: info.user_id, error }],
+    return this.#usable().flatMap(({ state, error, info }) =>
+      state === 'linked' || !error ? [] : [{ userId: info.user_id, error }],
     );
   }
 
@@ -362,15 +354,7 @@ export class Sources {
   }
 
   #dial(source: Source, ticket: Uint8Array): void {
-    const {
-      file,
-      manifestHash,
-      onConnected,
-      isBulk = false,
-      isForRanges = false,
-      takesRuns = false,
-      have,
-    } = this.#options;
+    const { file, manifestHash, onConnected, dialOptions } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
     const hinted = this.#preference?.hinted.find((other) => other.peer.fingerprint === peer.fingerprint);
@@ -389,12 +373,9 @@ export class Sources {
         manifestHash,
         isByContent: file.manifestHash !== undefined,
         ticket,
-        ...(have && { have }),
         mayRelay,
-        isForRanges,
-        takesRuns,
-        wantsSha1States: this.#options.wantsSha1States,
-        isBulk: isBulk && this.#isOnlySource(source),
+        ...dialOptions,
+        isBulk: dialOptions?.isBulk === true && this.#isOnlySource(source),
         seemsNear: hinted?.near ?? false,
         follows: hinted?.peer.complete === false,
       },

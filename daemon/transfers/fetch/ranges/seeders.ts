@@ -103,7 +103,9 @@ export class Seeders {
     };
     // Only a delta waits for other fetchers. The hellos differ too, so that a seeder keeps the two connections apart.
     const terms =
-      purpose === 'read' ? { isForRanges: true, takesRuns: true } : { demand, have: () => this.#fullBitfield() };
+      purpose === 'read'
+        ? { dialOptions: { isForRanges: true, takesRuns: true } }
+        : { demand, dialOptions: { have: () => this.#fullBitfield() } };
     const onTicket = (ticket: Uint8Array): void => {
       for (const { connection } of this.#connections.values()) connection.sendTicket(ticket);
     };
