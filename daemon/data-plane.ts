@@ -174,7 +174,9 @@ class PeerDataPlane implements DataPlane {
   }
 
   pieces(file: FileRef) {
-    return this.#stagedOf(file)[0]?.pieceMap() ?? this.#manager.pieces(file);
+    const [staged] = this.#stagedOf(file);
+    const open = staged ? staged.open : this.#manager.openOf(file);
+    return open?.pieceMap() ?? { users: [], cells: [] };
   }
 
   async pause(file: FileRef): Promise<void> {
@@ -216,8 +218,13 @@ class PeerDataPlane implements DataPlane {
   }
 
   partials() {
+    const swarms = this.#transferring().map(({ request, swarm }) => ({
+      group_id: request.groupId,
+      file_name: request.fileName,
+      pieces: swarm.stats.piecesVerified,
+    }));
     // Of two rows with one name, the trackers keep the later.
-    return [...this.#batches.partials(), ...this.#manager.partials(), ...this.#staged.partials()];
+    return [...this.#batches.partials(), ...swarms];
   }
 
   runningFetches(groupId: string) {
@@ -266,8 +273,7 @@ class PeerDataPlane implements DataPlane {
 
   onEpoch(groupId: string, epoch: number, isGap: boolean): void {
     this.#serving.noteEpoch(groupId, epoch, isGap);
-    this.#manager.renewTickets(groupId);
-    this.#staged.renewTickets(groupId);
+    for (const open of this.#transferring()) if (open.request.groupId === groupId) open.renewTicket();
   }
 
   onGap(): void {
@@ -298,6 +304,10 @@ class PeerDataPlane implements DataPlane {
 
   onReversalRequest(call: PeerCall): void {
     this.#reversalResponder.dialBack(call);
+  }
+
+  #transferring() {
+    return [...this.#manager.transferring(), ...this.#staged.transferring()];
   }
 
   /** Returns the folder downloads that a command about this file applies to: none while the user downloads it too. */

@@ -21,10 +21,10 @@ import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
 import { AWAITING_TURN, type StallReason } from '../fetch/reasons.ts';
 import { retractPartial } from '../fetch/retract.ts';
-import { downloadRow } from '../fetch/row.ts';
 import { requireSpace } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
 import { isDirectory, spaceToUnpack } from '../fetch/swarm/packed-tree.ts';
+import { downloadRow } from '../fetch/swarm/row.ts';
 import type { DownloadContext } from './context.ts';
 import { flushFinished, recheckAndFlush } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
@@ -197,17 +197,10 @@ export class Download {
     this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
   }
 
-  /** Renews the ticket after the group's epoch has risen. */
-  renewTicket(): void {
-    this.#open?.renewTicket();
-  }
-
   row(): DownloadRow {
-    const open = this.#open;
     return downloadRow(this.record, {
-      bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesKnown,
-      rate: open?.swarm.meter.rate() ?? 0,
-      ...(open?.sourcesNow ?? { peers: 0, via: null }),
+      open: this.#open,
+      bytesKnown: this.#bytesKnown,
       reason: this.reason(),
       newerVersion: newerVersion(this.record, this.#context.ports.shares),
       tally: this.tally,

@@ -18,7 +18,6 @@ import type {
   DownloadCallOptions,
   DownloadRequest,
   DownloadResult,
-  Downloads,
   LocatedFile,
   VersionStatus,
 } from '../../network/flow/ports.ts';
@@ -31,7 +30,7 @@ import { requireFreeDestination } from '../../storage/disk/unpack.ts';
 import { locate } from '../fetch/locating.ts';
 import { AWAITING_TURN, noSourceError } from '../fetch/reasons.ts';
 import { requireSupportedNames } from '../fetch/swarm/names.ts';
-import type { PieceMap } from '../fetch/swarm/piece-map.ts';
+import type { OpenDownload } from '../fetch/swarm/open-download.ts';
 import { chooseVersion, fetchesRequested } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
 import {
@@ -56,8 +55,6 @@ const WAITING_PROGRESS_MS = 2_000;
 /** The cancelled downloads that are deleted at once. Each has its directory open. */
 const REMOVALS = { total: 8, each: 8 };
 
-type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
-
 /** The check sets `placement` to the verdict of `examine`. */
 type Request = DownloadRequest & Omit<DownloadCallOptions, 'placement'> & { placement?: Placement };
 
@@ -79,7 +76,7 @@ interface Beginning {
   readonly manifest: Uint8Array;
 }
 
-export class DownloadManager implements Managed {
+export class DownloadManager {
   readonly #context: DownloadContext & { readonly scheduler: Scheduler };
   /** The downloads of all users, oldest first. */
   readonly #downloads = new Map<string, Download>();
@@ -152,13 +149,9 @@ export class DownloadManager implements Managed {
     return this.#userId !== null && this.#named(file).some(({ isActive }) => isActive);
   }
 
-  /** Returns a file's pieces. For a directory, they are those of its first open download. */
-  pieces(file: FileRef): PieceMap {
-    return (
-      this.#require(file)
-        .find(({ open }) => open)
-        ?.open?.pieceMap() ?? { users: [], cells: [] }
-    );
+  /** Returns a file's download if it is open. For a directory, it is the first open one. */
+  openOf(file: FileRef): OpenDownload | null {
+    return this.#require(file).find(({ open }) => open)?.open ?? null;
   }
 
   async pause(file: FileRef): Promise<void> {
@@ -178,18 +171,8 @@ export class DownloadManager implements Managed {
     await allSettled(downloads.map((download) => removals.run(file.fileName, () => this.#remove(download))));
   }
 
-  partials(): ReturnType<Downloads['partials']> {
-    return this.#ofUser()
-      .filter(({ record, open }) => record.phase === 'downloading' && open)
-      .map((download) => ({
-        group_id: download.record.groupId,
-        file_name: download.record.fileName,
-        pieces: download.open?.swarm.stats.piecesVerified ?? 0,
-      }));
-  }
-
-  renewTickets(groupId: string): void {
-    for (const download of this.#ofUser()) if (download.record.groupId === groupId) download.renewTicket();
+  transferring(): OpenDownload[] {
+    return this.#ofUser().flatMap(({ record, open }) => (record.phase === 'downloading' && open ? open : []));
   }
 
   /** Pauses the downloads of this file, or of the whole group (null), until it is available again. */

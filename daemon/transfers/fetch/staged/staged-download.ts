@@ -18,11 +18,10 @@ import { findIdenticalCopy } from '../delta/delta-transfer.ts';
 import { hasPeers, locate } from '../locating.ts';
 import { changedHolderReason, NoSeeders } from '../reasons.ts';
 import { retractPartial } from '../retract.ts';
-import { downloadRow } from '../row.ts';
 import { requireSpace } from '../space.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
 import { isDirectory, spaceToUnpack } from '../swarm/packed-tree.ts';
-import type { PieceMap } from '../swarm/piece-map.ts';
+import { downloadRow } from '../swarm/row.ts';
 import { storedBytesOf } from '../swarm/zero-pieces.ts';
 import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';
 import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
@@ -104,34 +103,17 @@ export class StagedDownload {
     this.#wake();
   }
 
-  renewTicket(): void {
-    this.#open?.renewTicket();
-  }
-
-  pieceMap(): PieceMap {
-    return this.#open?.pieceMap() ?? { users: [], cells: [] };
-  }
-
-  /** The number of verified pieces; null while the download is not transferring. */
-  get piecesVerified(): number | null {
-    return this.#open?.isConnected ? this.#open.swarm.stats.piecesVerified : null;
+  get open(): OpenDownload | null {
+    return this.#open;
   }
 
   /** Returns the download's row for listings; null until the trackers have responded. */
   row(): DownloadRow | null {
     if (!this.#wanted) return null;
+    const record = { ...this.#wanted, phase: this.#isPaused ? 'paused' : 'downloading' } as const;
     const open = this.#open;
-    return downloadRow(
-      { ...this.#wanted, phase: this.#isPaused ? 'paused' : 'downloading' },
-      {
-        bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesFound,
-        rate: open?.swarm.meter.rate() ?? 0,
-        ...(open?.sourcesNow ?? { peers: 0, via: null }),
-        reason: open?.stallReason() ?? null,
-        newerVersion: null,
-        tally: this.#tally,
-      },
-    );
+    const reason = open?.stallReason() ?? null;
+    return downloadRow(record, { open, bytesKnown: this.#bytesFound, reason, newerVersion: null, tally: this.#tally });
   }
 
   async #run(): Promise<StagedContent> {

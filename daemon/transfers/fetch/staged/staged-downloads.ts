@@ -1,5 +1,6 @@
 // The running downloads of synced folders. Each has its own destination, so several versions of one file can be fetched
 // at once, even beside a user's download of that file.
+
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, realpathSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
@@ -8,8 +9,8 @@ import type { DownloadRow } from '../../../../codec/control/control-api.ts';
 import { MtError, notLoggedIn } from '../../../../codec/errors.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
 import type { FetchedContent, StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
-import type { Downloads } from '../../../network/flow/ports.ts';
 import type { OpenContext } from '../context.ts';
+import type { OpenDownload } from '../swarm/open-download.ts';
 import { StagedDownload } from './staged-download.ts';
 import { StagingFiles } from './staging-files.ts';
 
@@ -79,14 +80,8 @@ export class StagedDownloads {
     return [...this.#running].flatMap((download) => download.row() ?? []);
   }
 
-  partials(): ReturnType<Downloads['partials']> {
-    return [...this.#running].flatMap(({ request, piecesVerified: pieces }) =>
-      pieces === null ? [] : { group_id: request.groupId, file_name: request.fileName, pieces },
-    );
-  }
-
-  renewTickets(groupId: string): void {
-    for (const download of this.#running) if (download.request.groupId === groupId) download.renewTicket();
+  transferring(): OpenDownload[] {
+    return [...this.#running].flatMap(({ open }) => (open?.isConnected ? open : []));
   }
 
   stopGroup(groupId: string, error: MtError): void {

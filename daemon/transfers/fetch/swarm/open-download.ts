@@ -54,6 +54,7 @@ export interface OpenDownloadEvents {
 }
 
 export class OpenDownload {
+  readonly request: SwarmRequest;
   readonly file: PieceFile;
   /** The running whole-file SHA-1; null for a folder's download, which relies on the pieces' SHA-256 alone. */
   readonly hash: WholeHash | null;
@@ -68,7 +69,6 @@ export class OpenDownload {
   /** The trackers may know this daemon as a partial source. */
   isAnnounced = false;
   readonly #context: OpenContext;
-  readonly #request: SwarmRequest;
   readonly #events: OpenDownloadEvents;
   #sources: Sources | null = null;
   /** The missing pieces of a directory's tree document. */
@@ -92,7 +92,7 @@ export class OpenDownload {
     },
   ) {
     this.#context = context;
-    this.#request = request;
+    this.request = request;
     this.#events = events;
     this.file = opened.file;
     const { treeSize = 0, pieceSize } = opened.file.content.manifest;
@@ -181,13 +181,13 @@ export class OpenDownload {
   /** Checks the names in a directory's tree document, once it has arrived. @throws MtError INVALID_NAME, INTEGRITY */
   async requireNames(): Promise<void> {
     if (this.#isListKnown || this.#listPieces.size > 0) return;
-    if (this.file.content.manifest.treeSize !== undefined) await requireListedNames(this.#request);
+    if (this.file.content.manifest.treeSize !== undefined) await requireListedNames(this.request);
     this.#isListKnown = true;
   }
 
   /** Reports whether the open file is still the one at its path. */
   async isInPlace(): Promise<boolean> {
-    return await isFileAt(this.#request.partPath, this.file);
+    return await isFileAt(this.request.partPath, this.file);
   }
 
   /**
@@ -196,7 +196,7 @@ export class OpenDownload {
    * @throws MtError DISK_FULL, PATH_NOT_FOUND …
    */
   async restore(): Promise<boolean> {
-    return await restorePart(this.#request.partPath, this.file);
+    return await restorePart(this.request.partPath, this.file);
   }
 
   get isConnected(): boolean {
@@ -230,12 +230,12 @@ export class OpenDownload {
 
   /** Dials the sources, and after `announceAfterMs` notifies the trackers that this daemon is a partial source. */
   connect(located: LocatedFile | null, announceAfterMs = 0): void {
-    const { manifestHash, peer, kind } = this.#request;
+    const { manifestHash, peer, kind } = this.request;
     this.swarm.step({ type: 'resume' });
     this.#sources = new Sources(
       this.#context,
       {
-        file: this.#request.versionRef,
+        file: this.request.versionRef,
         manifestHash,
         onlyUser: peer,
         ...swarmSinkOf(this.swarm),
@@ -275,19 +275,19 @@ export class OpenDownload {
   /** Returns why the download is stalled, or null. */
   stallReason(): StallReason | null {
     if (!this.#sources || this.sourcesNow.peers > 0) return null;
-    return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#request.peer);
+    return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.request.peer);
   }
 
   async close(): Promise<void> {
     this.disconnect();
-    this.#context.serving.remove(this.#request, this.swarm);
+    this.#context.serving.remove(this.request, this.swarm);
     this.swarm.close();
     await this.file.close();
   }
 
   #makeSwarm(verified: readonly number[]): Swarm {
     const { resources, serving, log, ports } = this.#context;
-    const request = this.#request;
+    const request = this.request;
     const have = new Bitfield(this.file.content.manifest.pieceCount);
     for (const piece of verified) have.set(piece);
 
@@ -332,7 +332,7 @@ export class OpenDownload {
 
   /** Detects a deleted or moved part file before the last piece arrives, and a disk that has stopped answering. */
   async #checkPartFile(): Promise<void> {
-    const { partPath } = this.#request;
+    const { partPath } = this.request;
     const error = await requireAnswer(partPath).then(
       async () => ((await this.isInPlace()) ? null : partMissingError(partPath)),
       toMtError,
@@ -342,7 +342,7 @@ export class OpenDownload {
 
   async #announce(signal: AbortSignal, afterMs: number): Promise<void> {
     const { trackers } = this.#context.ports;
-    const { groupId, fileName, manifestHash } = this.#request;
+    const { groupId, fileName, manifestHash } = this.request;
     if (afterMs > 0) await sleep(afterMs, null, { signal, ref: false }).catch(() => {});
     while (!signal.aborted) {
       try {
@@ -352,7 +352,7 @@ export class OpenDownload {
         if (signal.aborted || isMtError(error, 'ALREADY_SHARED')) return;
         // A snapshot may need a removed file. The trackers let this daemon fetch it, but refuse the announcement while
         // they list an earlier copy here.
-        if (this.#request.kind === 'staged' && isMtError(error, 'NO_SUCH_FILE')) return;
+        if (this.request.kind === 'staged' && isMtError(error, 'NO_SUCH_FILE')) return;
         if (isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER')) return this.#events.onRefused(error);
         if (!(error instanceof MtError)) throw error;
       }
