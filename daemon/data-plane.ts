@@ -73,7 +73,7 @@ export async function startDataPlane(
   const plane = new PeerDataPlane(options);
   try {
     await plane.listenPort.open();
-    await plane.removeKeeperLeftovers();
+    await removeKeeperLeftovers(plane.fetching);
     return { dataPlane: plane, listenPort: plane.listenPort, fetching: plane.fetching };
   } catch (error) {
     await plane.close();
@@ -97,8 +97,7 @@ class PeerDataPlane implements DataPlane {
   readonly fetches = new FetchService(this);
   readonly #resources;
   /** The context of fetches, which the range reader shares. */
-  readonly fetching: FetchContext;
-  readonly #downloading: DownloadContext;
+  readonly fetching: DownloadContext;
   readonly listenPort: ListenPort;
   readonly #listener: PeerListener;
   readonly #serving: PeerServer;
@@ -107,13 +106,11 @@ class PeerDataPlane implements DataPlane {
   readonly #staged: StagedDownloads;
   readonly #batches: BatchFetcher;
   readonly #line: LineMonitorPorts;
-  readonly #log: Logger;
   /** Serialises session changes. */
   #sessionChanges: Promise<void> = Promise.resolve();
   #userId: string | null = null;
 
   constructor({ ports, listen, keptPort, limits, connections, db, log, onCrash }: DataPlaneOptions) {
-    this.#log = log;
     this.#resources = makeResources(onCrash);
     this.#line = linePortsOf(ports);
     this.limits({ yield: true, ...limits });
@@ -121,8 +118,6 @@ class PeerDataPlane implements DataPlane {
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
     const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
-    const dialler = { context, reversalRequester, peers: new PeerTable() };
-    this.fetching = { ports, resources: this.#resources, dialler, log };
 
     this.#serving = new PeerServer(ports, this.#resources, log);
     this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);
@@ -138,27 +133,20 @@ class PeerDataPlane implements DataPlane {
 
     const maps = join(dirname(db.name), 'downloads');
     mkdirSync(maps, { recursive: true, mode: 0o700 });
-    this.#downloading = {
+    this.fetching = {
       ports: { ...ports, shares: withFolders(ports) },
       table: new DownloadTable(db),
       destinations: new DestinationTable(db),
       resources: this.#resources,
       serving: this.#serving,
-      dialler: this.fetching.dialler,
+      dialler: { context, reversalRequester, peers: new PeerTable() },
       log,
       mapPath: ({ id }) => join(maps, `${id}.map`),
     };
 
-    this.#manager = new DownloadManager(this.#downloading, this.fetches);
-    this.#staged = new StagedDownloads(
-      { ...this.fetching, ports, serving: this.#serving },
-      join(dirname(db.name), 'staging'),
-    );
+    this.#manager = new DownloadManager(this.fetching, this.fetches);
+    this.#staged = new StagedDownloads(this.fetching, join(dirname(db.name), 'staging'));
     this.#batches = new BatchFetcher(this.fetching, this.#staged);
-  }
-
-  removeKeeperLeftovers(): Promise<void> {
-    return removeKeeperLeftovers(this.#downloading);
   }
 
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
@@ -264,7 +252,7 @@ class PeerDataPlane implements DataPlane {
     this.#userId = userId;
     this.#sessionChanges = this.#sessionChanges
       .then(() => this.#manager.setUser(this.#userId))
-      .catch((error: unknown) => this.#log.error({ err: error }, 'downloads could not follow the session'));
+      .catch((error: unknown) => this.fetching.log.error({ err: error }, 'downloads could not follow the session'));
   }
 
   onRevoked(revoked: { userId: string; fingerprint: string | null; groupId: string | null }): void {

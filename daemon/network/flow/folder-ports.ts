@@ -33,20 +33,25 @@ export interface FetchedContent {
   readonly attributes: FileAttributes | null;
 }
 
-/** A folder's request to fetch many small files into memory. */
-export interface BatchRequest {
+/** What every transfer is given. */
+interface TransferRequest {
   readonly groupId: string;
+  /** Restricts the sources to this user's daemons. */
+  readonly peer?: string | null;
+  /** Called with the bytes that came from peers since the last call. */
+  readonly onFetched?: (bytes: number) => void;
+  /** Reports to the queue whether the fetch needs its slot. */
+  readonly onActivity?: (activity: Activity) => void;
+  /** Aborting stops the transfer. A staged one keeps its verified pieces. */
+  readonly signal: AbortSignal;
+}
+
+/** A folder's request to fetch many small files into memory. */
+export interface BatchRequest extends TransferRequest {
   /** At most BATCH_ITEMS_MAX files of 1 to SMALL_FILE_BYTES_MAX bytes, each content once. */
   readonly items: readonly WantedContent[];
   /** The root of the requesting folder, and the hashes that it has just failed to find among its own files. */
   readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> } | undefined;
-  /** Restricts the sources to this user's daemons. */
-  readonly peer?: string | null;
-  /** Called with the size of each file that came from a peer. */
-  readonly onFetched?: (bytes: number) => void;
-  /** Reports to the queue whether the fetch needs its slot. */
-  readonly onActivity?: (activity: Activity) => void;
-  readonly signal: AbortSignal;
   /**
    * Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error.
    */
@@ -54,8 +59,10 @@ export interface BatchRequest {
 }
 
 /** A folder's request for a resumable download of one content into its staging area. */
-export interface StagingRequest extends WantedContent {
-  readonly groupId: string;
+export type StagingRequest = TransferRequest & WantedContent & Staging;
+
+/** The place of a large content or a bundle. */
+export interface Staging {
   /** Absolute, in the folder's staging area. The same request after an abort or a restart resumes the transfer. */
   readonly destination: string;
   /**
@@ -68,18 +75,10 @@ export interface StagingRequest extends WantedContent {
    * transfer.
    */
   readonly claimSpace?: (bytes: number) => void;
-  /** Restricts the sources to this user's daemons. */
-  readonly peer?: string | null;
   /** Even a short download is announced as a partial source, because the caller goes on serving the content. */
   readonly announcesAtOnce?: boolean;
-  /** Called with the bytes that came from peers since the last call. */
-  readonly onFetched?: (bytes: number) => void;
   /** Called with the total of verified bytes. */
   readonly onProgress?: (bytesVerified: number) => void;
-  /** Reports to the queue whether the fetch needs its slot. */
-  readonly onActivity?: (activity: Activity) => void;
-  /** Aborting stops the transfer and keeps its verified pieces. */
-  readonly signal: AbortSignal;
 }
 
 /** The metadata of a verified download in a folder's staging area. */
@@ -92,12 +91,6 @@ export interface StagedContent extends FetchedContent {
 export interface Wanted extends WantedContent {
   readonly isBundle: boolean;
 }
-
-/** The place of a large content or a bundle. */
-export type Staging = Pick<
-  StagingRequest,
-  'destination' | 'predecessors' | 'claimSpace' | 'announcesAtOnce' | 'onProgress'
->;
 
 /** Stages a caller's contents. Small files need `write`, and all others `stage`. */
 export interface Receiver<T> {
@@ -113,7 +106,7 @@ export interface Receiver<T> {
 /** How to fetch some contents. Orders with the same lane and receiver share batches. */
 export interface Order<T>
   extends Pick<Want, 'priority' | 'lane' | 'pace'>,
-    Pick<BatchRequest, 'groupId' | 'peer' | 'onFetched'> {
+    Pick<TransferRequest, 'groupId' | 'peer' | 'onFetched'> {
   readonly receiver: Receiver<T>;
   readonly signal?: AbortSignal;
   /** Called when a job stops waiting. */

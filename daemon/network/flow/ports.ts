@@ -183,12 +183,14 @@ export interface VersionStatus {
   readonly seenAtMs?: number;
 }
 
+type CallOptions = { signal?: AbortSignal; timeoutMs?: number };
+
 /**
  * What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN.
  */
 export interface TrackerPort {
   /** Returns a file's seeders and a ticket, for `file.version` or else the newest version. */
-  locateFile(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<LocatedFile>;
+  locateFile(file: VersionRef, options?: CallOptions): Promise<LocatedFile>;
   locateBatch(
     groupId: string,
     items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
@@ -200,18 +202,10 @@ export interface TrackerPort {
     options: { signal: AbortSignal; timeoutMs: number },
   ): Promise<Result<TrackerApi, 'note_fetch'> | null>;
   /** Returns the encoded manifest, not yet checked against its hash. Selects the version as `locateFile` does. */
-  getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;
+  getManifest(file: VersionRef, options?: CallOptions): Promise<Uint8Array>;
   /** Reports whether this content is the listed file's, or was one of its earlier versions. */
-  hasVersion(
-    file: FileRef,
-    content: Pick<Manifest, 'size' | 'sha1'>,
-    options?: { signal?: AbortSignal; timeoutMs?: number },
-  ): Promise<boolean>;
-  beginDownload(
-    file: FileRef,
-    manifestHash: Uint8Array,
-    options?: { signal?: AbortSignal; timeoutMs?: number },
-  ): Promise<void>;
+  hasVersion(file: FileRef, content: Pick<Manifest, 'size' | 'sha1'>, options?: CallOptions): Promise<boolean>;
+  beginDownload(file: FileRef, manifestHash: Uint8Array, options?: CallOptions): Promise<void>;
   /**
    * Undoes `beginDownload`. It bypasses the outbox, because a late delivery could remove the record of a complete copy.
    */
