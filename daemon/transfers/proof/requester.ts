@@ -4,6 +4,7 @@
 import { closing } from '../../../codec/closing.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { CONFIRM_BYTES_MAX, CONFIRM_INODE_BYTES, CONFIRM_ITEM_BYTES } from '../../../codec/tracker/proof.ts';
+import { splitBySize } from '../../base/system/split-by-size.ts';
 import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
 import type { ConnectionOwner, PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import type { ExtensionMessage } from '../../network/peer/connection/peer-messages.ts';
@@ -32,7 +33,8 @@ export async function requestProof(
   using session = closing(new ProofSession(signal));
   try {
     if (!(await session.open(context, groupId, holder, ticket))) return 'older';
-    for (const frame of framesOf(copies)) answers.push(...(await session.confirm(frame)));
+    for (const frame of splitBySize(copies, CONFIRM_BYTES_MAX, encodedSizeOf))
+      answers.push(...(await session.confirm(frame)));
   } catch (error) {
     // Release 0.1.0 refuses the hello, and reports no `reach`.
     if (isMtError(error, 'PROTOCOL') && !holder.peer.reach) return 'older';
@@ -44,20 +46,8 @@ export async function requestProof(
   return answers;
 }
 
-function framesOf(copies: readonly CopyClaim[]): CopyClaim[][] {
-  const frames: CopyClaim[][] = [];
-  let bytes = Number.POSITIVE_INFINITY;
-  for (const copy of copies) {
-    const size =
-      CONFIRM_ITEM_BYTES + Buffer.byteLength(copy.path ?? '') + CONFIRM_INODE_BYTES * (copy.inodes?.length ?? 0);
-    bytes += size;
-    if (bytes > CONFIRM_BYTES_MAX) {
-      frames.push([]);
-      bytes = size;
-    }
-    frames.at(-1)!.push(copy);
-  }
-  return frames;
+function encodedSizeOf({ path, inodes }: CopyClaim): number {
+  return CONFIRM_ITEM_BYTES + Buffer.byteLength(path ?? '') + CONFIRM_INODE_BYTES * (inodes?.length ?? 0);
 }
 
 class ProofSession implements ConnectionOwner {

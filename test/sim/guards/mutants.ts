@@ -351,14 +351,14 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   {
     name: "a small file's hash is ignored",
-    file: 'daemon/transfers/fetch/batch/verify.ts',
-    find: 'hash === expected',
-    replace: 'true',
+    file: 'daemon/transfers/fetch/batch/round.ts',
+    find: 'hashed?.hash !== wanted.item.hash',
+    replace: 'false',
     test: [DATA_PLANE, 'a corrupt small file'],
   },
   {
     name: "a local copy's hash is ignored",
-    file: 'daemon/transfers/fetch/batch/local.ts',
+    file: 'daemon/transfers/fetch/batch/fetcher.ts',
     find: 'hashed?.hash !== item.hash',
     replace: 'false',
     test: [DATA_PLANE, 'a corrupt small file'],

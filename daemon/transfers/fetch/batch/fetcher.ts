@@ -8,13 +8,18 @@ import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../../codec/limits.ts';
 import { BATCH_PROGRESS_UNIT_BYTES } from '../../../../codec/tracker/senders.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
+import { diskAnswers } from '../../../base/system/network-disks.ts';
+import { splitBySize } from '../../../base/system/split-by-size.ts';
+import { unlessAborted } from '../../../base/system/unless-aborted.ts';
 import type { BatchRequest, RunningFetch } from '../../../network/flow/folder-ports.ts';
 import type { Downloads } from '../../../network/flow/ports.ts';
+import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
+import type { HashedFile } from '../../../storage/local-content/holder.ts';
+import { readRange } from '../../../storage/local-content/read-range.ts';
 import type { FetchContext } from '../context.ts';
 import { PreferredSources } from '../preferred-sources.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchConnectionPool } from './batch-connection-pool.ts';
-import { deliverFromLocalCopies } from './local.ts';
 import { type BatchItem, BatchRound, type MissedItem } from './round.ts';
 
 /** Files that are fetched one by one at the same time. Each holds up to 1 MiB. */
@@ -56,7 +61,6 @@ export class BatchFetcher {
     request.signal.addEventListener('abort', onAbort, { once: true });
     const progress = { group_id: request.groupId, file_name: request.items[0]!.fileName, bytes_done: 0, peers: 0 };
     this.#running.set(stop, progress);
-    const stopped = new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
     const onContent: BatchRequest['onContent'] = (index, bytes, content) => {
       signal.throwIfAborted();
       progress.bytes_done += bytes.length;
@@ -64,10 +68,8 @@ export class BatchFetcher {
       request.onContent(index, bytes, content);
     };
     try {
-      return await Promise.race([
-        stopped,
-        this.#fetch({ ...request, signal, onContent, requesterSignal: request.signal }),
-      ]);
+      const fetching = this.#fetch({ ...request, signal, onContent, requesterSignal: request.signal });
+      return await unlessAborted(fetching, signal);
     } catch (error) {
       stop.abort(error);
       throw error;
@@ -124,7 +126,7 @@ export class BatchFetcher {
 
   async #stream(request: RunningRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
     const missed: MissedItem[] = [];
-    for (let part of splitForLocate(items)) {
+    for (let part of splitBySize(items, LOCATE_BYTES_MAX, ({ fileName }) => Buffer.byteLength(fileName) + 72)) {
       // A ticket may expire or lose its epoch during a long transfer. One round without progress is repeated, a second
       // one is not.
       for (let idleRounds = 0; part.length > 0; ) {
@@ -205,17 +207,19 @@ export class BatchFetcher {
   }
 }
 
-function splitForLocate(items: readonly BatchItem[]): BatchItem[][] {
-  const parts: BatchItem[][] = [];
-  let bytes = Number.POSITIVE_INFINITY;
-  for (const item of items) {
-    const itemBytes = Buffer.byteLength(item.fileName) + 72;
-    bytes += itemBytes;
-    if (bytes > LOCATE_BYTES_MAX) {
-      parts.push([]);
-      bytes = itemBytes;
-    }
-    parts.at(-1)!.push(item);
+/** Delivers the item from the first place that has its bytes. @returns false if none has. */
+async function deliverFromLocalCopies(
+  places: Iterable<HashedFile>,
+  item: BatchItem,
+  request: BatchRequest,
+): Promise<boolean> {
+  for (const { path } of places) {
+    if (!(await diskAnswers(path))) continue;
+    const bytes = await readRange(path, 0, item.sizeBytes);
+    const hashed = bytes && hashBytes(bytes);
+    if (!bytes || hashed?.hash !== item.hash) continue;
+    request.onContent(item.index, bytes, { manifest: hashed.manifest, attributes: null });
+    return true;
   }
-  return parts;
+  return false;
 }

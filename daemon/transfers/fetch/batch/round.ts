@@ -12,12 +12,12 @@ import type { LocatedBatch } from '../../../network/flow/ports.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { FetchTotals } from '../../../sources/preference-check.ts';
 import { bestSource, isFarBehind } from '../../../sources/ranking.ts';
+import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
 import type { PreferredSources } from '../preferred-sources.ts';
 import { NoSeeders } from '../reasons.ts';
 import type { BatchConnection, ConnectionFailure, SourceRequest } from './batch-connection.ts';
 import { type BatchConnectionPool, SILENT_MS } from './batch-connection-pool.ts';
 import { type ReceivedFile, RecordParser } from './record-parser.ts';
-import { verifiedManifest } from './verify.ts';
 
 /** A request that delivers less than HEDGE_BYTES_MIN in HEDGE_MS is slow. */
 const HEDGE_MS = 1_000;
@@ -385,9 +385,10 @@ export class BatchRound {
     running.recentBytes += file?.bytes.length ?? 0;
     if (this.#isOver || wanted.isDone) return;
 
-    const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
+    // A small file is verified without its manifest, by computing the manifest from its bytes.
+    const hashed = file && hashBytes(file.bytes, wanted.pieceSize);
     const { tally } = wanted.item;
-    if (!manifest) {
+    if (!file || hashed?.hash !== wanted.item.hash) {
       if (file) tally?.noteRejected(user);
       if (!complete) return preferred!.replace(fingerprint, file ? 'failed' : 'absent');
       wanted.reason = withCause(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
@@ -400,7 +401,7 @@ export class BatchRound {
     tally?.noteReceived(user, file.bytes.length);
     tally?.noteVerified(user, file.bytes.length);
     try {
-      onContent(wanted.item, file.bytes, { manifest, attributes: file.attributes });
+      onContent(wanted.item, file.bytes, { manifest: hashed.manifest, attributes: file.attributes });
       preferred?.passOn(wanted.item.hash, file);
     } catch (error) {
       this.#fail(error);
