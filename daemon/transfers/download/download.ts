@@ -5,6 +5,7 @@
 //
 // A halt caused by the disk, or by the file's removal from its group, is retried automatically. A user's pause is not.
 
+import { EventEmitter } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { hasCause } from '../../../codec/causes/causes.ts';
 import type { Manifest } from '../../../codec/content/manifest.ts';
@@ -19,6 +20,7 @@ import { SMALL_FETCH_BYTES_MAX } from '../../queue/queue.ts';
 import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { removePart } from '../fetch/directory.ts';
+import { restorePart } from '../fetch/part-file.ts';
 import { AWAITING_TURN, type StallReason } from '../fetch/reasons.ts';
 import { retractPartial } from '../fetch/retract.ts';
 import { requireSpace } from '../fetch/space.ts';
@@ -30,9 +32,8 @@ import { flushFinished, recheckAndFlush } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { newerVersion, switchToNewerVersion } from './newer-version.ts';
-import { Waiters } from './outcome.ts';
 import { chooseBasis } from './placement.ts';
-import { locateSuccessor, locateWithdrawn, mayBeForeignPart, storedStallReasonOf, swarmRequestOf } from './record.ts';
+import { locateSuccessor, locateWithdrawn, mayBeForeignPart, swarmRequestOf } from './record.ts';
 import { restoreOldVersion } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
 import { fillPart, type Scheduler } from './scheduling.ts';
@@ -42,6 +43,8 @@ import { DownloadState } from './state.ts';
 const SOURCELESS_GRACE_MS = 1_000;
 /** A download that was parked announces itself only after this long, since it may be parked again. */
 const RETRY_ANNOUNCE_MS = 30_000;
+
+export type DownloadOutcome = { readonly warning: string | null } | { readonly error: MtError };
 
 export class Download {
   readonly #context: DownloadContext & { readonly scheduler: Scheduler };
@@ -68,7 +71,8 @@ export class Download {
   #hopefulAtMs = 0;
   /** Whether this computer had the content when the download last lacked a source. */
   #hadLocalCopy = false;
-  readonly waiters = new Waiters();
+  /** Emits `end` when the download completes, fails, or is paused by anything but the user. */
+  readonly events = new EventEmitter<{ end: [DownloadOutcome] }>().setMaxListeners(0);
   readonly tally = new SourceTally();
 
   /**
@@ -128,7 +132,7 @@ export class Download {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#leave();
-    this.waiters.end({ error: new MtError('NOT_LOGGED_IN', 'It continues when its user logs in here again') });
+    this.events.emit('end', { error: new MtError('NOT_LOGGED_IN', 'It continues when its user logs in here again') });
     this.#then(() => this.#close());
     await this.#work;
     await this.#flushing;
@@ -169,7 +173,7 @@ export class Download {
     this.#isStopped = true;
     if (!this.isActive) return;
     this.#leave();
-    this.waiters.end({ error: new MtError('CANCELLED', 'The download was cancelled') });
+    this.events.emit('end', { error: new MtError('CANCELLED', 'The download was cancelled') });
   }
 
   /** Cancels the download and deletes what was fetched. A finished file is kept. */
@@ -194,7 +198,7 @@ export class Download {
     this.#state.change({ phase: 'failed', reasonCode: error.code, reason: error.message });
     this.#leave();
     // Waiters are notified after the cleanup.
-    this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
+    this.#then(() => this.#discard().finally(() => this.events.emit('end', { error })));
   }
 
   row(): DownloadRow {
@@ -243,8 +247,10 @@ export class Download {
 
   /** Returns why the download is stalled, or null. */
   reason(): StallReason | null {
-    const known = storedStallReasonOf(this.record, this.#isStopped);
-    if (known !== undefined) return known;
+    const { phase, reason, reasonCode, userId } = this.record;
+    if (reason !== null) return { code: reasonCode ?? 'INTERNAL', message: reason };
+    if (phase !== 'downloading') return null;
+    if (this.#isStopped) return { code: 'NOT_LOGGED_IN', message: `${userId} is not logged in here` };
     if (this.#open?.isConnected) return this.#open.stallReason();
     return this.#admission.stall ?? (this.#admission.isWaiting ? AWAITING_TURN : null);
   }
@@ -372,7 +378,8 @@ export class Download {
   /** Closes a part file that is no longer at its path, or whose disk failed. A deleted one is recreated. */
   async #closeIfLost(open: OpenDownload): Promise<void> {
     const { partPath } = this.record;
-    if (await open.restore()) this.#context.log.warn({ file: partPath }, 'an unfinished file was deleted: it is back');
+    if (await restorePart(partPath, open.file))
+      this.#context.log.warn({ file: partPath }, 'an unfinished file was deleted: it is back');
     await this.#close();
   }
 
@@ -412,7 +419,7 @@ export class Download {
       this.#halt({ reasonCode: error.code, reason: error.message });
     // Opening it again at each retry would hash its pieces again.
     if (this.#open && !this.#admission.idle()) this.#then(() => this.#release());
-    this.waiters.end({ error });
+    this.events.emit('end', { error });
     this.#retry.schedule(this.#state.isWithdrawn ? LONG_PAUSE_MS_MAX : undefined);
   }
 
@@ -451,7 +458,7 @@ export class Download {
     this.#state.change({ phase: 'complete' });
     if (open) this.#flushing = this.#flush(open, recorded);
     else this.#then(() => this.#flushLate());
-    this.waiters.end({ warning: await this.#state.awaitShareRecorded(recorded) });
+    this.events.emit('end', { warning: await this.#state.awaitShareRecorded(recorded) });
   }
 
   async #flush(open: OpenDownload, first: Promise<unknown>): Promise<void> {

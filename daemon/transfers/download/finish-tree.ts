@@ -6,7 +6,6 @@
 import { lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
-import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
@@ -30,7 +29,7 @@ import {
 import { removePart, replacedError, withDownloadDirectory } from '../fetch/directory.ts';
 import { requireSpace } from '../fetch/space.ts';
 import { blamingPublisher, isDirectory, packedTreeOf, treeDocumentOf } from '../fetch/swarm/packed-tree.ts';
-import { matchesManifest } from './old-content.ts';
+import { hasRecordedContent } from './old-content.ts';
 import { removeOldVersion } from './replace.ts';
 
 /**
@@ -122,7 +121,9 @@ export async function flushTree(record: DownloadRecord, mapPath: string, log: Lo
 export async function recheckTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<boolean> {
   // The packed content is deleted only once the directory is durable.
   if (!(await lstat(record.partPath).catch(() => null))) return true;
-  if (await isRight(record)) {
+  // It cannot be described if a file is missing or truncated.
+  const share = await shareOfTree(record).catch(() => null);
+  if (share && (await hasRecordedContent(share))) {
     await flushTree(record, mapPath, log);
     return true;
   }
@@ -135,19 +136,6 @@ export async function setTreeAside(record: DownloadRecord): Promise<void> {
   await withDownloadDirectory(record, (place) =>
     rename(place.at(basename(record.destination)), place.at(damagedDirectoryName())),
   );
-}
-
-async function isRight(record: DownloadRecord): Promise<boolean> {
-  try {
-    const { tree } = await shareOfTree(record);
-    return await inFinished(record, async (root) => {
-      const source = new TreeSource(root, readTreeIndex(tree!));
-      const read = (into: Buffer, at: number) => source.read(into, 0, into.length, at).then(Boolean, () => false);
-      return await matchesManifest(read, decodeManifest(record.manifest)).finally(() => source.close());
-    });
-  } catch {
-    return false; // a file is missing or truncated
-  }
 }
 
 /** Runs `work` in the directory that was unpacked, identified by its inode. */

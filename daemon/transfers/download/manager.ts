@@ -29,7 +29,7 @@ import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { requireFreeDestination } from '../../storage/disk/unpack.ts';
 import { locate } from '../fetch/locating.ts';
 import { AWAITING_TURN, noSourceError } from '../fetch/reasons.ts';
-import { requireSupportedNames } from '../fetch/swarm/names.ts';
+import { foldName, requireSupportedNames } from '../fetch/swarm/names.ts';
 import type { OpenDownload } from '../fetch/swarm/open-download.ts';
 import { chooseVersion, fetchesRequested } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
@@ -40,9 +40,8 @@ import {
   resolveDestination,
   resolvesToDestination,
 } from './destination.ts';
-import { Download } from './download.ts';
+import { Download, type DownloadOutcome } from './download.ts';
 import { isReplaced } from './newer-version.ts';
-import type { DownloadOutcome } from './outcome.ts';
 import { destinationBusyError, downloadResultOf, requireVersion, stepsAt, storedError } from './results.ts';
 import { Scheduler } from './scheduling.ts';
 import { examineDestination, previewResult } from './up-to-date.ts';
@@ -80,7 +79,7 @@ export class DownloadManager {
   readonly #context: DownloadContext & { readonly scheduler: Scheduler };
   /** The downloads of all users, oldest first. */
   readonly #downloads = new Map<string, Download>();
-  /** The same downloads, by `destinationKey`. */
+  /** The same downloads, by their folded destination. */
   readonly #byDestination = new Map<string, Download[]>();
   /** Downloads being started: a second call for the same file waits for the first one's checks. */
   readonly #starting = new Map<string, Promise<unknown>>();
@@ -233,7 +232,7 @@ export class DownloadManager {
   #add(download: Download): void {
     const { record } = download;
     this.#downloads.set(userFileKey(record.userId, record), download);
-    getOrInsert(this.#byDestination, destinationKey(record.destination), () => []).push(download);
+    getOrInsert(this.#byDestination, foldName(record.destination), () => []).push(download);
   }
 
   async #remove(download: Download): Promise<void> {
@@ -243,7 +242,7 @@ export class DownloadManager {
     if (this.#downloads.get(userFileKey(record.userId, record)) !== download) return;
     this.#downloads.delete(userFileKey(record.userId, record));
 
-    const key = destinationKey(record.destination);
+    const key = foldName(record.destination);
     const others = this.#byDestination.get(key)!.filter((other) => other !== download);
     if (others.length > 0) this.#byDestination.set(key, others);
     else this.#byDestination.delete(key);
@@ -404,7 +403,7 @@ export class DownloadManager {
   }
 
   #activeAt(destination: string): Download[] {
-    return this.#byDestination.get(destinationKey(destination))?.filter(({ isActive }) => isActive) ?? [];
+    return this.#byDestination.get(foldName(destination))?.filter(({ isActive }) => isActive) ?? [];
   }
 
   #active(): Download[] {
@@ -459,7 +458,7 @@ export class DownloadManager {
       const beganMs = performance.now();
       const settle = (outcome: DownloadOutcome): void => {
         clearInterval(timer);
-        stopWaiting();
+        download.events.off('end', settle);
         signal.removeEventListener('abort', onAbort);
         onProgress(download.row());
         if ('error' in outcome) reject(outcome.error);
@@ -467,7 +466,7 @@ export class DownloadManager {
       };
       const onAbort = (): void =>
         settle({ error: new MtError('CANCELLED', 'The command was cancelled, but the download continues') });
-      const stopWaiting = download.waiters.add(settle);
+      download.events.on('end', settle);
 
       let ticks = 0;
       const timer = setInterval(() => {
@@ -489,9 +488,4 @@ export class DownloadManager {
       else if (this.#context.ports.identity.userId() !== download.record.userId) settle({ error: notLoggedIn() });
     });
   }
-}
-
-/** Folds case and Unicode normalisation, as some file systems do. */
-function destinationKey(path: string): string {
-  return path.normalize('NFC').toLowerCase();
 }

@@ -3,14 +3,15 @@
 
 import { constants } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
-import { decodeManifest, manifestHash as hashOf } from '../../../codec/content/manifest.ts';
-import { MtError, nullOn } from '../../../codec/errors.ts';
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import { nullOn } from '../../../codec/errors.ts';
 import { openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import type { DataPlanePorts, LocatedFile, SharePort } from '../../network/flow/ports.ts';
 import type { DownloadRecord, NewContent } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { findAddedEntry } from '../../storage/disk/tree/added.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { requireNamedManifest } from '../fetch/locating.ts';
 import type { DownloadContext } from './context.ts';
 import type { EarlierVersionState } from './replace.ts';
 
@@ -39,12 +40,7 @@ export async function switchToNewerVersion(
 ): Promise<NewContent> {
   const { manifest_hash: manifestHash, version = 1, publisher } = located.file;
   const manifest = await ports.trackers.getManifest({ groupId: record.groupId, fileName: record.fileName });
-  if (Buffer.compare(hashOf(manifest), manifestHash) !== 0) {
-    throw new MtError(
-      'PROTOCOL',
-      `The trackers sent a manifest of "${record.fileName}" that is not the one they named`,
-    );
-  }
+  requireNamedManifest(record, located, manifest);
   const { size: sizeBytes } = decodeManifest(manifest);
   // Without a map, every piece is hashed again.
   await rm(mapPath(record), { force: true });

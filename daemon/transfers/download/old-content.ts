@@ -3,7 +3,8 @@
 
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
-import { decodeManifest, type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
+import { closing } from '../../../codec/closing.ts';
+import { decodeManifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { Basis, type BasisFile } from '../fetch/delta/basis.ts';
 
@@ -17,11 +18,27 @@ const COARSE_TIME_MS = 2_000;
  * Reports whether the file or directory still has the content of the share. False also if it cannot be read, or on
  * cancellation.
  */
-export async function hasRecordedContent(share: BasisFile, isCancelled: () => boolean): Promise<boolean> {
-  const old = await Basis.open(share);
+export async function hasRecordedContent(share: BasisFile, isCancelled = () => false): Promise<boolean> {
+  await using old = closing(await Basis.open(share));
   if (!old) return false;
-  const read = async (into: Buffer, position: number) => !isCancelled() && (await old.read(into, position));
-  return await matchesManifest(read, decodeManifest(share.manifest)).finally(() => old.close());
+
+  const manifest = decodeManifest(share.manifest);
+  const { size, pieceSize, pieceCount } = manifest;
+  let isSame = true;
+  const buffers: Buffer[] = [];
+  await forEachConcurrently(Array(pieceCount).keys(), PIECES_AT_ONCE, async (piece, worker) => {
+    if (!isSame) return;
+    buffers[worker] ??= Buffer.allocUnsafe(Math.min(READ_SIZE, size));
+    const end = Math.min(size, (piece + 1) * pieceSize);
+    const sha256 = createHash('sha256');
+    for (let position = piece * pieceSize; position < end && isSame; position += READ_SIZE) {
+      const part = buffers[worker].subarray(0, Math.min(READ_SIZE, end - position));
+      if (!isCancelled() && (await old.read(part, position))) sha256.update(part);
+      else isSame = false;
+    }
+    if (!sha256.digest().equals(pieceSha256(manifest, piece))) isSame = false;
+  });
+  return isSame;
 }
 
 /** Returns a path's ctime in ns, or null if nothing is there. */
@@ -33,30 +50,4 @@ export async function ctimeOf(path: string): Promise<bigint | null> {
 export function isWrittenBefore(ctimeNs: bigint, timeMs: number): boolean {
   const marginMs = ctimeNs % 10_000_000n === 0n ? COARSE_TIME_MS : 0;
   return Number(ctimeNs / 1_000_000n) + marginMs < timeMs;
-}
-
-/**
- * Reports whether every piece matches the manifest.
- * @param read fills `into` from `position` on, and returns whether it could.
- */
-export async function matchesManifest(
-  read: (into: Buffer, position: number) => Promise<boolean>,
-  manifest: Manifest,
-): Promise<boolean> {
-  const { size, pieceSize, pieceCount } = manifest;
-  let isSame = true;
-  const buffers: Buffer[] = [];
-  await forEachConcurrently(Array(pieceCount).keys(), PIECES_AT_ONCE, async (piece, worker) => {
-    if (!isSame) return;
-    buffers[worker] ??= Buffer.allocUnsafe(Math.min(READ_SIZE, size));
-    const end = Math.min(size, (piece + 1) * pieceSize);
-    const sha256 = createHash('sha256');
-    for (let position = piece * pieceSize; position < end && isSame; position += READ_SIZE) {
-      const part = buffers[worker].subarray(0, Math.min(READ_SIZE, end - position));
-      if (await read(part, position)) sha256.update(part);
-      else isSame = false;
-    }
-    if (!sha256.digest().equals(pieceSha256(manifest, piece))) isSame = false;
-  });
-  return isSame;
 }

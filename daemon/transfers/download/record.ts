@@ -1,5 +1,4 @@
-// What follows from a download's stored record: its request to the swarm, why it is stalled, and what has changed
-// while it was closed.
+// What follows from a download's stored record: its request to the swarm, and what has changed while it was closed.
 
 import { lstat } from 'node:fs/promises';
 import { type ErrorCode, MtError, nullOn } from '../../../codec/errors.ts';
@@ -9,7 +8,6 @@ import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/po
 import type { SourceTally } from '../../network/flow/source-tally.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
-import type { StallReason } from '../fetch/reasons.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 
 /** Long enough for the trackers to elect a leader. */
@@ -33,19 +31,6 @@ export function versionRef({
   manifestHash,
 }: DownloadRecord): VersionRef {
   return { groupId, fileName, ...(isEarlier && (isRemoved ? { manifestHash } : { version })) };
-}
-
-/**
- * Returns the reason for a stall according to the record alone. null: not stalled; undefined: the download is running,
- * so its sources decide.
- */
-export function storedStallReasonOf(
-  { phase, reason, reasonCode, userId }: DownloadRecord,
-  isStopped: boolean,
-): StallReason | null | undefined {
-  if (reason !== null) return { code: reasonCode ?? 'INTERNAL', message: reason };
-  if (phase !== 'downloading') return null;
-  return isStopped ? { code: 'NOT_LOGGED_IN', message: `${userId} is not logged in here` } : undefined;
 }
 
 /**

@@ -47,7 +47,7 @@ class CopyCheck {
     const file = { ...copy, manifest };
     if (copy.sizeBytes <= this.#bytesLeft) {
       this.#bytesLeft -= copy.sizeBytes;
-      return await hasRecordedContent(file, () => false);
+      return await hasRecordedContent(file);
     }
     const opened = await Basis.open(file);
     return opened !== null && (await opened.read(Buffer.alloc(1), copy.sizeBytes - 1).finally(() => opened.close()));

@@ -2,6 +2,7 @@
 
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 
 /** A file's sources and ticket, with its verified, encoded manifest. */
@@ -26,14 +27,18 @@ export async function locate(
     trackers.locateFile(file, options),
     trackers.getManifest(file, options),
   ]);
-  if (Buffer.compare(manifestHash(manifest), located.file.manifest_hash) !== 0) {
-    throw new MtError('PROTOCOL', `The trackers sent a manifest of "${file.fileName}" that is not the one they named`);
-  }
+  requireNamedManifest(file, located, manifest);
   const { size, sha1 } = decodeManifest(manifest);
   if (size !== located.file.size || Buffer.compare(sha1, located.file.sha1) !== 0) {
     throw new MtError('PROTOCOL', `The trackers contradict themselves about "${file.fileName}"`);
   }
   return { located, manifest };
+}
+
+/** Checks a manifest against the hash that the trackers named. @throws MtError PROTOCOL */
+export function requireNamedManifest({ fileName }: FileRef, located: LocatedFile, manifest: Uint8Array): void {
+  if (Buffer.compare(manifestHash(manifest), located.file.manifest_hash) === 0) return;
+  throw new MtError('PROTOCOL', `The trackers sent a manifest of "${fileName}" that is not the one they named`);
 }
 
 /** Reports whether the trackers have named a source other than this daemon. */

@@ -81,7 +81,7 @@ export function trialsFor(paths: readonly string[]): Siblings[] {
     const add = (kind: string, siblings: Siblings) => kinds.has(kind) || kinds.set(kind, siblings);
     const kind = kindOf(name);
     if (kind !== null) add(kind, [name]);
-    const key = path.slice(0, -name.length) + fold(name);
+    const key = path.slice(0, -name.length) + foldName(name);
     const twin = folded.get(key);
     if (twin === undefined) folded.set(key, name);
     else add(/^[\x20-\x7e]*$/.test(name) ? 'basisFiles' : 'basisFiles beyond ASCII', [twin, name]);
@@ -116,8 +116,8 @@ async function tryOut(place: DirectoryHandle, directory: string, siblings: Sibli
       throw refusal(directory, siblings, name, error as NodeJS.ErrnoException);
     }
   }
-  const found = new Set((await readdir(place.root)).map(fold));
-  for (const name of siblings) if (!found.has(fold(name))) throw refusal(directory, siblings, name);
+  const found = new Set((await readdir(place.root)).map(foldName));
+  for (const name of siblings) if (!found.has(foldName(name))) throw refusal(directory, siblings, name);
   for (const name of siblings) await rm(place.at(name), { force: true });
 }
 
@@ -151,6 +151,6 @@ async function requireLength(directory: DirectoryHandle, path: string): Promise<
 }
 
 /** Folds case and Unicode normalisation, as some file systems do. */
-function fold(name: string): string {
+export function foldName(name: string): string {
   return name.normalize('NFC').toLowerCase();
 }

@@ -20,7 +20,7 @@ import type { BasisReferences } from '../delta/basis-references.ts';
 import { reuseLocalPieces } from '../delta/delta-transfer.ts';
 import type { OnPieceVerified } from '../delta/piece-pipeline.ts';
 import { demandOf } from '../download-preference.ts';
-import { isFileAt, openPartFile, restorePart } from '../part-file.ts';
+import { isFileAt, openPartFile } from '../part-file.ts';
 import { explainStall, type StallReason } from '../reasons.ts';
 import { Sources, swarmSinkOf } from '../sources.ts';
 import { requireListedNames } from './packed-tree.ts';
@@ -188,15 +188,6 @@ export class OpenDownload {
   /** Reports whether the open file is still the one at its path. */
   async isInPlace(): Promise<boolean> {
     return await isFileAt(this.request.partPath, this.file);
-  }
-
-  /**
-   * If the open part file was deleted, copies its verified pieces into a new file at the same path.
-   * @returns false if it was not deleted.
-   * @throws MtError DISK_FULL, PATH_NOT_FOUND …
-   */
-  async restore(): Promise<boolean> {
-    return await restorePart(this.request.partPath, this.file);
   }
 
   get isConnected(): boolean {
