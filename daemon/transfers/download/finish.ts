@@ -57,7 +57,7 @@ export async function finishWhole(
 
   state.change({ phase: 'finishing', reasonCode: null, reason: null });
   try {
-    if (!(await checkWhole(state.record, open, open.disk))) return 'damaged';
+    if (!(await checkWhole(state.record, open))) return 'damaged';
     // An edit can keep the size and the time, so the old content is read before it is replaced.
     const mayHideEdit = found === 'untouched' && !isReplaceable;
     const isHiddenEdit = mayHideEdit && !(await isOldContent(state.record, ports.shares, isCancelled));
@@ -131,11 +131,7 @@ async function isOldContent(record: DownloadRecord, shares: SharePort, isCancell
  * @returns false if pieces changed on disk after verification. They are marked missing.
  * @throws MtError INTEGRITY if all pieces match and the whole does not: the publisher announced a wrong SHA-1.
  */
-async function checkWhole(
-  record: DownloadRecord,
-  { file, hash, references }: Whole,
-  disk: PieceDisk,
-): Promise<boolean> {
+async function checkWhole(record: DownloadRecord, { file, disk, hash, references }: Whole): Promise<boolean> {
   const { manifest } = file.content;
   const digest = await hash?.digest();
   if (digest && Buffer.compare(digest, manifest.sha1) === 0) return true;

@@ -12,6 +12,7 @@ import type { DataPlanePorts, LocatedFile } from '../../network/flow/ports.ts';
 import type { SourceTally } from '../../network/flow/source-tally.ts';
 import { Admission, Admissions, type Finding } from '../../queue/admission.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
+import { hasPeers } from '../fetch/locating.ts';
 import { nobodyOnline, type StallReason } from '../fetch/reasons.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import { versionRef } from './record.ts';
@@ -66,9 +67,7 @@ export class Scheduler extends Admissions {
     if (!located) return null;
     const { identity, copies } = this.#ports;
     const isCurrent = sameBytes(located.file.manifest_hash, record.manifestHash);
-    const hasPeer = located.peers.some(
-      ({ fingerprint, user_id }) => fingerprint !== identity.fingerprint && user_id === (record.peer ?? user_id),
-    );
+    const hasPeer = hasPeers(located, identity, record.peer);
     const isSmall = record.sizeBytes > 0 && record.sizeBytes <= SMALL_FILE_BYTES_MAX;
     return {
       hasPeer,

@@ -41,9 +41,9 @@ export function requireNamedManifest({ fileName }: FileRef, located: LocatedFile
   throw new MtError('PROTOCOL', `The trackers sent a manifest of "${fileName}" that is not the one they named`);
 }
 
-/** Reports whether the trackers have named a source other than this daemon. */
-export function hasPeers({ peers }: LocatedFile, own: { readonly fingerprint: string }): boolean {
-  return peers.some(({ fingerprint }) => fingerprint !== own.fingerprint);
+/** Reports whether the trackers have named a source other than this daemon, and of `onlyUser` if that is given. */
+export function hasPeers({ peers }: LocatedFile, own: { fingerprint: string }, onlyUser?: string | null): boolean {
+  return peers.some(({ fingerprint, user_id }) => fingerprint !== own.fingerprint && user_id === (onlyUser ?? user_id));
 }
 
 export function callOptions(timeoutMs: number | undefined): { timeoutMs?: number } {

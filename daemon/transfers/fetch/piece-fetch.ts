@@ -51,13 +51,12 @@ export async function fetchInto(
   for (const piece of pieces) have.clear(piece);
 
   return await new Promise<number>((resolve, reject) => {
-    let sources: Sources | null = null;
     let verified = have.count;
     let progressAtMs = performance.now();
     const end = (error: MtError | null) => {
       clearInterval(timer);
       signal.removeEventListener('abort', onAbort);
-      sources?.close();
+      sources.close();
       swarm.close();
       if (error) reject(error);
       else resolve(swarm.meter.total);
@@ -73,24 +72,23 @@ export async function fetchInto(
       hash: { onVerified: (_piece, _slot, done) => done() },
       events: {
         onComplete: () => end(null),
-        onSourceLost: (connection, error) => sources?.onConnectionLost(connection, error),
+        onSourceLost: (connection, error) => sources.onConnectionLost(connection, error),
         onDiskError: (cause) => end(fileError(cause, partPath)),
         onBanned: ({ userId }, reason) =>
           log.warn({ file: request.file.fileName, user: userId, reason }, 'a peer was banned'),
       },
     });
-    sources = new Sources(
+    const sources = new Sources(
       context,
       { file: request.file, manifestHash, onlyUser: peer, ...swarmSinkOf(swarm), onRefused: end },
       null,
     );
 
-    const known = sources;
     const timer = setInterval(() => {
       const { piecesVerified } = swarm.stats;
       if (piecesVerified > verified) progressAtMs = performance.now();
       verified = piecesVerified;
-      const why = explainStall(context, { sources: known, swarm }, peer);
+      const why = explainStall(context, { sources, swarm }, peer);
       onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.message);
       if (performance.now() - progressAtMs > stallTimeoutMs) end(new MtError('NO_SEEDERS', pickReason(why)));
     }, CHECK_INTERVAL_MS);

@@ -12,13 +12,14 @@ import { BasisChanged, ReadHasher, type ReferencedContent } from '../../../stora
 import { fileAt, type IndexedFile } from '../../../storage/disk/tree/tree-index.ts';
 import { STATS_LENGTH, statAll } from '../../../storage/disk/tree/tree-thread.ts';
 import type { Basis } from './basis.ts';
-import { type PiecePipeline, piecesFitSlot, runPiecePipeline } from './piece-pipeline.ts';
+import { PIECES_AT_ONCE, type PiecePipeline, piecesFitSlot, runPiecePipeline } from './piece-pipeline.ts';
 
-/** Pieces read at once, to keep both the disk and the hashing thread busy. */
-const PIECES_AT_ONCE = 3;
 const COMPARED_BYTES = 256 * 1024;
 /** Pieces recorded in the map together. A kill -9 costs at most this many hashes. */
 const NOTED_TOGETHER = 64;
+
+type Update = { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean };
+type Taking = Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>;
 
 export class BasisReferences implements ReferencedContent {
   readonly #root: DirectoryHandle;
@@ -34,11 +35,7 @@ export class BasisReferences implements ReferencedContent {
   readonly #referenced = new Map<number, readonly BasisRun[]>();
   #unnoted: number[] = [];
 
-  private constructor(
-    old: Basis,
-    parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
-    stats: BigInt64Array,
-  ) {
+  private constructor(old: Basis, parts: Update, stats: BigInt64Array) {
     const { directory, index } = old.tree!;
     this.#root = directory;
     this.willBeRemoved = parts.willBeRemoved;
@@ -51,10 +48,7 @@ export class BasisReferences implements ReferencedContent {
   }
 
   /** Stats the basis's files, and returns an empty set of references; null if a file is missing. */
-  static async of(
-    old: Basis,
-    parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
-  ): Promise<BasisReferences | null> {
+  static async of(old: Basis, parts: Update): Promise<BasisReferences | null> {
     const { directory, index } = old.tree!;
     const paths = index.files.map(({ path }) => path);
     const stats = await statAll(directory, paths).catch(() => null);
@@ -73,15 +67,12 @@ export class BasisReferences implements ReferencedContent {
   }
 
   /** Hashes pieces at their guessed positions, and references those that match. */
-  async take(guesses: readonly Guess[], parts: Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>): Promise<void> {
+  async take(guesses: readonly Guess[], parts: Taking): Promise<void> {
     await (piecesFitSlot(this.#file) ? this.#takeSmall(guesses, parts) : this.#takeLarge(guesses, parts));
     await this.#note();
   }
 
-  async #takeSmall(
-    guesses: readonly Guess[],
-    parts: Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>,
-  ): Promise<void> {
+  async #takeSmall(guesses: readonly Guess[], parts: Taking): Promise<void> {
     await runPiecePipeline(guesses, {
       ...parts,
       file: this.#file,
@@ -96,10 +87,7 @@ export class BasisReferences implements ReferencedContent {
     });
   }
 
-  async #takeLarge(
-    guesses: readonly Guess[],
-    { onGained, signal }: Pick<PiecePipeline, 'onGained' | 'signal'>,
-  ): Promise<void> {
+  async #takeLarge(guesses: readonly Guess[], { onGained, signal }: Taking): Promise<void> {
     const hashers: ReadHasher[] = [];
     await forEachConcurrently(guesses, PIECES_AT_ONCE, async ({ piece, runs }, worker) => {
       if (signal.aborted) return;

@@ -2,30 +2,23 @@
 // (codec/content/chunk-signatures.ts). Once no source delivers one, the download continues with whole pieces.
 
 import { signaturesSizeOf } from '../../../../codec/content/chunk-signatures.ts';
-import type { Manifest } from '../../../../codec/content/manifest.ts';
-import type { LocatedFile, VersionRef } from '../../../network/flow/ports.ts';
+import type { LocatedFile } from '../../../network/flow/ports.ts';
 import type { PieceRanges } from '../../../network/peer/connection/peer-messages.ts';
 import type { FetchContext } from '../context.ts';
 import type { RangeRequest } from '../ranges/seeder-connection.ts';
-import { Seeders, type Sender } from '../ranges/seeders.ts';
+import { Seeders, type SeedersOptions, type Sender } from '../ranges/seeders.ts';
 
 /** After this long without progress from any source, pieces are fetched whole. */
 const STALL_MS_MAX = 5_000;
 
 /** The version that a delta transfer fetches, and optionally the only user to fetch it from. */
-export interface DeltaTarget {
-  readonly file: VersionRef;
-  readonly manifest: Manifest;
-  readonly manifestHash: Uint8Array;
-  readonly peer: string | null;
-}
+type DeltaTarget = Pick<SeedersOptions, 'file' | 'manifest' | 'manifestHash' | 'peer'>;
 
 export class DeltaClient {
   readonly #context: FetchContext;
   readonly #target: DeltaTarget;
   readonly #seeders: Seeders;
   readonly #banned = new Set<string>();
-  #isOpen = true;
 
   constructor(context: FetchContext, target: DeltaTarget, located: LocatedFile | null) {
     this.#context = context;
@@ -44,7 +37,7 @@ export class DeltaClient {
 
   /** false once it was closed or a request has failed. */
   get isOpen(): boolean {
-    return this.#isOpen;
+    return !this.#seeders.isClosed;
   }
 
   get bytesFetched(): number {
@@ -77,7 +70,6 @@ export class DeltaClient {
 
   /** Fails all pending and later requests. */
   close(): void {
-    this.#isOpen = false;
     this.#seeders.close();
   }
 

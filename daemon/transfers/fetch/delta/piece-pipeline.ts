@@ -8,7 +8,7 @@ import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/s
 import { SLOTS_HELD_MAX } from '../../../storage/disk/whole-hash.ts';
 
 /** Pieces in flight, to keep both the disk and the hashing thread busy. */
-const PIECES_AT_ONCE = 3;
+export const PIECES_AT_ONCE = 3;
 /** The whole-file hash may lag by this many pieces. Then it is waited for, since it would otherwise read them twice. */
 const BEHIND_MAX = SLOTS_HELD_MAX - PIECES_AT_ONCE;
 

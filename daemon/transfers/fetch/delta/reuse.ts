@@ -17,13 +17,9 @@ import {
   pieceRangesOf,
   probesIn,
 } from '../../../pieces/guesses.ts';
-import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
-import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { SlotPool } from '../../../storage/disk/slots.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
-import type { Basis } from './basis.ts';
 import type { BasisReferences } from './basis-references.ts';
-import type { Patcher } from './patcher.ts';
+import type { Patcher, PatcherDeps } from './patcher.ts';
 import { type OnPieceVerified, piecesFitSlot, runPiecePipeline } from './piece-pipeline.ts';
 
 const MIB = 1024 * 1024;
@@ -43,13 +39,10 @@ const DRY_ROUNDS_MAX = 2;
 const PATTERN_BYTES = 256;
 const PATTERN_DISTANCES = [0, 4 * 1024, 32 * 1024] as const;
 
-export interface ReuseDeps {
-  readonly old: Basis;
+export interface ReuseDeps extends Pick<PatcherDeps, 'old' | 'file' | 'disk' | 'pool' | 'signal'> {
   /** For directories, whose pieces are referenced instead of copied. */
   readonly references: BasisReferences | null;
   readonly oldManifest: Manifest;
-  readonly file: PieceFile;
-  readonly disk: PieceDisk;
   /** Pieces that are in `file` already. */
   readonly verified: readonly number[];
   /** Fetches these pieces from peers into `file`. @returns whether all arrived. */
@@ -58,8 +51,6 @@ export interface ReuseDeps {
   readonly patcher: Patcher;
   /** Called for each newly verified piece, whether copied, referenced or fetched. */
   readonly onGained: OnPieceVerified;
-  readonly pool: SlotPool;
-  readonly signal: AbortSignal;
 }
 
 /** Finds a download's pieces in an older local copy, also where an insertion or deletion has shifted them. */

@@ -78,6 +78,7 @@ export interface SeedersOptions {
 export class Seeders {
   /** The size of the ranges that have arrived. */
   bytesFetched = 0;
+  isClosed = false;
   readonly #context: FetchContext;
   readonly #options: SeedersOptions;
   readonly #budget: DownloadBudget;
@@ -89,7 +90,6 @@ export class Seeders {
   readonly #queue: Job[] = [];
   /** A seeder that has gone may be restarting, so it is waited for. */
   #hasLostSeeder = false;
-  #isClosed = false;
 
   constructor(context: FetchContext, options: SeedersOptions) {
     const { purpose, file, manifestHash, peer, located, isBanned, onRefused } = options;
@@ -131,7 +131,7 @@ export class Seeders {
    * @throws RangeUnavailable if no seeder delivers it; MtError CANCELLED once it is not wanted.
    */
   fetch(request: RangeFetch): Promise<Sender> {
-    if (this.#isClosed) return Promise.reject(cancelled());
+    if (this.isClosed) return Promise.reject(cancelled());
     const job: Job = { ...request, result: Promise.withResolvers(), progressAtMs: performance.now(), losses: 0 };
     this.#queue.push(job);
     this.#dispatch();
@@ -144,7 +144,7 @@ export class Seeders {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.isClosed = true;
     clearInterval(this.#timer);
     this.#sources.close();
     for (const { connection } of this.#connections.values()) connection.close();
@@ -172,7 +172,7 @@ export class Seeders {
         this.#hasLostSeeder ||= !isBanned(fingerprint);
         if (unanswered[0]) unanswered[0].losses++;
         this.#queue.unshift(...unanswered);
-        if (this.#isClosed) return;
+        if (this.isClosed) return;
         this.#sources.onConnectionLost(connection, error);
         this.#dispatch();
       },

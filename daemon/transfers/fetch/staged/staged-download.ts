@@ -255,7 +255,6 @@ export class StagedDownload {
   #events(): OpenDownloadEvents {
     return {
       takesAnything: true,
-      onOpened: async () => {},
       onFound: (bytesVerified) => {
         this.#bytesFound = bytesVerified;
         this.request.onProgress?.(bytesVerified);
@@ -263,7 +262,6 @@ export class StagedDownload {
       onTreeDocument: () => this.#wake(),
       onWhole: () => this.#wake(),
       onDiskError: (error) => this.stop(error),
-      onReplaced: () => {},
       onRefused: (error) => this.stop(error),
     };
   }

@@ -38,7 +38,7 @@ export interface OpenDownloadEvents {
   /** The user asked to continue even if the part file is missing or was replaced. */
   readonly takesAnything: boolean;
   /** Called once the part file is open, before the basis is searched. */
-  onOpened(file: PieceFile): Promise<void>;
+  onOpened?(file: PieceFile): Promise<void>;
   /** Reports progress while the basis is searched. */
   onFound(bytesVerified: number): void;
   /** Called when a directory's tree document has arrived. */
@@ -48,7 +48,7 @@ export interface OpenDownloadEvents {
   /** Called when a piece could not be written. */
   onDiskError(error: MtError): void;
   /** Called when the file has a newer version. */
-  onReplaced(located: LocatedFile): void;
+  onReplaced?(located: LocatedFile): void;
   /** Called when the trackers refuse permanently. */
   onRefused(error: MtError): void;
 }
@@ -126,7 +126,7 @@ export class OpenDownload {
 
     let download: OpenDownload | null = null;
     try {
-      await events.onOpened(file);
+      await events.onOpened?.(file);
       // A directory's update hard-links its unchanged files, which needs all their pieces from the basis.
       const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(rethrowAsFileError(request.partPath));
       const verified = part.verified.concat(zeros);
@@ -145,7 +145,8 @@ export class OpenDownload {
 
       // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
       // download.
-      if (request.kind === 'earlier') await announceOnce(context, request, signal);
+      if (request.kind === 'earlier')
+        await context.ports.trackers.beginDownload(request, request.manifestHash, { signal }).catch(nullOn());
       const reused = await reuseLocalPieces(context, request, { file, verified }, { basis, onGained, signal, located });
       opened.references = reused.references;
       opened.#fetchedBefore = reused.bytesFetched;
@@ -232,7 +233,7 @@ export class OpenDownload {
         ...swarmSinkOf(this.swarm),
         demand: demandOf(this.swarm),
         onConnected: (connection: PeerConnection) => this.#join(connection),
-        ...(kind === 'newest' && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced(newer) }),
+        ...(kind === 'newest' && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced?.(newer) }),
         onRefused: (error) => this.#events.onRefused(error),
       },
       located,
@@ -350,8 +351,4 @@ export class OpenDownload {
       await new Promise((resolve) => setTimeout(resolve, BEGIN_RETRY_MS).unref());
     }
   }
-}
-
-async function announceOnce({ ports }: OpenContext, request: SwarmRequest, signal: AbortSignal): Promise<void> {
-  await ports.trackers.beginDownload(request, request.manifestHash, { signal }).catch(nullOn());
 }
