@@ -14,45 +14,31 @@ const STALL_MS_MAX = 5_000;
 /** The version that a delta transfer fetches, and optionally the only user to fetch it from. */
 type DeltaTarget = Pick<SeedersOptions, 'file' | 'manifest' | 'manifestHash' | 'peer'>;
 
-export class DeltaClient {
+export class DeltaClient extends Seeders {
   readonly #context: FetchContext;
   readonly #target: DeltaTarget;
-  readonly #seeders: Seeders;
-  readonly #banned = new Set<string>();
+  readonly #banned: Set<string>;
 
   constructor(context: FetchContext, target: DeltaTarget, located: LocatedFile | null) {
-    this.#context = context;
-    this.#target = target;
+    const banned = new Set<string>();
+    const isBanned = (fingerprint: string): boolean => banned.has(fingerprint);
     // Deferred, since a refusal can be reported before the constructor returns.
     const closeSoon = (): void => queueMicrotask(() => this.close());
-    this.#seeders = new Seeders(context, {
-      ...target,
-      purpose: 'delta',
-      located,
-      isBanned: (fingerprint) => this.#banned.has(fingerprint),
-      onRefused: closeSoon,
-      onOutdated: closeSoon,
-    });
-  }
-
-  /** false once it was closed or a request has failed. */
-  get isOpen(): boolean {
-    return !this.#seeders.isClosed;
-  }
-
-  get bytesFetched(): number {
-    return this.#seeders.bytesFetched;
+    super(context, { ...target, purpose: 'delta', located, isBanned, onRefused: closeSoon, onOutdated: closeSoon });
+    this.#context = context;
+    this.#target = target;
+    this.#banned = banned;
   }
 
   /** Requests the chunk signatures of a piece of this size; null if no source responds. */
   async requestSignatures(piece: number, size: number): Promise<Uint8Array | null> {
     const into = Buffer.alloc(signaturesSizeOf(size, this.#target.manifest.pieceSize));
-    return (await this.#fetch({ piece, ranges: null, into })) && into;
+    return (await this.#fetchOrClose({ piece, ranges: null, into })) && into;
   }
 
   /** Receives byte ranges of a piece at their offsets in `into`. @returns their sender; null if no source responds. */
   async receive(piece: number, into: Buffer, ranges: PieceRanges): Promise<Sender | null> {
-    return await this.#fetch({ piece, ranges, into: into.subarray(ranges[0]![0]) });
+    return await this.#fetchOrClose({ piece, ranges, into: into.subarray(ranges[0]![0]) });
   }
 
   /** Stops using a source that has sent a whole wrong piece, and reports it to the trackers. */
@@ -60,7 +46,7 @@ export class DeltaClient {
     const { userId: user, fingerprint } = sender;
     if (this.#banned.has(fingerprint)) return;
     this.#banned.add(fingerprint);
-    this.#seeders.disconnect(fingerprint);
+    this.disconnect(fingerprint);
 
     const { file } = this.#target;
     const details = { group: file.groupId, file: file.fileName, user, fingerprint, reason: 'corrupt' };
@@ -68,14 +54,9 @@ export class DeltaClient {
     this.#context.ports.trackers.reportPeer(file, sender, 'corrupt');
   }
 
-  /** Fails all pending and later requests. */
-  close(): void {
-    this.#seeders.close();
-  }
-
-  async #fetch(request: RangeRequest): Promise<Sender | null> {
+  async #fetchOrClose(request: RangeRequest): Promise<Sender | null> {
     try {
-      return await this.#seeders.fetch({ ...request, demand: { level: 'awaited' }, stallTimeoutMs: STALL_MS_MAX });
+      return await this.fetch({ ...request, demand: { level: 'awaited' }, stallTimeoutMs: STALL_MS_MAX });
     } catch {
       // The download itself reports unreachable peers.
       this.close();

@@ -82,7 +82,7 @@ export class Patcher {
   /** false if the pieces are too large for deltas, or no peer has delivered one that was requested. */
   get isUsable(): boolean {
     const { deltaClient, file } = this.#deps;
-    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && deltaClient.isOpen;
+    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && !deltaClient.isClosed;
   }
 
   /**

@@ -143,6 +143,7 @@ export class Seeders {
     this.#connections.get(fingerprint)?.connection.close();
   }
 
+  /** Fails all pending and later requests. */
   close(): void {
     this.isClosed = true;
     clearInterval(this.#timer);
