@@ -12,7 +12,7 @@ import { printAnswer } from '../../codec/system/process/output.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import { endStartUp } from '../../codec/system/process/start-up.ts';
 import packageJson from '../../package.json' with { type: 'json' };
-import { keepHeapSmall } from '../base/system/garbage.ts';
+import { keepHeapSmall } from '../base/system/v8-flags.ts';
 import { type RunningGateway, startGateway } from './gateway.ts';
 import { monitorGateway } from './metrics.ts';
 import { type GatewayArguments, parseArguments } from './process/arguments.ts';
