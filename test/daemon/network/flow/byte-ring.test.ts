@@ -12,6 +12,10 @@ test('a read gives the written bytes or null, and always gives the newest writes
   const ring = new ByteRing(RING_BYTES);
   const writes: { position: number; bytes: Buffer }[] = [];
   for (let step = 0; step < 250; step++) {
+    if (random.int(1, 40) === 1) {
+      ring.clear();
+      for (const { position, bytes } of writes.splice(0)) assert.is(ring.read(position, bytes.length), null);
+    }
     const bytes = Buffer.alloc(random.int(1, WRITE_BYTES_MAX), step);
     writes.unshift({ position: ring.write(bytes), bytes });
 
