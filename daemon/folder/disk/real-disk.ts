@@ -13,6 +13,7 @@ import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
 import { modeOfNewFileIn } from '../../../codec/system/files/default-acl.ts';
@@ -84,6 +85,9 @@ const NOT_FLUSHABLE = new Set([
 /** Identifies a folder's root. A folder in the mode `send` has no marker that proves its root. */
 type RootIdentity = DirectoryIdentity & { readonly mode?: Mode };
 
+/** What a directory gives to a new file: `modeOfNewFileIn`, and its group if it has the setgid bit. */
+type NewFileDefaults = Readonly<Record<'mode' | 'gid', number | null>>;
+
 interface Handles {
   readonly fd: number;
   /**
@@ -94,8 +98,8 @@ interface Handles {
   readonly second: PathResolver;
   /** Caches the mount table. */
   mounts: readonly Mount[] | null;
-  /** Caches `modeOfNewFileIn` by directory. */
-  readonly newModes: Map<string, number | null>;
+  /** A cache, by directory. */
+  readonly defaults: Map<string, NewFileDefaults>;
 }
 
 /** Stands for a drive of `mt mount`. Like a socket, it neither syncs nor counts as the deletion of what it hides. */
@@ -430,15 +434,13 @@ export class RealDisk implements Disk {
     this.#withFile(path, O_RDONLY, (fd) => fs.fchmodSync(fd, mode));
   }
 
-  inheritAccess(staged: string, path: string, isUpdate: boolean): void {
+  inheritAccess(staged: string, path: string, role: 'new' | 'update' | 'replacement'): void {
     if (!HAS_MODES) return;
-    this.#inheritAcl(staged, path, isUpdate);
-    const old = this.#lstat(path);
-    // By its own name, the descent would leave the directory and enter it again for each file.
-    const model = old?.isFile() ? old : this.#lstat(join(parentOf(path), '.'));
-    if (!model || (model !== old && (model.mode & SET_GROUP_ID) === 0n)) return;
-    const uid = model === old ? Number(model.uid) : -1;
-    ifSupported(() => this.#withFile(staged, O_RDONLY, (fd) => takeOwner(fd, uid, Number(model.gid))));
+    this.#inheritAcl(staged, path, role === 'update');
+    const old = role === 'new' ? null : this.#lstat(path);
+    const uid = old?.isFile() ? Number(old.uid) : -1;
+    const gid = old?.isFile() ? Number(old.gid) : this.#defaultsIn(parentOf(path)).gid;
+    if (gid !== null) ifSupported(() => this.#withFile(staged, O_RDONLY, (fd) => takeOwner(fd, uid, gid)));
   }
 
   makePrivate(path: string): void {
@@ -503,6 +505,7 @@ export class RealDisk implements Disk {
 
   removeDirectory(path: string): void {
     fs.rmdirSync(this.#at(path));
+    this.#handles?.defaults.delete(path);
   }
 
   removeTree(path: string): void {
@@ -616,7 +619,7 @@ export class RealDisk implements Disk {
       first: new PathResolver(at),
       second: new PathResolver(at),
       mounts: null,
-      newModes: new Map(),
+      defaults: new Map(),
     };
     // The caller might not release the handles before it awaits.
     setImmediate(() => this.release());
@@ -624,11 +627,12 @@ export class RealDisk implements Disk {
   }
 
   /**
-   * Closes the open directories, since a rename may have moved one. A rename into the archive needs no call: it leaves
-   * the descent at its source's parent.
+   * Closes the open directories and forgets their attributes, since a rename may have moved one. A rename into the
+   * archive needs no call: it leaves the descent at its source's parent.
    */
   #leaveDirectories(): void {
     this.#handles?.first.close();
+    this.#handles?.defaults.clear();
   }
 
   #isInDrive(path: string): boolean {
@@ -696,10 +700,8 @@ export class RealDisk implements Disk {
    * A bundle is not copied, so its files do not get the ACL.
    */
   #inheritAcl(staged: string, path: string, isUpdate: boolean): void {
-    const [here, there] = [staged, path].map((file) => this.#modeOfNewFileIn(parentOf(file))) as [
-      number | null,
-      number | null,
-    ];
+    const here = this.#defaultsIn(parentOf(staged)).mode;
+    const there = this.#defaultsIn(parentOf(path)).mode;
     const stats = here === null || there === null || here === there ? null : this.#lstat(staged);
     if (!stats) return;
     const before = Number(stats.mode) & 0o777;
@@ -719,11 +721,13 @@ export class RealDisk implements Disk {
     this.rename(copy, staged);
   }
 
-  #modeOfNewFileIn(directory: string): number | null {
-    const { newModes } = this.#open();
-    if (!newModes.has(directory))
-      newModes.set(directory, modeOfNewFileIn(this.#descentFor(directory).directory(directory)));
-    return newModes.get(directory)!;
+  #defaultsIn(directory: string): NewFileDefaults {
+    return getOrInsert(this.#open().defaults, directory, () => {
+      const mode = modeOfNewFileIn(this.#descentFor(directory).directory(directory));
+      // By its own name, the descent would leave the directory and enter it again.
+      const stats = this.#lstat(join(directory, '.'));
+      return { mode, gid: stats && (stats.mode & SET_GROUP_ID) !== 0n ? Number(stats.gid) : null };
+    });
   }
 
   #hasRealBirths(): boolean {

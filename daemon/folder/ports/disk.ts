@@ -144,9 +144,9 @@ export interface Disk {
   /**
    * Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there,
    * and the default ACL of that directory. It may get another inode.
-   * @param isUpdate it keeps its mode.
+   * @param role `update` keeps its mode. `new`: the path was just found free. `replacement`: any other case.
    */
-  inheritAccess(staged: string, path: string, isUpdate: boolean): void;
+  inheritAccess(staged: string, path: string, role: 'new' | 'update' | 'replacement'): void;
   /** Removes other users' access to a directory, as far as the disk supports that. */
   makePrivate(path: string): void;
   /** Renames an entry, replacing any file at `to`. */

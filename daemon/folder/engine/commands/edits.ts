@@ -82,7 +82,7 @@ export class Edits {
         if (workspace.disk.stat(staged)?.kind !== 'file')
           throw new MtError('INVALID_ARGUMENT', `Only a file can replace ${path}`);
         workspace.disk.setAttributes(staged, { mtimeMs: null, executable, mode });
-        workspace.disk.inheritAccess(staged, workspace.diskPath(path), true);
+        workspace.disk.inheritAccess(staged, workspace.diskPath(path), 'update');
         await workspace.disk.flush([staged], []);
         preconditions.reset();
         preconditions.require(row);

@@ -86,6 +86,35 @@ test(
   }),
 );
 
+/** A group that this user may give to a file, and that new files do not get by themselves. */
+const otherGroup = process.getuid?.() === 0 ? 4321 : process.getgroups?.().find((gid) => gid !== process.getgid!());
+
+testOrSkip(
+  test,
+  "a staged file takes the group of a setgid directory, also just after that directory's rename",
+  process.platform === 'linux' && otherGroup !== undefined ? null : 'it needs Linux, and a user with a second group',
+  onDisk(async (disk, at) => {
+    fs.mkdirSync(at('shared'));
+    fs.chownSync(at('shared'), -1, otherGroup!);
+    fs.chmodSync(at('shared'), 0o2770);
+    const takesGroup = (path: string, role: 'new' | 'replacement') => {
+      fs.rmSync(at('staged'), { force: true });
+      fs.writeFileSync(at('staged'), '');
+      disk.inheritAccess('staged', path, role);
+      return fs.statSync(at('staged')).gid === otherGroup;
+    };
+    assert.ok(takesGroup('shared/new', 'new'));
+    assert.not(takesGroup('d/new', 'new'));
+
+    fs.chownSync(at('d/f'), -1, otherGroup!);
+    assert.ok(takesGroup('d/f', 'replacement'));
+
+    disk.rename('d', 'old');
+    disk.rename('shared', 'd');
+    assert.ok(takesGroup('d/new', 'new'));
+  }),
+);
+
 test(
   'nothing is read or changed through a link',
   onDisk(async (disk, at) => {
