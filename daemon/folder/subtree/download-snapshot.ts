@@ -10,6 +10,7 @@ import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
+import { allSettled } from '../../base/system/concurrently.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { newModesIn } from '../../storage/disk/permissions.ts';
 import type { Plan } from '../core/download-plan.ts';
@@ -24,7 +25,7 @@ import { findLastCopiesIn, type Replaced, withReplaced } from './last-copies.ts'
 import { LocalChanges } from './local-changes.ts';
 import type { DownloadPorts } from './ports.ts';
 import type { Found } from './scan-tree.ts';
-import { STAGED_TREE, stageSnapshot } from './stage-snapshot.ts';
+import { flushStaged, STAGED_TREE, stageSnapshot } from './stage-snapshot.ts';
 import { Stamps } from './stamps.ts';
 import type { Turn } from './tree-downloads.ts';
 import { TreeProgress } from './tree-progress.ts';
@@ -196,10 +197,11 @@ async function synchronize(
   if (!wasUpToDate) {
     lock.check();
     const modes = newModesIn(root, request.umask);
-    await stageSnapshot(withAncestors(missing, entries), { ...run, root, bases, modes, lock, peer: null });
+    const staged = withAncestors(missing, entries);
+    await stageSnapshot(staged, { ...run, root, bases, modes, lock, peer: null });
     for (const entry of missing.filter(({ kind }) => kind === 'bundle'))
       await destination.noteBundle(entry, join(root, STAGED_TREE, entry.path));
-    for (const { path } of missing) await stamps.takeStaged(path, join(root, STAGED_TREE, path));
+    await allSettled([flushStaged(staged, root), stamps.takeStaged(missing, join(root, STAGED_TREE))]);
 
     destination.allow(wanted);
     destination.save({ unfinished: request.name }, { isDurable: true });

@@ -44,8 +44,8 @@ interface Staging extends Transfer, Hashing {
 }
 
 /**
- * Makes the staged tree equal to `entries`, durably. Every creation is exclusive, so nothing is written over a twin
- * that differs only in case.
+ * Makes the staged tree equal to `entries`. Every creation is exclusive, so nothing is written over a twin that
+ * differs only in case.
  * @param entries sorted by path, with all their ancestors.
  */
 export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: Staging): Promise<void> {
@@ -53,10 +53,11 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
   const tree = join(root, STAGED_TREE);
   makeDirectory(tree);
   const write = (file: SnapshotEntry, bytes: Uint8Array, manifest: Uint8Array): void => {
+    const path = join(tree, file.path);
     lock.checkBeforeCreating();
-    writeFileSync(join(tree, file.path), bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
-    applyNewModes(join(tree, file.path), modes);
-    setTime(join(tree, file.path), file);
+    writeFileSync(path, bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
+    applyNewModes(path, modes);
+    setTime(path, file);
     progress.complete(file);
     offer(file, { manifest, tree: null }, staging);
   };
@@ -84,7 +85,11 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
   lock.check();
   for (const { path, kind, target } of missing)
     if (kind === 'link') await symlink(target.normalize(), join(tree, path));
+}
 
+/** Makes the staged entries durable. */
+export async function flushStaged(entries: readonly SnapshotEntry[], root: string): Promise<void> {
+  const tree = join(root, STAGED_TREE);
   const pathsOf = (kind: SnapshotEntry['kind']): string[] =>
     entries.flatMap((entry) => (entry.kind === kind ? join(tree, entry.path) : []));
   const files = pathsOf('file');

@@ -50,10 +50,13 @@ export class Stamps {
     return stamp && this.#recorded.has(stamp) ? `${kindOf(stats)} ${this.#hashes.get(path)}` : null;
   };
 
-  /** Stamps a verified entry in the staging area. The stamp outlasts the rename of a directory above the entry. */
-  async takeStaged(path: string, absolute: string): Promise<void> {
-    const stats = await timeSliced(() => statOrNull(absolute));
-    this.#taken.set(path, stats && (await this.#stampOf(path, absolute, stats)));
+  /** Stamps verified entries in the staged tree. A stamp outlasts the rename of a directory above its entry. */
+  async takeStaged(entries: readonly SubtreeEntry[], tree: string): Promise<void> {
+    for (const { path } of entries) {
+      const absolute = `${tree}/${path}`;
+      const stats = await timeSliced(() => statOrNull(absolute));
+      this.#taken.set(path, stats && (await this.#stampOf(path, absolute, stats)));
+    }
   }
 
   /** Stamps a file again just after its own rename, which has changed its ctime. */
