@@ -8,8 +8,11 @@ const VALUES = new Uint8Array(128);
 for (const [value, code] of CODES.entries()) VALUES[code] = value;
 
 export function toHex(bytes: Uint8Array): string {
-  const codes: number[] = [];
-  for (const byte of bytes) codes.push(CODES[byte >> 4]!, CODES[byte & 15]!);
+  const codes = new Array<number>(bytes.length * 2);
+  for (let i = 0; i < bytes.length; i++) {
+    codes[i * 2] = CODES[bytes[i]! >> 4]!;
+    codes[i * 2 + 1] = CODES[bytes[i]! & 15]!;
+  }
   // One flat string; concatenation would leave a rope behind.
   return String.fromCharCode(...codes);
 }

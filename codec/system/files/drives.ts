@@ -61,7 +61,7 @@ export function driveOf({ path, source }: MountRow): MountedDrive | null {
  * @param path absolute, without symlinks.
  */
 export function isInKnownDrive(path: string): boolean {
-  return driveAt(path, known.drives) !== null && driveAt(path, readDrives()) !== null;
+  return known.drives.length > 0 && driveAt(path, known.drives) !== null && driveAt(path, readDrives()) !== null;
 }
 
 /**

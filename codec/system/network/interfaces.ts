@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { BlockList, isIP, isIPv4, type Socket, SocketAddress } from 'node:net';
+import { BlockList, isIPv4, type Socket, SocketAddress } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { isLoopback } from '../../auth/tracker-info.ts';
 import { plainHost } from '../../ids.ts';
@@ -238,7 +238,8 @@ function subnetOf({ host, prefixLength }: OwnAddress): string {
 }
 
 function isInSubnet(host: string, own: OwnAddress): boolean {
-  if (isIP(host) !== isIP(own.host)) return false;
+  // `isIP` would compile its large pattern for IPv6. `check` refuses whatever is no address.
+  if (isIPv4(host) !== isIPv4(own.host)) return false;
   const family = isIPv4(host) ? 'ipv4' : 'ipv6';
   const subnet = new BlockList();
   subnet.addSubnet(own.host, own.prefixLength, family);
