@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync, realpathSync, rmSync } from 'node:fs';
 import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { FairQueue } from '../../../codec/service/fair-queue.ts';
@@ -16,7 +16,7 @@ import { identityOf } from '../../base/system/file-identity.ts';
 import { readFully } from '../../base/system/read-fully.ts';
 import type { FolderTransfers, Receiver, Wanted } from '../../network/flow/folder-ports.ts';
 import type { LocalCopy } from '../../storage/local-content/holder.ts';
-import { findSpaceProblem } from '../../transfers/fetch/space.ts';
+import { requireSpace } from '../../transfers/fetch/space.ts';
 import { type ReadAccess, versionRefOf } from '../../transfers/reader/ports.ts';
 import type { Reader } from '../../transfers/reader/reader.ts';
 import type { GroupObjects } from '../objects/bucket.ts';
@@ -111,8 +111,8 @@ export class Fetcher {
   async #storeLarge(item: Item, transfer: Transfer): Promise<void> {
     const { basis } = item.fetch;
     const isStaged = async (size: number): Promise<boolean> => {
-      if (item.isBundle || (await findSpaceProblem(this.#directory, this.#reservedSize + size))) return false;
-      if (this.#reservedSize + size > this.#deps.cacheSize) return false;
+      const spaceError = await requireSpace(this.#directory, this.#reservedSize + size).catch(toMtError);
+      if (item.isBundle || spaceError || this.#reservedSize + size > this.#deps.cacheSize) return false;
       this.#reservedSize += size;
       return true;
     };

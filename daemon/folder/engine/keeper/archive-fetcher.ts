@@ -2,6 +2,7 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import type { Receiver, StagedContent, Wanted } from '../../../network/flow/folder-ports.ts';
 import { NoSeeders } from '../../../transfers/fetch/reasons.ts';
 import { NO_LOCAL } from '../../core/entries.ts';
@@ -152,11 +153,8 @@ export class ArchiveFetcher {
     );
   }
 
+  /** Deletes a staged content. After a failure, the next call of `set` does. */
   #remove(name: string): void {
-    try {
-      this.#workspace.disk.removeTree(join(this.#directory, name));
-    } catch {
-      // The next call of `set` deletes it.
-    }
+    orNull(() => this.#workspace.disk.removeTree(join(this.#directory, name)));
   }
 }
