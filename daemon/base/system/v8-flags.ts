@@ -16,7 +16,6 @@ export function keepHeapSmall(): void {
  */
 export function delayJitOptimisation(): void {
   setFlagsFromString('--invocation-count-for-maglev=2000');
-  // V8 multiplies these two as 32-bit integers.
-  setFlagsFromString('--max-optimized-bytecode-size=10000');
-  setFlagsFromString('--invocation-count-for-turbofan=200000');
+  // V8 multiplies this by a function's size, so a higher value would overflow its 32 bits.
+  setFlagsFromString('--invocation-count-for-turbofan=34000');
 }
