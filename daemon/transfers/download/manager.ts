@@ -42,7 +42,7 @@ import {
 } from './destination.ts';
 import { Download, type DownloadOutcome } from './download.ts';
 import { isReplaced } from './newer-version.ts';
-import { destinationBusyError, downloadResultOf, requireVersion, stepsAt, storedError } from './results.ts';
+import { destinationBusyError, downloadResultOf, requireVersion, stepsAt } from './results.ts';
 import { Scheduler } from './scheduling.ts';
 import { examineDestination, previewResult } from './up-to-date.ts';
 
@@ -483,8 +483,9 @@ export class DownloadManager {
       onProgress(download.row());
       // The download may have ended before this caller began to wait.
       const { phase, reasonCode, reason } = download.record;
+      const code = reasonCode === 'INTEGRITY' ? reasonCode : 'INTERNAL';
       if (phase === 'complete') settle({ warning: null });
-      else if (phase === 'failed') settle({ error: storedError(reasonCode, reason) });
+      else if (phase === 'failed') settle({ error: new MtError(code, reason ?? 'The download failed') });
       else if (this.#context.ports.identity.userId() !== download.record.userId) settle({ error: notLoggedIn() });
     });
   }

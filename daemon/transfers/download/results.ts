@@ -34,11 +34,6 @@ export async function stepsAt(path: string, { setsAside }: { setsAside: boolean 
   return actions.map((action) => ({ action, path }));
 }
 
-/** Rebuilds the error of a failed download from its record. */
-export function storedError(code: string | null, reason: string | null): MtError {
-  return new MtError(code === 'INTEGRITY' ? code : 'INTERNAL', reason ?? 'The download failed');
-}
-
 /** Returns the result if it has that version. @throws MtError VERSION_CONFLICT if the download followed a newer one. */
 export function requireVersion(result: DownloadResult, version: number): DownloadResult {
   if (result.version === version) return result;

@@ -24,8 +24,7 @@ export class RetryTimer {
     this.#timer = setTimeout(() => {
       this.#timer = null;
       this.#attempt();
-    }, pauseMs);
-    this.#timer.unref();
+    }, pauseMs).unref();
   }
 
   /** Cancels the scheduled attempt. */

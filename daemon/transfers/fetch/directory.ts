@@ -3,6 +3,7 @@
 import { unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../../codec/errors.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { rethrowAsFileError } from '../../base/system/disk-error.ts';
 import type { FetchTarget } from './context.ts';
@@ -23,13 +24,9 @@ export async function withDownloadDirectory<T>(
 
 /** Removes the part file, if it is still at its recorded path. */
 export async function removePart(target: FetchTarget): Promise<void> {
-  try {
-    await withDownloadDirectory(target, (place) => unlink(place.at(basename(target.partPath))));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION')) {
-      throw error;
-    }
-  }
+  await withDownloadDirectory(target, (place) => unlink(place.at(basename(target.partPath)))).catch((error) => {
+    if (errnoOf(error) !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION')) throw error;
+  });
 }
 
 /**
