@@ -48,10 +48,11 @@ export function describeSameBytes(a: Manifest, b: Manifest): boolean {
   return true;
 }
 
-export function encodeManifest(manifest: Manifest): Uint8Array {
+/** @param allocate `Buffer.allocUnsafe` is much faster, but its result keeps a part of Node's pool in memory. */
+export function encodeManifest(manifest: Manifest, allocate: (size: number) => Buffer = Buffer.alloc): Uint8Array {
   const { treeSize } = manifest;
   const headerSize = treeSize === undefined ? HEADER_SIZE : TREE_HEADER_SIZE;
-  const bytes = Buffer.alloc(headerSize + manifest.rows.length);
+  const bytes = allocate(headerSize + manifest.rows.length);
   MAGIC.copy(bytes);
   bytes.writeUInt32BE(treeSize === undefined ? FILE_VERSION : TREE_VERSION, 4);
   bytes.writeBigUInt64BE(BigInt(manifest.size), 8);

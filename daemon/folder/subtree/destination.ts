@@ -15,7 +15,6 @@ import {
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { getOrInsert } from '../../../codec/maps.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -152,8 +151,9 @@ export class Destination {
   /** Adds to what the paths may hold. */
   allow(entries: Iterable<readonly [string, Signature]>): void {
     for (const [path, signature] of entries) {
-      const signatures = getOrInsert(this.recorded, path, () => []);
-      if (!signatures.includes(signature)) signatures.push(signature);
+      const signatures = this.recorded.get(path) ?? [];
+      // `push` would reserve room for 16 more.
+      if (!signatures.includes(signature)) this.recorded.set(path, signatures.concat(signature));
     }
   }
 

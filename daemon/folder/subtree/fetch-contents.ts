@@ -69,7 +69,7 @@ export async function fetchContents<T extends Wanted>(
   { groupId, transfers, progress, signal, peer, tally, sourcelessMsMax = SOURCELESS_MS_MAX }: Transfer,
   tree: TreeReceiver<T>,
 ): Promise<void> {
-  const pending = new Set<T>(contents.map((content) => ({ ...content, tally })));
+  const pending = new Set(contents);
   const requireTransient = (error: unknown): void => {
     if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) throw error;
     if (progress.stall(error.message) >= sourcelessMsMax)
@@ -98,10 +98,10 @@ export async function fetchContents<T extends Wanted>(
     progress.waitsFor = null;
   };
   const onFetched = (bytes: number): void => progress.addFetched(bytes);
-  const order = { groupId, peer, priority: 'bulk', lane: randomUUID(), receiver, signal, onStart, onFetched } as const;
+  const order = { groupId, peer, tally, lane: randomUUID(), receiver, signal, onStart, onFetched };
   while (pending.size > 0) {
     progress.waitsFor = AWAITING_TURN.message;
-    await transfers.fetches.request([...pending], order);
+    await transfers.fetches.request([...pending], { ...order, priority: 'bulk' });
     if (pending.size > 0) await sleep(RETRY_MS, null, { signal }).catch(() => {});
   }
 }

@@ -11,7 +11,6 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { orNull } from '../../../codec/or-null.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
@@ -53,7 +52,7 @@ export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: 
   const tree = join(root, STAGED_TREE);
   makeDirectory(tree);
   const write = (file: SnapshotEntry, bytes: Uint8Array, manifest: Uint8Array): void => {
-    const path = join(tree, file.path);
+    const path = `${tree}/${file.path}`;
     lock.checkBeforeCreating();
     writeFileSync(path, bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
     applyNewModes(path, modes);
@@ -152,14 +151,17 @@ async function stageLarge(
 }
 
 /** Serves a finished content to the other downloaders until this run ends. */
-function offer(entry: SnapshotEntry, { manifest, tree }: Described, staging: Staging): void {
+function offer(entry: SnapshotEntry, { manifest: bytes, tree }: Described, staging: Staging): void {
   const hash = hexOf(entry.hash!);
+  // A batch's manifests would keep their pooled buffers in memory.
+  const manifestHex = hexOf(bytes);
   const describe = (): HashedCopy => {
+    const manifest = Buffer.from(manifestHex, 'hex');
     const path = join(staging.root, STAGED_TREE, entry.path);
     return { ...identityOf(lstatSync(path, { bigint: true })), sizeBytes: entry.size, path, hash, manifest, tree };
   };
   // Most small files are passed on from memory, or to nobody.
-  staging.offers.peer.set(hash, isSmall(entry) ? () => orNull(describe) : describe());
+  staging.offers.peer.set(hash, isSmall(entry) ? describe : describe());
   if (!isSmall(entry)) staging.onAnnounced(sourceOf(entry), entry.hash!);
 }
 

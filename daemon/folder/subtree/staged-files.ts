@@ -23,7 +23,7 @@ interface Verified {
 }
 
 export class StagedFiles {
-  /** The files that are installed and shared so far. */
+  /** The files that a detached run has installed and shared so far. */
   readonly shared: ServableShare[] = [];
   readonly #run: SubdirectoryRun;
   readonly #staging: DirectoryHandle;
@@ -132,7 +132,7 @@ export class StagedFiles {
     }
     await flush(directory.path, [], [...new Set(installed.map(({ path }) => dirname(path)))]);
     await share(installed, run);
-    this.shared.push(...installed);
+    if (run.request.detach) this.shared.push(...installed);
   }
 }
 

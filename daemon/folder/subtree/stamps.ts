@@ -23,14 +23,14 @@ export class Stamps {
   readonly #root: string;
   readonly #recorded: ReadonlySet<string>;
   /** The wanted contents' hashes, by path. Empty on a disk whose stamps prove nothing, so that none is taken. */
-  readonly #hashes: ReadonlyMap<string, string>;
+  readonly #hashes: ReadonlyMap<string, Uint8Array | null>;
   readonly #taken = new Map<string, string | null>();
 
   constructor(root: string, entries: readonly SubtreeEntry[], recorded: readonly string[] = []) {
     this.#root = root;
     this.#recorded = new Set(recorded);
     const stamped = hidesMappedWrites(root) ? [] : entries;
-    this.#hashes = new Map(stamped.flatMap(({ path, hash }) => (hash ? [[path, hexOf(hash)]] : [])));
+    this.#hashes = new Map(stamped.map(({ path, hash }) => [path, hash]));
   }
 
   get all(): string[] {
@@ -47,7 +47,7 @@ export class Stamps {
   readonly trust = async (path: string, stats: BigIntStats): Promise<Signature | null> => {
     await this.take(path, stats);
     const stamp = this.#taken.get(path);
-    return stamp && this.#recorded.has(stamp) ? `${kindOf(stats)} ${this.#hashes.get(path)}` : null;
+    return stamp && this.#recorded.has(stamp) ? `${kindOf(stats)} ${hexOf(this.#hashes.get(path)!)}` : null;
   };
 
   /** Stamps verified entries in the staged tree. A stamp outlasts the rename of a directory above its entry. */
@@ -66,10 +66,10 @@ export class Stamps {
   }
 
   async #stampOf(path: string, absolute: string, stats: BigIntStats): Promise<string | null> {
-    const content = this.#hashes.get(path);
-    if (content === undefined) return null;
+    const hash = this.#hashes.get(path);
+    if (!hash) return null;
     const described = await describeStats(absolute, stats).catch(() => null);
-    return described && digest('sha256', `${path}\0${content}\0${described}`, 'base64').slice(0, STAMP_LENGTH);
+    return described && digest('sha256', `${path}\0${hexOf(hash)}\0${described}`, 'base64').slice(0, STAMP_LENGTH);
   }
 }
 

@@ -4,6 +4,7 @@
 import { MtError } from '../../../codec/errors.ts';
 import { isNameWithin } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { DestinationTable } from '../../storage/database/destination-table.ts';
@@ -14,8 +15,8 @@ import type { TreeProgress } from './tree-progress.ts';
 
 /** A run's contents by hash. Those in `own` are in the user's directory, and no peer gets them. */
 export type Offers = Readonly<Record<CopyPurpose, Map<string, Offer>>>;
-/** A function defers the stat to a peer's request, and returns null if the file is gone. */
-type Offer = HashedCopy | (() => HashedCopy | null);
+/** A function defers the stat to a peer's request, and throws if the file is gone. */
+type Offer = HashedCopy | (() => HashedCopy);
 
 /** What a run gets once the daemon's earlier runs in its directory have ended. */
 export interface Turn {
@@ -133,7 +134,7 @@ export class TreeDownloads implements Holder {
       if (groupId !== content.groupId || userId !== this.#userId()) continue;
       const hash = hexOf(content.manifestHash);
       const offer = offers[purpose].get(hash);
-      const place = typeof offer === 'function' ? offer() : offer;
+      const place = typeof offer === 'function' ? orNull(offer) : offer;
       if (!place) continue;
       yield { ...place, within: null, manifest: () => place.manifest, report: () => offers[purpose].delete(hash) };
     }

@@ -27,7 +27,7 @@ export interface WantedContent {
 
 /** The manifest and attributes that come with a folder's download. */
 export interface FetchedContent {
-  /** Encoded, and checked against the wanted hash. */
+  /** Encoded, and checked against the wanted hash. From a batch, it is a view of Node's buffer pool. */
   readonly manifest: Uint8Array;
   /** As the source reported them. Used only for versions whose entry has none. */
   readonly attributes: FileAttributes | null;
@@ -106,6 +106,7 @@ export interface Receiver<T> {
 /** How to fetch some contents. Orders with the same lane and receiver share batches. */
 export interface Order<T>
   extends Pick<Want, 'priority' | 'lane' | 'pace'>,
+    Pick<Wanted, 'tally'>,
     Pick<TransferRequest, 'groupId' | 'peer' | 'onFetched'> {
   readonly receiver: Receiver<T>;
   readonly signal?: AbortSignal;

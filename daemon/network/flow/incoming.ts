@@ -37,8 +37,8 @@ export interface IncomingFetch {
   readonly signal: AbortSignal | undefined;
   /** By hash. */
   readonly items: Map<string, Item>;
-  /** The hashes by file name, so that the removal of a file does not search all items. */
-  readonly hashes: ReadonlyMap<string, readonly string[]>;
+  /** The hashes by file name, from the first removal of a file on, so that further ones do not search all items. */
+  hashes: ReadonlyMap<string, readonly string[]> | null;
   /** The bytes that it has received, or that its own sources report, whichever is more. */
   progressBytes: number;
   /** By performance.now(); null while it runs. */
@@ -53,8 +53,7 @@ export class IncomingContents {
 
   begin({ groupId, items, signal }: IncomingRequest): IncomingFetch {
     const byHash = new Map<string, Item>(items.map(({ hash, fileName }) => [hash, { fileName, verified: null }]));
-    const hashes = Map.groupBy(byHash.keys(), (hash) => byHash.get(hash)!.fileName);
-    const fetch: IncomingFetch = { groupId, signal, items: byHash, hashes, progressBytes: 0, endedAtMs: null };
+    const fetch: IncomingFetch = { groupId, signal, items: byHash, hashes: null, progressBytes: 0, endedAtMs: null };
     this.#fetches.add(fetch);
     return fetch;
   }
@@ -106,7 +105,8 @@ export class IncomingContents {
   }
 
   #forget(fetch: IncomingFetch, fileName: string | null, but?: string): void {
-    const hashes = fileName === null ? fetch.items.keys() : (fetch.hashes.get(fileName) ?? []);
+    if (fileName !== null) fetch.hashes ??= Map.groupBy(fetch.items.keys(), (hash) => fetch.items.get(hash)!.fileName);
+    const hashes = fileName === null ? fetch.items.keys() : (fetch.hashes!.get(fileName) ?? []);
     for (const hash of hashes) if (hash !== but) fetch.items.delete(hash);
     if (fetch.items.size === 0) this.#fetches.delete(fetch);
     if (this.#fetches.size === 0) this.#buffered.clear();

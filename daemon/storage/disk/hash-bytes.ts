@@ -10,8 +10,12 @@ export interface HashedManifest {
   readonly manifest: Uint8Array;
 }
 
-/** Computes the encoded manifest of a content in memory, and that manifest's hash. */
-export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.length)): HashedManifest {
+/** Computes a content's encoded manifest, and that manifest's hash. @param allocate as in `encodeManifest`. */
+export function hashBytes(
+  bytes: Uint8Array,
+  pieceSize = pieceSizeFor(bytes.length),
+  allocate = Buffer.alloc,
+): HashedManifest {
   const size = bytes.length;
   const pieceCount = Math.ceil(size / pieceSize);
   // A digest as a buffer is allocated outside the heap, which costs as much as hashing a small file.
@@ -22,7 +26,8 @@ export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.leng
     rows.write(pieceCount === 1 ? sha1 : digest('sha1', piece, 'hex'), index * ROW_SIZE, 'hex');
     rows.write(digest('sha256', piece, 'hex'), index * ROW_SIZE + SHA1_SIZE, 'hex');
   }
-  return withManifestHash(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
+  const manifest = { size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows };
+  return withManifestHash(encodeManifest(manifest, allocate));
 }
 
 export function withManifestHash(manifest: Uint8Array): HashedManifest {

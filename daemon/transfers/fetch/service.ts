@@ -49,17 +49,20 @@ export class FetchService implements Fetches {
     const onAbort = (): void => onFailure(stopped());
     const start = (job: Job): void => void this.#run(job, order);
 
-    const entries = contents.map((content): Entry => {
+    const enter = (content: T): Entry => {
       const { sizeBytes, isBundle } = content;
       const batchKey = !isBundle && sizeBytes <= SMALL_FILE_BYTES_MAX ? receiver : undefined;
-      return { priority, lane, pace, sizeBytes, batchKey, content, running: null, start, onFailure, onEnd };
-    });
-    for (const entry of entries) this.#entries.set(entry.content, entry);
+      const entry = { priority, lane, pace, sizeBytes, batchKey, content, running: null, start, onFailure, onEnd };
+      this.#entries.set(content, entry);
+      return entry;
+    };
     signal?.addEventListener('abort', onAbort);
-    this.queue.add(entries);
-    await ended.promise;
-    signal?.removeEventListener('abort', onAbort);
-    if (failures.length > 0) throw failures[0];
+    this.queue.add(contents.map(enter));
+    // An `await` would keep this call's entries in memory, the finished ones too.
+    return ended.promise.then(() => {
+      signal?.removeEventListener('abort', onAbort);
+      if (failures.length > 0) throw failures[0];
+    });
   }
 
   isWaiting(content: Wanted): boolean {
@@ -96,7 +99,7 @@ export class FetchService implements Fetches {
   /** Delivers a job's contents, each from the cheapest source. It notes the errors of single contents in `errors`. */
   async #transfer<T extends Wanted>(
     job: Job,
-    { groupId, peer = null, receiver, signal: requester, onStart, onFetched = () => {} }: Order<T>,
+    { groupId, peer = null, tally, receiver, signal: requester, onStart, onFetched = () => {} }: Order<T>,
     { wanted, abort, errors }: { wanted: Set<T>; abort: AbortController; errors: Map<T, MtError> },
   ): Promise<void> {
     onStart?.();
@@ -108,7 +111,7 @@ export class FetchService implements Fetches {
     // A large content or a bundle comes from the swarm, or as a delta if it has a basis.
     if (!job.wants[0]!.batchKey) {
       const [content] = wanted;
-      const request = { ...common, ...describe(content!) };
+      const request = { ...common, ...describe(content!, tally) };
       return await receiver.stage!(content!, (staging) => this.#transports.fetchToStaging({ ...request, ...staging }));
     }
 
@@ -128,7 +131,7 @@ export class FetchService implements Fetches {
     const searched = await receiver.reuse?.([...missing.keys()], offer);
 
     // The rest shares one query, one ticket and one stream for each source.
-    const items = [...missing.values()].map(([first]) => describe(first!));
+    const items = [...missing.values()].map(([first]) => describe(first!, tally));
     if (items.length === 0) return;
     const failed = await this.#transports.fetchBatch({
       ...common,
@@ -149,8 +152,8 @@ export class FetchService implements Fetches {
 }
 
 /** Leaves out the caller's own fields. */
-function describe({ fileName, hash, sizeBytes, basis, tally }: Wanted): WantedContent {
-  return { fileName, hash, sizeBytes, basis, tally };
+function describe({ fileName, hash, sizeBytes, basis, tally }: Wanted, ofOrder: Wanted['tally']): WantedContent {
+  return { fileName, hash, sizeBytes, basis, tally: tally ?? ofOrder };
 }
 
 function stopped(): MtError {

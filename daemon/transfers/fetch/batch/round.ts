@@ -386,7 +386,7 @@ export class BatchRound {
     if (this.#isOver || wanted.isDone) return;
 
     // A small file is verified without its manifest, by computing the manifest from its bytes.
-    const hashed = file && hashBytes(file.bytes, wanted.pieceSize);
+    const hashed = file && hashBytes(file.bytes, wanted.pieceSize, Buffer.allocUnsafe);
     const { tally } = wanted.item;
     if (!file || hashed?.hash !== wanted.item.hash) {
       if (file) tally?.noteRejected(user);
