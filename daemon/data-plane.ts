@@ -34,7 +34,7 @@ import { closeResources, makeResources } from './network/peer/swarm/resources.ts
 import type { Sqlite } from './storage/database/database.ts';
 import { DestinationTable } from './storage/database/destination-table.ts';
 import { DownloadTable } from './storage/database/download-table.ts';
-import type { ServableShare } from './storage/database/share-table.ts';
+import type { LocalVersion } from './storage/database/share-table.ts';
 import type { PieceFile } from './storage/disk/piece-file.ts';
 import type { CopyClaim } from './storage/local-content/holder.ts';
 import type { DownloadContext } from './transfers/download/context.ts';
@@ -153,7 +153,7 @@ class PeerDataPlane implements DataPlane {
     return this.#manager.download(request, options);
   }
 
-  listAsComplete(files: readonly ServableShare[]): Promise<void> {
+  listAsComplete(files: readonly LocalVersion[]): Promise<void> {
     return this.#manager.listAsComplete(files);
   }
 

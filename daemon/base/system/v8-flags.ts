@@ -16,6 +16,6 @@ export function keepHeapSmall(): void {
  */
 export function delayJitOptimisation(): void {
   setFlagsFromString('--invocation-count-for-maglev=2000');
-  // V8 multiplies this by a function's size, so a higher value would overflow its 32 bits.
+  // V8 multiplies this by a function's size, up to 61,440 bytes, and the product must fit 31 bits.
   setFlagsFromString('--invocation-count-for-turbofan=34000');
 }

@@ -153,15 +153,14 @@ async function stageLarge(
 /** Serves a finished content to the other downloaders until this run ends. */
 function offer(entry: SnapshotEntry, { manifest: bytes, tree }: Described, staging: Staging): void {
   const hash = hexOf(entry.hash!);
-  // A batch's manifests would keep their pooled buffers in memory.
-  const manifestHex = hexOf(bytes);
-  const describe = (): HashedCopy => {
-    const manifest = Buffer.from(manifestHex, 'hex');
+  // A small file's manifest is copied as text, because a batch's would keep 64 KiB of Node's pool in memory.
+  const hex = isSmall(entry) ? hexOf(bytes) : null;
+  const describe = (manifest: Uint8Array): HashedCopy => {
     const path = join(staging.root, STAGED_TREE, entry.path);
     return { ...identityOf(lstatSync(path, { bigint: true })), sizeBytes: entry.size, path, hash, manifest, tree };
   };
   // Most small files are passed on from memory, or to nobody.
-  staging.offers.peer.set(hash, isSmall(entry) ? describe : describe());
+  staging.offers.peer.set(hash, hex === null ? describe(bytes) : () => describe(Buffer.from(hex, 'hex')));
   if (!isSmall(entry)) staging.onAnnounced(sourceOf(entry), entry.hash!);
 }
 

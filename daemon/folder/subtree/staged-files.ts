@@ -10,7 +10,7 @@ import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { StagedContent, Staging } from '../../network/flow/folder-ports.ts';
-import type { ServableShare } from '../../storage/database/share-table.ts';
+import type { LocalVersion, ServableShare } from '../../storage/database/share-table.ts';
 import { contentsOf, fetchContents, flush, isSmall, type Transfer } from './fetch-contents.ts';
 import { inspect } from './inspect.ts';
 import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
@@ -24,7 +24,7 @@ interface Verified {
 
 export class StagedFiles {
   /** The files that a detached run has installed and shared so far. */
-  readonly shared: ServableShare[] = [];
+  readonly shared: LocalVersion[] = [];
   readonly #run: SubdirectoryRun;
   readonly #staging: DirectoryHandle;
   readonly #staged: Verified[] = [];
@@ -132,7 +132,7 @@ export class StagedFiles {
     }
     await flush(directory.path, [], [...new Set(installed.map(({ path }) => dirname(path)))]);
     await share(installed, run);
-    if (run.request.detach) this.shared.push(...installed);
+    if (run.request.detach) this.shared.push(...installed.map(({ manifest: _, ...version }) => version));
   }
 }
 

@@ -37,7 +37,7 @@ export interface IncomingFetch {
   readonly signal: AbortSignal | undefined;
   /** By hash. */
   readonly items: Map<string, Item>;
-  /** The hashes by file name, from the first removal of a file on, so that further ones do not search all items. */
+  /** The hashes by file name, so that removals do not search all items; null until a file is first removed. */
   hashes: ReadonlyMap<string, readonly string[]> | null;
   /** The bytes that it has received, or that its own sources report, whichever is more. */
   progressBytes: number;

@@ -14,7 +14,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { BanReason } from '../../pieces/types.ts';
 import type { Placement } from '../../storage/database/download-table.ts';
-import type { ServableShare } from '../../storage/database/share-table.ts';
+import type { LocalVersion, ServableShare } from '../../storage/database/share-table.ts';
 import type { HashedManifest } from '../../storage/disk/hash-bytes.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { Sha1StateCache } from '../../storage/disk/sha1-state-cache.ts';
@@ -79,7 +79,7 @@ export interface Downloads {
    */
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult>;
   /** Lists these durable files as finished downloads. */
-  listAsComplete(files: readonly ServableShare[]): Promise<void>;
+  listAsComplete(files: readonly LocalVersion[]): Promise<void>;
   /** Lists every download that this daemon remembers, oldest first. */
   list(): DownloadRow[];
   /** Returns which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */

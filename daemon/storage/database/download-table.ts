@@ -4,7 +4,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
 import { type Sqlite, syncDatabase, withoutFsync } from './database.ts';
-import type { ServableShare } from './share-table.ts';
+import type { LocalVersion } from './share-table.ts';
 
 /**
  *   downloading ◀──▶ paused          finishing: all pieces are verified, and the rename is pending
@@ -213,8 +213,8 @@ export class DownloadTable {
   }
 
   /** Stores files that arrived by other means as complete, in one transaction, so that none can be resumed. */
-  addComplete(userId: string, files: readonly ServableShare[]): DownloadRecord[] {
-    const add = ({ groupId, fileName, path, manifestHash, sizeBytes, inode }: ServableShare): DownloadRecord => {
+  addComplete(userId: string, files: readonly LocalVersion[]): DownloadRecord[] {
+    const add = ({ groupId, fileName, path, manifestHash, sizeBytes, inode }: LocalVersion): DownloadRecord => {
       const file = { userId, groupId, fileName, destination: path, manifestHash, sizeBytes, createdAt: Date.now() };
       return this.change(this.add({ ...NOTHING_TO_FETCH, ...file }), { phase: 'complete', settled: true, inode });
     };

@@ -10,7 +10,7 @@ export interface HashedManifest {
   readonly manifest: Uint8Array;
 }
 
-/** Computes a content's encoded manifest, and that manifest's hash. @param allocate as in `encodeManifest`. */
+/** Computes a content's encoded manifest and its hash. With `Buffer.allocUnsafe`, it is a view of Node's pool. */
 export function hashBytes(
   bytes: Uint8Array,
   pieceSize = pieceSizeFor(bytes.length),

@@ -23,7 +23,7 @@ import type {
 } from '../../network/flow/ports.ts';
 import { FEW_FILES_MAX } from '../../queue/queue.ts';
 import type { Placement } from '../../storage/database/download-table.ts';
-import type { ServableShare } from '../../storage/database/share-table.ts';
+import type { LocalVersion } from '../../storage/database/share-table.ts';
 import { verifiedBytes } from '../../storage/disk/resume.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { requireFreeDestination } from '../../storage/disk/unpack.ts';
@@ -124,7 +124,7 @@ export class DownloadManager {
     return isOld ? await this.download(request, options) : answer;
   }
 
-  async listAsComplete(files: readonly ServableShare[]): Promise<void> {
+  async listAsComplete(files: readonly LocalVersion[]): Promise<void> {
     const userId = this.#context.ports.identity.userId();
     if (userId === null) throw notLoggedIn();
     const keyOf = (file: FileRef): string => userFileKey(userId, file);
