@@ -529,7 +529,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'a single share is confirmed by its size and time',
     file: 'daemon/transfers/download/verify-shares.ts',
-    find: 'await hasRecordedContent(file, () => false)',
+    find: 'await hasRecordedContent(file)',
     replace: 'true',
     test: [LAST_COPIES, 'other bytes under the same size'],
   },
