@@ -67,9 +67,14 @@ testOrSkip(
         const { path, sha1 } = seeder.file(name, SIZE);
         await seeder.ok('upload_file', path, 'lab');
         await leecher.ok('download_file', 'lab', name, '.', '--detach');
-        const row = await meter.when('half of it is there', name, ({ bytes_done }) => bytes_done > SIZE / 2);
-        assert.is(connectionsTo(network, SEEDER, port), connections, name);
-        assert.is(row.peers, 1);
+        // On a busy machine, the last sample may come after the download has closed its connections.
+        let seen = { connections: 0, peers: 0 };
+        await meter.when('half of it is there', name, ({ bytes_done, peers }) => {
+          const open = connectionsTo(network, SEEDER, port);
+          if (open > 0 && peers > 0) seen = { connections: open, peers };
+          return bytes_done > SIZE / 2;
+        });
+        assert.equal(seen, { connections, peers: 1 }, name);
         const { ms } = await meter.when('it is complete', name, ({ state }) => state === 'complete');
         budget(`the second half ${name}`, ms, GIVEN_UP_MS);
         safety.is(sha1Of(leecher.path(name)), sha1);
