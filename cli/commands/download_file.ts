@@ -77,7 +77,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       description: "Remove a directory's downloaded, unchanged files that the group no longer has there",
     }),
     'dry-run': Flags.boolean({ description: 'List what would be written, deleted or refused, and change nothing' }),
-    detach: Flags.boolean({ description: 'Start the download and return at once' }),
+    detach: Flags.boolean({ description: 'Start the download and let it continue in the background' }),
     version: Flags.string({ description: 'An earlier version, if somebody still has it', helpValue: 'NUMBER' }),
     peer: Flags.string({ description: 'Fetch only from this member', helpValue: 'USER_ID' }),
     progress: Flags.boolean({

@@ -264,9 +264,10 @@ export interface SharePort {
    * Turns a finished download into a share: stored first, then reported to the trackers (later, if they
    * have no quorum). An earlier version does not displace the share of that name. A removed file becomes no share, but
    * can be restored from this copy.
+   * @param isAwaited false: it does not wait for the report, which shares a log entry with the others of that second.
    * @returns null, or a warning if the trackers do not know of it yet.
    */
-  addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null>;
+  addDownloaded(share: ServableShare, standing?: VersionStatus, isAwaited?: boolean): Promise<string | null>;
   /** Reports whether a share, an earlier copy or a folder has this content, even if its disk is unmounted. */
   isSharedAgain(content: { file: FileRef; manifestHash: Uint8Array }): boolean;
   /** Notifies the trackers, through the outbox, that a download of this content was cancelled. */

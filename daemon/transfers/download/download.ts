@@ -452,7 +452,8 @@ export class Download {
     this.#state.noteFetched(open?.bytesFetched ?? 0);
     this.#open = null;
     // The share is recorded locally at once. The trackers may take longer.
-    const recorded = ports.shares.addDownloaded(share, this.#state.standing);
+    const isAwaited = !this.#admission.isBulk || this.events.listenerCount('end') > 0;
+    const recorded = ports.shares.addDownloaded(share, this.#state.standing, isAwaited);
     recorded.catch(() => {});
     if (open) serving.becomeShare(this.record, open.swarm, share);
     this.#state.change({ phase: 'complete' });

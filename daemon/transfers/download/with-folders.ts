@@ -17,7 +17,7 @@ export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
     ],
     newerVersion: (file) => shares.newerVersion(file),
     reportChanged: (file, state, hash) => shares.reportChanged(file, state, hash),
-    addDownloaded: (share, standing) => shares.addDownloaded(share, standing),
+    addDownloaded: (share, standing, isAwaited) => shares.addDownloaded(share, standing, isAwaited),
     isSharedAgain: (content) => shares.isSharedAgain(content),
     reportCancelled: (file, hash) => shares.reportCancelled(file, hash),
   };

@@ -259,12 +259,12 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return marks;
   }
 
-  async addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null> {
+  async addDownloaded(share: ServableShare, standing?: VersionStatus, isAwaited = true): Promise<string | null> {
     // An earlier version is recorded beside the current share, and does not replace it.
     const isBeside =
       isEarlierCopy(share, this.record(share), standing) || this.versions.isReplaced(share, standing?.seenAtMs);
     const marks = isBeside ? this.#addBeside(share) : this.addAll([share]);
-    const error = await this.reports.wait(marks, AbortSignal.timeout(RECORD_MS_MAX));
+    const error = isAwaited ? await this.reports.wait(marks, AbortSignal.timeout(RECORD_MS_MAX)) : null;
     this.folders.onShared(share.groupId, share.path);
     return error && unrecordedDownloadWarning(error);
   }

@@ -135,6 +135,30 @@ scenario("3,000 queued downloads survive a restart, and obey their directory's n
   assert.not(readdirSync(bob.path('got/set')).some((name) => name.endsWith('.part')));
 });
 
+scenario('detached downloads that have waited for their holder share their log entries', async (world) => {
+  const { alice, bob, names } = await publishSet(world, 150);
+  const carol = await world.person('carol');
+  await carol.ok('join_group', 'lab');
+  await alice.ok('accept_request', 'lab', 'carol');
+  const logIndex = async () => (await world.status(bob)).trackers[0]!.last_index!;
+  await alice.program.stop();
+  await bob.ok('download_file', 'lab', 'set/', bob.path('got'), '--detach');
+  const before = await logIndex();
+  await alice.start();
+  await until('all are complete', async () => (await downloadsOf(bob)).every(({ state }) => state === 'complete'));
+  await until(
+    'every copy is reported',
+    async () => (await bob.ok<{ tracker: { outbox: number } }>('status')).tracker.outbox === 0,
+  );
+  const entries = (await logIndex()) - before;
+  assert.ok(entries < names.length / 3, `${entries} log entries`);
+
+  await alice.program.stop();
+  await carol.ok('download_file', 'lab', 'set/', carol.path('set'), '-T');
+  for (const name of names)
+    safety.ok(readFileSync(carol.path('set', name)).equals(readFileSync(alice.path('lab/set', name))));
+});
+
 scenario('cancel_download ends a command that waits for that directory', async (world) => {
   const { alice, bob } = await publishSet(world, 40, 100_000);
   await alice.ok('limits', '--up', '16K');
