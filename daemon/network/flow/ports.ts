@@ -183,7 +183,7 @@ export interface VersionStatus {
   readonly seenAtMs?: number;
 }
 
-type CallOptions = { signal?: AbortSignal; timeoutMs?: number };
+type CallOptions = { signal?: AbortSignal; timeoutMs?: number | undefined };
 
 /**
  * What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN.

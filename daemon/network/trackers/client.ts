@@ -60,7 +60,7 @@ export interface CallSettings {
    * The timeout of the whole call or listing. The default is COMMAND_MS_DEFAULT for each call or page, or
    * PASSWORD_CALL_MS_DEFAULT with a password.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal;
   /** Overrides the current session, because the outbox also sends for sessions that have ended. */
   readonly session?: string;
@@ -212,7 +212,8 @@ export class TrackerClient {
   ): Promise<Result<TrackerApi, M>> {
     const session = this.#sessionFor(method, settings);
     const isHashed = isPasswordCall(method, params);
-    const attempts = this.#begin(method, isHashed ? { timeoutMs: PASSWORD_CALL_MS_DEFAULT, ...settings } : settings);
+    const hashedMs = settings.timeoutMs ?? PASSWORD_CALL_MS_DEFAULT;
+    const attempts = this.#begin(method, isHashed ? { ...settings, timeoutMs: hashedMs } : settings);
     const own = settings.request ? null : await this.#takeId(attempts);
     try {
       return await this.#repeat(attempts, (connection, timeoutMs) => {

@@ -7,7 +7,7 @@ import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStatus } from '../../network/flow/ports.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
-import { callOptions, type LocatedContent, locate } from '../fetch/locating.ts';
+import { type LocatedContent, locate } from '../fetch/locating.ts';
 import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
 import { hasOwnLog } from './placement.ts';
@@ -33,7 +33,7 @@ export async function chooseVersion(
   const copy = shares.copyOf(file);
   const requested = version ?? null;
   // Requested in parallel even if it turns out unneeded, to save a round trip.
-  const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), callOptions(timeout_ms));
+  const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), { timeoutMs: timeout_ms });
   wasVersion?.catch(() => {});
 
   // The local copy may be an earlier version. Only the trackers know.

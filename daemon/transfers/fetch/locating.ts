@@ -21,7 +21,7 @@ export async function locate(
   timeoutMs: number | undefined,
   signal?: AbortSignal,
 ): Promise<LocatedContent> {
-  const options = { ...callOptions(timeoutMs), ...(signal && { signal }) };
+  const options = { timeoutMs, ...(signal && { signal }) };
   // In parallel, since a small file transfers faster than a round trip to a distant tracker.
   const [located, manifest] = await Promise.all([
     trackers.locateFile(file, options),
@@ -44,8 +44,4 @@ export function requireNamedManifest({ fileName }: FileRef, located: LocatedFile
 /** Reports whether the trackers have named a source other than this daemon, and of `onlyUser` if that is given. */
 export function hasPeers({ peers }: LocatedFile, own: { fingerprint: string }, onlyUser?: string | null): boolean {
   return peers.some(({ fingerprint, user_id }) => fingerprint !== own.fingerprint && user_id === (onlyUser ?? user_id));
-}
-
-export function callOptions(timeoutMs: number | undefined): { timeoutMs?: number } {
-  return timeoutMs === undefined ? {} : { timeoutMs };
 }
