@@ -160,7 +160,7 @@ function offer(entry: SnapshotEntry, { manifest: bytes, tree }: Described, stagi
     return { ...identityOf(lstatSync(path, { bigint: true })), sizeBytes: entry.size, path, hash, manifest, tree };
   };
   // Most small files are passed on from memory, or to nobody.
-  staging.offers.peer.set(hash, hex === null ? describe(bytes) : () => describe(Buffer.from(hex, 'hex')));
+  staging.offers.peer.set(hash, hex ? () => describe(Buffer.from(hex, 'hex')) : describe(new Uint8Array(bytes)));
   if (!isSmall(entry)) staging.onAnnounced(sourceOf(entry), entry.hash!);
 }
 

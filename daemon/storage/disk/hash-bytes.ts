@@ -10,7 +10,7 @@ export interface HashedManifest {
   readonly manifest: Uint8Array;
 }
 
-/** Computes a content's encoded manifest and its hash. With `Buffer.allocUnsafe`, it is a view of Node's pool. */
+/** Computes a content's encoded manifest and its hash. @param allocate may return a view of Node's buffer pool. */
 export function hashBytes(
   bytes: Uint8Array,
   pieceSize = pieceSizeFor(bytes.length),
