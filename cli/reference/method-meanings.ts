@@ -75,7 +75,7 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'list_files.params.removed': 'List the removed files that can be restored instead',
   'download_file.params.destination': 'The absolute path of [a directory or a file](downloads.md)',
   'download_file.params.force': 'Overwrite a different file at the destination',
-  'download_file.params.detach, download_directory.params.detach': 'Respond as soon as the download has started',
+  'download_file.params.detach, download_directory.params.detach': 'Respond before the download is complete',
   'download_file.params.peer, download_directory.params.peer': "Fetch only from this user's computers",
   'download_file.params.delete, download_directory.params.delete':
     "Remove a directory's downloaded, unchanged files that the group no longer has there",
