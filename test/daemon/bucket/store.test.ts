@@ -77,7 +77,7 @@ test('empty, small, staged and streamed files are stored, freed on its proof, an
   };
   assert.is((await storeFiles(files)).length, 5);
   assert.ok((await status()).is_uploading);
-  assert.equal(readdirSync(join(team.dir, 'store-data/bucket/cache')), []);
+  await until('the cache is empty', () => readdirSync(join(team.dir, 'store-data/bucket/cache')).length === 0);
 
   assert.is(await free(...Object.keys(files)), 4);
   const { contents, pending, only_here, is_owner } = await status();
