@@ -60,7 +60,7 @@ export function allSeenFrom<P extends Participant>(own: P, all: Participants<P>)
   const ahead = [...all.holders, ...all.fetchers.slice(0, all.fetchers.indexOf(own))];
   const hasSourceInLan = ahead.some((peer) => sharesLan(own, peer) && !peer.isIsolated);
   const place = (peer: P): P =>
-    hasSourceInLan && peer.site === own.site && !sharesLan(own, peer)
+    hasSourceInLan && peer.site === own.site && peer.lan?.subnet !== own.lan?.subnet
       ? { ...peer, site: `${peer.site} beyond` }
       : seenFrom(own, peer);
   return { holders: all.holders.map(place), fetchers: all.fetchers.map(place), others: all.others.map(place) };

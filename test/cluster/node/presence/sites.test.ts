@@ -30,6 +30,11 @@ const CASES: [what: string, fetchers: string[], nearParent: string | null][] = [
     ['a 203.0.113.1 s1 r1', 'home 203.0.113.1 s2 r2', 'b 203.0.113.1 s1 r1'],
     'a',
   ],
+  [
+    'a neighbour whose router is unknown keeps its place among the fetchers',
+    ['a 203.0.113.1 s1 r1', 'b 203.0.113.1 s1 -', 'c 203.0.113.1 s1 r1'],
+    'b',
+  ],
 ];
 for (const [what, texts, nearParent] of CASES) {
   test(what, () => {
