@@ -59,8 +59,10 @@ export function seenFrom<P extends Participant>(own: Participant, peer: P): P {
 export function allSeenFrom<P extends Participant>(own: P, all: Participants<P>): Participants<P> {
   const ahead = [...all.holders, ...all.fetchers.slice(0, all.fetchers.indexOf(own))];
   const hasSourceInLan = ahead.some((peer) => sharesLan(own, peer) && !peer.isIsolated);
+  // A peer with the same subnet and an unknown router is probably a neighbour. Behind a VPN, it may be at any site.
+  const isBeyond = ({ lan }: P): boolean => lan?.subnet !== own.lan?.subnet || (!lan?.router && lan?.via_vpn === true);
   const place = (peer: P): P =>
-    hasSourceInLan && peer.site === own.site && peer.lan?.subnet !== own.lan?.subnet
+    hasSourceInLan && peer.site === own.site && isBeyond(peer)
       ? { ...peer, site: `${peer.site} beyond` }
       : seenFrom(own, peer);
   return { holders: all.holders.map(place), fetchers: all.fetchers.map(place), others: all.others.map(place) };

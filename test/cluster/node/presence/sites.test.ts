@@ -35,6 +35,11 @@ const CASES: [what: string, fetchers: string[], nearParent: string | null][] = [
     ['a 203.0.113.1 s1 r1', 'b 203.0.113.1 s1 -', 'c 203.0.113.1 s1 r1'],
     'b',
   ],
+  [
+    'behind a VPN, it may be a home with the same subnet',
+    ['a 100.64.0.2 s1 r1 vpn', 'home 100.64.0.3 s1 - vpn', 'b 100.64.0.4 s1 r1 vpn'],
+    'a',
+  ],
 ];
 for (const [what, texts, nearParent] of CASES) {
   test(what, () => {
