@@ -51,6 +51,20 @@ for (const [what, texts, nearParent] of CASES) {
   });
 }
 
+test('one fetcher of a network uses its holder, whichever daemons know their router', () => {
+  const count = 7;
+  for (let known = 0; known < 2 ** count; known++) {
+    const [holder, ...fetchers] = Array.from({ length: count }, (_, index) =>
+      daemon(`d${index} 203.0.113.1 s1 ${known & (1 << index) ? 'r1' : '-'}`),
+    );
+    const direct = fetchers.filter((own) => {
+      const { peers } = planSources(own, allSeenFrom(own, { holders: [holder!], fetchers, others: [] }), 1);
+      return peers[0]!.fingerprint === holder!.fingerprint;
+    });
+    assert.is(direct.length, 1, `known routers: ${known.toString(2)}`);
+  }
+});
+
 test('a daemon that has missed another subnet keeps only the neighbours in its own', () => {
   const before = daemon('a 203.0.113.1 s1 r1');
   const own = { ...before, ...placeOfCaller(before, { isolated: true, subnet_only: true }) };
