@@ -209,6 +209,7 @@ export class Purges {
         if (!released.includes(path.normalize())) continue;
         this.barred.delete(node);
         this.handled.add(hashOf(node.text));
+        this.#sim.deletions.onFileChanged(computer, node);
       }
     });
   }
