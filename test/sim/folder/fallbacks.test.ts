@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { TestFolder } from '../../cluster/state/folder.ts';
+import { safety } from '../../harness/safety.ts';
 import { removePath } from './people.ts';
 import { Desk, scripted } from './script.ts';
 import { sh } from './shell.ts';
@@ -109,6 +110,24 @@ for (const mode of ['two-way', 'receive']) {
     });
   }
 }
+
+play('an uncounted copy that is unreadable during the fallback returns', { p: 'one' }, async ({ sim, ann, bob }) => {
+  const cat = new Desk(sim, sim.computers[2]);
+  const { fs } = cat.computer;
+  await start(sim, cat);
+  ann.computer.kill();
+  await write(sim, bob, { p: 'two' });
+  fs.modify(fs.find('p'), { isUnreadable: true });
+  await sim.rest();
+  uncount(sim, 'cat');
+  await wipe(sim, bob, 'p');
+  await start(sim, ann);
+  assert.equal(texts(bob), ['one']);
+
+  fs.modify(fs.find('p'), { isUnreadable: false });
+  await sim.rest();
+  safety.equal(texts(ann), ['two']);
+});
 
 play('a returning text replaces the fallback, whatever its mtime', { p: 'one' }, async ({ sim, ann, bob }) => {
   const { fs } = bob.computer;

@@ -4,24 +4,24 @@
 import type { Change } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../base/system/hex.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { hasContent, isSame, type Marks, type Row } from '../../core/entries.ts';
+import { hasContent, type Marks, mayBeLostCopy, type Row } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 type WorkspacePart = Pick<Workspace, 'db' | 'record' | 'trees'>;
 
 /**
  * Marks the local copies of a version that the trackers declared lost without knowing of these copies. The file may
- * have been edited or moved since.
+ * have been edited or moved since. A copy that cannot be hashed yet, as after a `touch`, may still be that version.
  */
 export function markLostCopies(workspace: WorkspacePart, change: Change): void {
   const { trees, db } = workspace;
   for (const row of change.lost ? trees.withBaseId(change.id) : []) {
-    const { path, base, local, marks } = row;
-    if (!hasContent(local) || !isSame(local, base!.local) || local!.content === hexOf(change.hash!)) continue;
-    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostMarkOf(workspace, row);
-    if (!lost || marks.lost) continue;
-    const doubt = { unverified: true, lost, listedAtMs: db.progress.revisionAtMs } as const;
-    trees.update(path, { marks: { ...marks, ...doubt }, state: 'dirty' });
+    const { content } = row.base!.local;
+    if (row.marks.lost || !hasContent(row.base!.local) || content === hexOf(change.hash!)) continue;
+    const lost = change.lost!.some((prefix) => content.startsWith(prefix)) && lostMarkOf(workspace, row);
+    if (!lost) continue;
+    const marks = { ...row.marks, unverified: true, lost, listedAtMs: db.progress.revisionAtMs } as const;
+    if (mayBeLostCopy({ ...row, marks })) trees.update(row.path, { marks, state: 'dirty' });
   }
 }
 
