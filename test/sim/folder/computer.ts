@@ -62,7 +62,8 @@ export class Computer {
   /** How many small files it has asked its peers for. */
   requestedCount = 0;
   /** What becomes of its batches, in a scripted test. */
-  fetches: 'work' | 'fail' | 'hang' = 'work';
+  /** `stall`: a batch delivers its files, and ends only when it is cancelled. */
+  fetches: 'work' | 'fail' | 'hang' | 'stall' = 'work';
   /** Chooses the disk calls that fail with an unknown error. */
   fails: Fails | null = null;
   backup: Node | null = null;
@@ -149,6 +150,7 @@ export class Computer {
       },
       gate: () => new Promise((resolve) => running.gates.push(resolve)),
       onDestroyed: (node, whole) => sim.ledger.onDaemonDestroyed(this, node, whole),
+      onDiscarded: (node) => sim.ledger.onDaemonDiscarded(this, node),
       onDirectoryChanged: (path) => {
         sim.links.onDaemonChanged(this, path);
         if (conflictOriginalOf(path) !== null) sim.deletions.onConflictCopy(this, path);

@@ -166,6 +166,15 @@ export class Ledger {
     if (!this.#sim.trackers.wasNeeded(computer, hashOf(node.text))) this.#retired.add(hashOf(node.text));
   }
 
+  /** Invariant 9: a download that has become an earlier version's last copy must move to the archive. */
+  onDaemonDiscarded(computer: Computer, { text }: Node): void {
+    const { trackers, purges, computers } = this.#sim;
+    const hash = bundleOf(this.#sim, hashOf(text)) || hashOf(text);
+    if (trackers.wasNeeded(computer, hash) || purges.mayBeDestroyed(hash)) return;
+    if (computers.flatMap(filesOn).some(([, other]) => other.text === text)) return;
+    this.#sim.fail(`invariant 9: ${computer.name} discarded the last copy of ${text}`);
+  }
+
   #whyNot(computer: Computer, node: Node, whole: Node): string | null {
     const { trackers, computers, nowMs } = this.#sim;
     const bundle = bundleOf(this.#sim, hashOf(node.text));

@@ -31,6 +31,13 @@ export const MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'a superseded download is deleted',
+    start: 213,
+    file: `${FOLDER}/engine/apply/fetcher.ts`,
+    find: 'if (isRetired && trees.knownAbsent([hash]).has(hash))',
+    replace: 'if (false)',
+  },
+  {
     name: 'ctime is not compared',
     start: 4,
     file: `${FOLDER}/ports/disk.ts`,

@@ -1,4 +1,5 @@
 // The data plane between the simulated computers.
+import { once } from 'node:events';
 import { MtError } from '../../../codec/errors.ts';
 import type { EnginePorts } from '../../../daemon/folder/engine/workspace/engine-ports.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
@@ -42,7 +43,9 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
               onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
             else errors.set(index, new NoSeeders(fileName));
           }
-          return errors;
+          if (computer.fetches !== 'stall') return errors;
+          await once(signal, 'abort');
+          throw new MtError('CANCELLED', 'stopped');
         },
         // Only bundles come this way. Their uploader is always online.
         async fetchToStaging({ fileName, hash, destination, signal }) {

@@ -23,6 +23,8 @@ export interface Process {
    * @param whole what it has unlinked: that file, or a directory.
    */
   onDestroyed(node: Node, whole: Node): void;
+  /** The daemon has deleted a whole download that it had staged since its last restart. */
+  onDiscarded(node: Node): void;
   /** The daemon has made or removed the directory at this path, or has moved one from or to there. */
   onDirectoryChanged(path: string): void;
 }
@@ -33,6 +35,7 @@ export const BLOCK_BYTES = 4096;
  */
 const FLUSHES_MAX = 6;
 const isArchived = (path: string) => /^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path);
+const isStaged = (path: string) => /^\.mt-kept\/g\/\.staging-[^/]+\/[1-9]\d*$/.test(path);
 const isPrivate = (path: string) => path.startsWith('.mt-kept');
 export const ns = (ms: number) => `${Math.floor(ms)}000001`;
 
@@ -89,6 +92,8 @@ export class SimDisk implements Disk {
   list(path: string) {
     const { children, isUnreadable } = this.#require(path, 'directory');
     if (isUnreadable) throw errno('EACCES', path);
+    // A restart forgets what the staged files are, and lists them to delete them.
+    if (isStaged(`${path}/1`)) for (const node of children.values()) node.isLeftover = true;
     return [...children.keys()];
   }
 
@@ -265,6 +270,7 @@ export class SimDisk implements Disk {
     const failing = paths.find((path) => this.#fs.find(path)?.failsFlush);
     if (failing) {
       this.#fs.find(failing)!.failsFlush = false;
+      for (const node of paths.flatMap((path) => this.#fs.find(path) ?? [])) node.hasFailedFlush = true;
       listener?.onFailed(this.stat(failing)!);
       throw errno('EIO', failing);
     }
@@ -311,7 +317,9 @@ export class SimDisk implements Disk {
   }
 
   #onUnlinked(path: string, node: Node, whole = node): void {
-    if (node.kind !== 'file' || (isPrivate(path) && !isArchived(path))) return;
+    if (node.kind !== 'file') return;
+    if (isStaged(path) && !whole.isLeftover && !node.hasFailedFlush) this.#process.onDiscarded(node);
+    if (isPrivate(path) && !isArchived(path)) return;
     const names = this.#fs.entries().flatMap(([name, other]) => (other === node ? name : []));
     if (names.length === 0) this.#process.onDestroyed(node, whole);
     else if (!isPrivate(path) && names.some(isArchived)) node.archivedAtMs = this.#fs.nowMs();

@@ -9,6 +9,7 @@ import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { conflictName } from '../../../base/system/conflict-name.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
+import type { StagedContent, Wanted } from '../../../network/flow/folder-ports.ts';
 import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { unconfirmedBase } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
@@ -176,6 +177,16 @@ export class Archive {
     this.#workspace.disk.rename(staged, this.diskPathOf({ name }));
     this.#add(name, { path, local, marks: {} });
     this.#workspace.contents.claim(local.content);
+  }
+
+  /** As `adopt`, for a download, whose manifest it stores too. @throws MtError, NodeJS.ErrnoException */
+  adoptDownload(staged: string, path: string, { hash, sizeBytes }: Wanted, { manifest, tree }: StagedContent): void {
+    const { disk, contents } = this.#workspace;
+    const stat = disk.stat(staged);
+    if (!stat) throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
+    const bundle = { ...NO_LOCAL, kind: 'bundle', content: hash, size: sizeBytes, inode: stat.inode } as const;
+    contents.put(hash, manifest, tree);
+    this.adopt(staged, path, tree ? { ...bundle, mtime: bundleStamp(disk, staged) } : fileEntry(stat, hash));
   }
 
   /** Adds a staged file that was hashed just now and that no other program knows. @returns its name in the archive. */

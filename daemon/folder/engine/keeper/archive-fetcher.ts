@@ -5,11 +5,8 @@ import { join } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import type { Receiver, StagedContent, Wanted } from '../../../network/flow/folder-ports.ts';
 import { NoSeeders } from '../../../transfers/fetch/reasons.ts';
-import { NO_LOCAL } from '../../core/entries.ts';
-import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';
-import { bundleStamp } from '../bundles/stamp.ts';
 import type { Deps } from '../round/deps.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
@@ -23,7 +20,7 @@ interface Fetch extends Wanted {
 }
 
 export class ArchiveFetcher {
-  readonly #workspace: Pick<Workspace, 'contents' | 'disk' | 'ports' | 'record' | 'signal' | 'stagingDirectory'>;
+  readonly #workspace: Pick<Workspace, 'disk' | 'ports' | 'record' | 'signal' | 'stagingDirectory'>;
   readonly #archive: Archive;
   readonly #tasks: TaskQueue;
   readonly #onEnd: (item: InventoryItem, error: MtError | null) => void;
@@ -123,7 +120,8 @@ export class ArchiveFetcher {
     const { signal, record } = this.#workspace;
     const adopt = (): void => {
       signal.throwIfAborted();
-      for (const { item, staged, isCancelled } of fetches) if (staged && !isCancelled) this.#adopt(item, staged);
+      for (const fetch of fetches.filter(({ staged, isCancelled }) => staged && !isCancelled))
+        this.#archive.adoptDownload(join(this.#directory, fetch.hash), fetch.item.path, fetch, fetch.staged!);
     };
     failure ||= await this.#tasks.change(adopt).catch((error: unknown) => error);
 
@@ -137,20 +135,6 @@ export class ArchiveFetcher {
       else if (failure) this.#onEnd(fetch.item, explainFailure(failure, record));
       else this.#onEnd(fetch.item, fetch.staged ? null : (errors.get(fetch) ?? new NoSeeders(fetch.fileName)));
     }
-  }
-
-  #adopt({ hash, path, sizeBytes }: InventoryItem, { manifest, tree }: StagedContent): void {
-    const workspace = this.#workspace;
-    const staged = join(this.#directory, hash);
-    const stat = workspace.disk.stat(staged);
-    if (!stat) throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
-    const bundle = { ...NO_LOCAL, kind: 'bundle', content: hash, size: sizeBytes, inode: stat.inode } as const;
-    workspace.contents.put(hash, manifest, tree);
-    this.#archive.adopt(
-      staged,
-      path,
-      tree ? { ...bundle, mtime: bundleStamp(workspace.disk, staged) } : fileEntry(stat, hash),
-    );
   }
 
   /** Deletes a staged content. After a failure, the next call of `set` does. */

@@ -52,7 +52,7 @@ export function buildDeps(workspace: Workspace): Deps {
   const holdings = new Holdings(workspace);
   const preconditions = new Preconditions(workspace);
   const budget = new SpaceBudget(workspace);
-  const fetcher = new Fetcher(workspace, holdings, budget);
+  const fetcher = new Fetcher(workspace, holdings, archive, budget);
   const committer = new Committer(workspace, holdings, scanner);
   const protection = new WriteProtection(workspace);
   const destroyer = new Destroyer(workspace, archive);

@@ -19,11 +19,12 @@ const STAGED_NAME = /^[0-9a-f]{64}/;
 export async function deletePurged(deps: Deps): Promise<void> {
   const { workspace } = deps;
   const { purgeBacklog: backlog, archived } = workspace;
+  // First, because it may archive a purged content.
+  deps.fetcher.dropUnwanted();
   const { names } = backlog;
   const stuck = new Map<string, string>();
   const pages = names ? [names.flatMap((name) => archived.get(name) ?? [])] : archived.pages(BATCH_ITEMS_MAX);
   for (const files of pages) for (const { name, path } of await purgeArchived(deps, files)) stuck.set(name, path);
-  deps.fetcher.dropUnwanted();
   if (names === null && workspace.hasMarker) await purgeStaged(workspace);
   backlog.onChecked(stuck);
 }

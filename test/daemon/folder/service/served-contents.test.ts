@@ -52,7 +52,7 @@ async function stagedFolder(root: string) {
   const ports = { transfers: { fetches: new FetchService({ fetchToStaging } as never) } };
   const workspace = { db, trees, record, disk, signal, ports, wake, stagingDirectory: '' };
   const budget = { measure: () => {}, needOf: () => 0, claim: () => true, onWritten: () => {} };
-  const fetcher = new Fetcher(workspace as never, null as never, budget as never);
+  const fetcher = new Fetcher(workspace as never, null as never, null as never, budget as never);
   fetcher.take(trees.update('clip', { remote: CLIP, state: 'dirty' }));
   fetcher.start();
   await staged;

@@ -1,0 +1,102 @@
+// A download may wait in the staging area for long, and be the last copy of its version when the group replaces it.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { TestFolder } from '../../cluster/state/folder.ts';
+import { safety } from '../../harness/safety.ts';
+import { removePath } from './people.ts';
+import { scripted } from './script.ts';
+import { sh } from './shell.ts';
+
+const test = suite('superseded downloads');
+
+/** Bob has the drawing open, so Ann's second version waits in his staging area. */
+function play(name, body, directory = '') {
+  const run = scripted({ [`${directory}plan.dwg`]: 'one' }, async (script) => {
+    const { sim, ann, bob } = script;
+    bob.write({ [`${directory}plan.dwl`]: 'bob' });
+    ann.write({ [`${directory}plan.dwg`]: 'two' });
+    await sim.rest();
+    assert.equal(hiddenCopies(bob, 'two'), ['staged']);
+    await body(script);
+  });
+  test(name, run);
+}
+
+function hiddenCopies({ computer: { fs } }, wanted) {
+  const paths = fs
+    .entries()
+    .flatMap(([path, { text }]) => (text === wanted && path.startsWith('.mt-kept/') ? path : []));
+  return paths.map((path) => (path.includes('/.staging-') ? 'staged' : 'archived'));
+}
+
+play('a staged version that its author overwrites moves to the archive, and counts', async ({ sim, ann, bob }) => {
+  ann.write({ 'plan.dwg': 'three' });
+  await sim.rest();
+  safety.equal(bob.archived(), ['two']);
+  assert.equal(new TestFolder(sim.trackers.world, 'ann').copies('plan.dwg'), ['v3:1', 'v2:1', 'v1:1']);
+});
+
+play('a staged version that its author deletes moves to the archive', async ({ sim, ann, bob }) => {
+  sh(ann, 'rm plan.dwg');
+  await sim.rest();
+  safety.equal(hiddenCopies(bob, 'two'), ['archived']);
+});
+
+play('a staged version that was only renamed is not archived', async ({ sim, ann, bob }) => {
+  sh(ann, 'mv plan.dwg final.dwg');
+  await sim.rest();
+  sh(bob, 'rm plan.dwl');
+  await sim.rest();
+  assert.equal([bob.content(), hiddenCopies(bob, 'two')], [{ 'final.dwg': 'two' }, []]);
+});
+
+for (const isPaused of [false, true]) {
+  play(`a staged version that is purged is deleted (paused: ${isPaused})`, async ({ sim, bob }) => {
+    if (isPaused) await bob.configure({ isPaused });
+    sim.nowMs += 1_000;
+    assert.ok(removePath(sim, 'plan.dwg') && sim.purges.purge('plan.dwg'));
+    await sim.rest();
+    safety.equal(hiddenCopies(bob, 'two'), []);
+  });
+}
+
+play(
+  'a version that was staged before its directory was renamed is not archived beside the installed file',
+  async ({ sim, ann, bob }) => {
+    sh(ann, 'mv d e');
+    await sim.rest();
+    sh(bob, 'rm e/plan.dwl');
+    await sim.rest();
+    assert.equal([bob.content()['e/plan.dwg'], hiddenCopies(bob, 'two')], ['two', []]);
+  },
+  'd/',
+);
+
+play(
+  'a version that was staged before its directory was renamed is deleted by a purge',
+  async ({ sim, ann, bob }) => {
+    sh(ann, 'mv d e');
+    await sim.rest();
+    sim.nowMs += 1_000;
+    assert.ok(removePath(sim, 'e/plan.dwg') && sim.purges.purge('e/plan.dwg'));
+    await sim.rest();
+    safety.equal(hiddenCopies(bob, 'two'), []);
+  },
+  'd/',
+);
+
+test(
+  'a batch that is cancelled because its files were replaced archives those that have arrived',
+  scripted({}, async ({ sim, ann, bob }) => {
+    bob.computer.fetches = 'stall';
+    ann.write({ notes: 'one' });
+    await sim.pass(10_000);
+    assert.equal(hiddenCopies(bob, 'one'), ['staged']);
+    bob.computer.fetches = 'work';
+    ann.write({ notes: 'two' });
+    await sim.rest();
+    safety.equal([bob.content(), bob.archived()], [{ notes: 'two' }, ['one']]);
+  }),
+);
+
+test.run();
