@@ -61,8 +61,7 @@ export class Computer {
   scanStepEntries: number | undefined;
   /** How many small files it has asked its peers for. */
   requestedCount = 0;
-  /** What becomes of its batches, in a scripted test. */
-  /** `stall`: a batch delivers its files, and ends only when it is cancelled. */
+  /** What becomes of its batches, in a scripted test. `stall`: they deliver, and end only when cancelled. */
   fetches: 'work' | 'fail' | 'hang' | 'stall' = 'work';
   /** Chooses the disk calls that fail with an unknown error. */
   fails: Fails | null = null;

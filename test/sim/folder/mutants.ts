@@ -34,8 +34,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a superseded download is deleted',
     start: 213,
     file: `${FOLDER}/engine/apply/fetcher.ts`,
-    find: 'if (isRetired && trees.knownAbsent([hash]).has(hash))',
-    replace: 'if (false)',
+    find: 'trees.knownAbsent([hash]).has(hash)',
+    replace: 'false',
   },
   {
     name: 'ctime is not compared',

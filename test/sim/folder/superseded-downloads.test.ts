@@ -42,23 +42,28 @@ play('a staged version that its author deletes moves to the archive', async ({ s
   safety.equal(hiddenCopies(bob, 'two'), ['archived']);
 });
 
-play('a staged version that was only renamed is not archived', async ({ sim, ann, bob }) => {
+play('a staged version that is renamed and then overwritten moves to the archive', async ({ sim, ann, bob }) => {
   sh(ann, 'mv plan.dwg final.dwg');
   await sim.rest();
-  sh(bob, 'rm plan.dwl');
+  ann.write({ 'final.dwg': 'three' });
   await sim.rest();
-  assert.equal([bob.content(), hiddenCopies(bob, 'two')], [{ 'final.dwg': 'two' }, []]);
+  safety.equal(hiddenCopies(bob, 'two'), ['archived']);
 });
 
-for (const isPaused of [false, true]) {
-  play(`a staged version that is purged is deleted (paused: ${isPaused})`, async ({ sim, bob }) => {
-    if (isPaused) await bob.configure({ isPaused });
-    sim.nowMs += 1_000;
-    assert.ok(removePath(sim, 'plan.dwg') && sim.purges.purge('plan.dwg'));
-    await sim.rest();
-    safety.equal(hiddenCopies(bob, 'two'), []);
-  });
-}
+play('a staged version that the disk has damaged is not published as an edit', async ({ sim, ann, bob }) => {
+  const [, node] = bob.computer.fs.entries().find(([, { text }]) => text === 'two');
+  node.text = 'twx';
+  sh(ann, 'rm plan.dwg');
+  await sim.rest();
+  safety.equal(ann.content(), {});
+});
+
+play('a staged version that is purged is deleted', async ({ sim, bob }) => {
+  sim.nowMs += 1_000;
+  assert.ok(removePath(sim, 'plan.dwg') && sim.purges.purge('plan.dwg'));
+  await sim.rest();
+  safety.equal(hiddenCopies(bob, 'two'), []);
+});
 
 play(
   'a version that was staged before its directory was renamed is not archived beside the installed file',

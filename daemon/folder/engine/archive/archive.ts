@@ -179,17 +179,19 @@ export class Archive {
     this.#workspace.contents.claim(local.content);
   }
 
-  /** As `adopt`, for a download, whose manifest it stores too. @throws MtError, NodeJS.ErrnoException */
+  /** Adds a download. Hashing a file again would take damage for an edit. @throws MtError, NodeJS.ErrnoException */
   adoptDownload(staged: string, path: string, { hash, sizeBytes }: Wanted, { manifest, tree }: StagedContent): void {
     const { disk, contents } = this.#workspace;
     const stat = disk.stat(staged);
     if (!stat) throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
     const bundle = { ...NO_LOCAL, kind: 'bundle', content: hash, size: sizeBytes, inode: stat.inode } as const;
     contents.put(hash, manifest, tree);
-    this.adopt(staged, path, tree ? { ...bundle, mtime: bundleStamp(disk, staged) } : fileEntry(stat, hash));
+    if (tree) this.adopt(staged, path, { ...bundle, mtime: bundleStamp(disk, staged) });
+    else this.adoptHashed(staged, path, hash);
+    contents.claim(hash);
   }
 
-  /** Adds a staged file that was hashed just now and that no other program knows. @returns its name in the archive. */
+  /** Adds a staged file that has been hashed and that no other program knows. @returns its name in the archive. */
   adoptHashed(staged: string, path: string, hash: string): string {
     const { disk, archived } = this.#workspace;
     const name = newArchiveName({ ...NO_LOCAL, content: hash });

@@ -19,7 +19,7 @@ const STAGED_NAME = /^[0-9a-f]{64}/;
 export async function deletePurged(deps: Deps): Promise<void> {
   const { workspace } = deps;
   const { purgeBacklog: backlog, archived } = workspace;
-  // First, because it may archive a purged content.
+  // Runs first, so that the check below covers the downloads that it archives.
   deps.fetcher.dropUnwanted();
   const { names } = backlog;
   const stuck = new Map<string, string>();
