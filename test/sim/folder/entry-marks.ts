@@ -19,6 +19,8 @@ export function stopShare(sim: Sim, computer: Computer): string | false {
   if (path === undefined) return false;
   const isGiven = computer.command(async (engine) => {
     await engine.stopSharing(path);
+    // A killed daemon does not reach the trackers.
+    if (computer.engine !== engine) return;
     sim.trackers.world.run(computer.name, 'stop_share', { group_id: 'g', file_name: fileNameOfPath(path) });
     sim.trackers.onChanged();
     // A reader's or a locked file stays listed without a copy, and another member's file may then be published over it.
