@@ -19,10 +19,9 @@ import { isSilent } from '../../base/system/network-disks.ts';
 import type { FolderTransfers, ProofTransfers, TransferMeters } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
-import type { LocalCopy } from '../../storage/local-content/holder.ts';
 import type { FolderPort } from '../../transfers/shares/folder-port.ts';
-import { shareHolder } from '../../transfers/shares/holder.ts';
 import type { Shares } from '../../transfers/shares/registry.ts';
 import { SharedDisk } from '../core/shared-disk.ts';
 import { RealDisk } from '../disk/real-disk.ts';
@@ -424,10 +423,12 @@ export class Folders implements FolderPort {
     return folder;
   }
 
-  /** Returns a single share with this content. */
-  #shared({ groupId }: FolderRecord, hash: string): LocalCopy | undefined {
-    const [copy] = shareHolder(this.#deps.shares).find({ groupId, manifestHash: hashBytesOf(hash) }, 'own');
-    return copy;
+  /** Returns a single share or earlier copy with this content, unless `stop_share` has withdrawn it. */
+  #shared({ groupId }: FolderRecord, hash: string): ServableShare | undefined {
+    const { shares } = this.#deps;
+    const manifestHash = hashBytesOf(hash);
+    const named = shares.namesOf(groupId, manifestHash).map((fileName) => ({ groupId, fileName, manifestHash }));
+    return named.flatMap((copy) => (!shares.reports.isWithdrawn(copy) && shares.find(copy, manifestHash)) || [])[0];
   }
 
   /** Returns the active folders of a group that contain an absolute path. */
@@ -452,7 +453,7 @@ function notStarted(database: string, cause: unknown): MtError {
   return new MtError('NEEDS_ATTENTION', withCause(message, 'not_started'), advice, { cause });
 }
 
-function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {
+function attributesAt(copy: ServableShare | undefined): FileAttributes | null {
   return copy && !isSilent(copy.path) ? orNull(() => attributesOf(statSync(copy.path, { bigint: true }))) : null;
 }
 

@@ -16,6 +16,8 @@ const STORIES = {
     'bob publish path=src/a n=1; bob unplug path=src; bob get name=a to=dl/a update; bob plug path=src',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
+  'a folder does not declare an earlier version that stop_share has withdrawn':
+    'bob keep path=Team; bob unkeep; ann publish path=src/a n=1; bob publish path=dl/a n=2; bob get name=a to=src/a version=1 update; ann restore name=a; bob stop_share name=a',
   'a file that was moved onto a locked one counts until it is edited there':
     'ann sync path=src; cat sync path=src; ann write path=src/d/b n=3; ann write path=src/d/a n=4; bob lock name=d/a; cat mv path=src/d/b to=src/d/a; cat write path=src/d/a n=7 inPlace',
   "a watch's file no longer counts after an edit under a name that it cannot publish":
