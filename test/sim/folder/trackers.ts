@@ -299,12 +299,14 @@ export class Trackers {
 
   portFor(computer: Computer, process: Process): FolderTrackers {
     const { world } = this;
+    const { bundles } = this.#sim;
     const actor = () => world.actor(computer.name);
     const call = <T>(run: () => T, mayComeLate = false) => this.#call(computer, process, run, mayComeLate);
     return {
       epoch: () => (computer.isOnline ? tokenOf(`epoch ${this.#epoch}`) : null),
       async *listVersions() {
-        yield await call(() => listedBy(world, computer.name));
+        const listing = await call(() => listedBy(world, computer.name));
+        yield listing.map((listed) => ({ ...listed, treeBytes: bundles.get(listed.hash)?.document.length ?? 0 }));
       },
       changes: (position) => call(() => this.#page(computer, position)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
