@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMIT_STEPS_USUAL } from '../../../codec/tracker/tree-rpc.ts';
 import { ok } from '../../cluster/state/world.ts';
+import { safety } from '../../harness/safety.ts';
 import { uploadBundle } from './bundles.ts';
 import { hashOf } from './ledger.ts';
 import { makeLink, standing } from './links.ts';
@@ -50,6 +51,16 @@ play('an ignored file changes nothing, and the folder still has the bundle', asy
   assert.is(listing(ann), '', 'bob has confirmed it');
   await bob.configure({ localRules: [] });
   assert.is(group(), 's/a s/b s/c/a s/cache/x');
+});
+
+play('a disk error just after a bundle was archived deletes none of its files', async ({ sim, ann, bob, group }) => {
+  let count = 0;
+  bob.computer.fails = (call, place, path) =>
+    call === 'stat' && (count === 0 ? place === 'archived' : path === 's') && ++count <= 2;
+  sh(ann, 'put s/b');
+  await sim.rest();
+  assert.ok(count > 0);
+  safety.equal([group(), listing(bob)], [FILES, FILES]);
 });
 
 for (const rule of ['a', 'c']) {

@@ -92,11 +92,9 @@ export class Archive {
       disk.copy(diskPath, archived);
       disk.unlink(diskPath);
     } else disk.rename(diskPath, archived);
-    this.#add(
-      name,
-      row.local!.kind === 'bundle' ? { ...row, local: this.#unlinkMembers(archived, row.local!) } : row,
-      disposition,
-    );
+    // The bundle has left the folder. Failing now would make its files look deleted by the user.
+    const local = row.local!.kind === 'bundle' && orNull(() => this.#unlinkMembers(archived, row.local!));
+    this.#add(name, local ? { ...row, local } : row, disposition);
   }
 
   /** Moves entries of an archived bundle to the same places below `root`. An entry whose name is taken there stays. */
