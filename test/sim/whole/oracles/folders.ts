@@ -49,7 +49,8 @@ async function inspectComputer(world: World, computer: Computer): Promise<string
 
 /** The bucket gets each current file that a member offers. */
 function inspectBucket({ bucket, computers, group }: World): string[] {
-  if (![...computers.values()].every(({ isRunning }) => isRunning)) return [];
+  // A paused folder is listed as a seeder, and serves nothing.
+  if (![...computers.values()].every(({ isRunning, isPaused }) => isRunning && !isPaused)) return [];
   const lacking = [...group.files].filter(([, { sha1, seeders }]) => seeders > 0 && !bucket!.has(sha1));
   return lacking.map(([name]) => `the bucket lacks ${name}, which has a seeder`);
 }
