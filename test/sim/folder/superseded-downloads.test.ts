@@ -50,6 +50,14 @@ play('a staged version that is renamed and then overwritten moves to the archive
   safety.equal(hiddenCopies(bob, 'two'), ['archived']);
 });
 
+play('a staged version that is only renamed arrives under its new name', async ({ sim, ann, bob }) => {
+  sh(ann, 'mv plan.dwg final.dwg');
+  await sim.rest();
+  sh(bob, 'rm plan.dwl');
+  await sim.rest();
+  safety.equal(bob.content(), { 'final.dwg': 'two' });
+});
+
 play('a staged version that the disk has damaged is not published as an edit', async ({ sim, ann, bob }) => {
   const [, node] = bob.computer.fs.entries().find(([, { text }]) => text === 'two');
   node.text = 'twx';

@@ -177,7 +177,7 @@ export class Archive {
     this.#workspace.contents.claim(local.content);
   }
 
-  /** Adds a download. Hashing a file again would take damage for an edit. @throws MtError, NodeJS.ErrnoException */
+  /** Adds a download. A file counts as verified, as an installed one does. @throws MtError, NodeJS.ErrnoException */
   adoptDownload(staged: string, path: string, { hash, sizeBytes }: Wanted, { manifest, tree }: StagedContent): void {
     const { disk, contents } = this.#workspace;
     const stat = disk.stat(staged);
