@@ -150,14 +150,6 @@ export const MUTANTS: readonly Mutant[] = [
     replace: 'if (retiredAtMs === 0 || (isOld && !file.isKeptVersion))',
   },
   {
-    name: 'an unreadable or changing file counts as gone',
-    start: 247,
-    file: `${FOLDER}/core/copies.ts`,
-    find: " || local?.kind === 'problem'",
-    replace: '',
-    also: { file: `${FOLDER}/core/copies.ts`, find: "local?.kind === 'unsettled' ||", replace: '' },
-  },
-  {
     name: 'a rename to a refused name is a deletion',
     start: 2420,
     file: `${FOLDER}/engine/round/batch.ts`,

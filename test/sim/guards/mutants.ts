@@ -28,6 +28,21 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: "'ended'",
     test: ['codec/system/process/directory-claim', 'does not admit a second computer'],
   },
+  // A folder's copies.
+  {
+    name: 'an unreadable file counts as gone',
+    file: 'daemon/folder/core/copies.ts',
+    find: " || local?.kind === 'problem'",
+    replace: '',
+    test: ['sim/folder/unhashed-copies', 'unreadable last copy'],
+  },
+  {
+    name: 'a changing file counts as gone',
+    file: 'daemon/folder/core/copies.ts',
+    find: "local?.kind === 'unsettled' ||",
+    replace: '',
+    test: ['sim/folder/unhashed-copies', 'a program is writing'],
+  },
   // A store's bucket.
   {
     name: 'an unanswered DELETE is repeated',
