@@ -66,6 +66,27 @@ play('a staged version that the disk has damaged is not published as an edit', a
   safety.equal(ann.content(), {});
 });
 
+play(
+  'a staged version is not archived if the group keeps it and this folder stops wanting it',
+  async ({ sim, bob }) => {
+    sim.trackers.setRules(['*.dwg'], []);
+    await sim.rest();
+    assert.equal(hiddenCopies(bob, 'two'), []);
+  },
+);
+
+play('a purge finds a version that was archived during a disk error', async ({ sim, ann, bob }) => {
+  let count = 0;
+  bob.computer.fails = (call, place) => call === 'stat' && place === 'archived' && ++count === 1;
+  ann.write({ 'plan.dwg': 'three' });
+  await sim.rest();
+  assert.equal([count > 0, hiddenCopies(bob, 'two')], [true, ['archived']]);
+  sim.nowMs += 1_000;
+  assert.ok(removePath(sim, 'plan.dwg') && sim.purges.purge('plan.dwg'));
+  await sim.rest();
+  safety.equal(hiddenCopies(bob, 'two'), []);
+});
+
 play('a staged version that is purged is deleted', async ({ sim, bob }) => {
   sim.nowMs += 1_000;
   assert.ok(removePath(sim, 'plan.dwg') && sim.purges.purge('plan.dwg'));

@@ -193,8 +193,10 @@ export class Archive {
   adoptHashed(staged: string, path: string, hash: string): string {
     const { disk, archived } = this.#workspace;
     const name = newArchiveName({ ...NO_LOCAL, content: hash });
+    const before = disk.stat(staged);
     disk.rename(staged, this.diskPathOf({ name }));
-    const local = fileEntry(disk.stat(this.diskPathOf({ name }))!, hash);
+    // The file needs its row even after an error, or a purge would miss it. An old stamp only causes a rehash.
+    const local = fileEntry(orNull(() => disk.stat(this.diskPathOf({ name }))) ?? before!, hash);
     this.#add(name, { path, local, marks: {} });
     archived.setVerified(archived.get(name)!, local);
     return name;
