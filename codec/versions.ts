@@ -12,9 +12,9 @@
 //   0.8.0     1 to 9     8           15
 //   0.9.0     1 to 10    9           16
 //   0.10.0    1 to 11    10          17
+//   0.11.0    1 to 12    11          18
 //
-// peerd.sqlite has had version 18 since.
-// Each folder's database has a version of its own: 5 in release 0.7.0, 6 in 0.8.0, 7 in 0.9.0, and 8 in 0.10.0.
+// Each folder's database has a version of its own: 5 in release 0.7.0, 6 in 0.8.0, 7 in 0.9.0, and 8 since.
 // A store's bucket has format 1, and its index version 1, both since 0.11.0.
 
 /**
@@ -22,7 +22,7 @@
  * (cluster/node/membership/upgrade.ts), so that no tracker meets an entry that it cannot apply. The first change after
  * a release raises the number, and later changes share it.
  */
-export const RULES_VERSION = 11;
+export const RULES_VERSION = 12;
 
 /** The first log rules with each feature. */
 export const RULES_SINCE = {
@@ -166,7 +166,7 @@ export const RULES_SINCE = {
  * know; later ones ignore unknown error codes, fields and values (codec/wire/lenient.ts).
  */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 12;
+export const PROTOCOL_VERSION_MAX = 13;
 
 /** The first protocol version with each feature. */
 export const PROTOCOL_SINCE = {
