@@ -23,8 +23,6 @@ import { startDataPlane } from './data-plane.ts';
 import { FolderScrub } from './folder/scrub/folder-scrub.ts';
 import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
-import { inspect } from './folder/subtree/inspect.ts';
-import { TreeDownloads } from './folder/subtree/tree-downloads.ts';
 import { TopFolder } from './folder/top-folder/top-folder.ts';
 import type { DataPlane, IdentityPort } from './network/flow/ports.ts';
 import { TrackerClient } from './network/trackers/client.ts';
@@ -54,6 +52,8 @@ import { ShareMaintenance } from './transfers/shares/integrity/share-maintenance
 import { LostVersions } from './transfers/shares/lost-versions.ts';
 import { Shares } from './transfers/shares/registry.ts';
 import { Uploads } from './transfers/shares/upload.ts';
+import { inspect } from './tree-downloads/base/inspect.ts';
+import { TreeDownloads } from './tree-downloads/base/tree-downloads.ts';
 
 export const VERSION: string = packageJson.version;
 

@@ -20,7 +20,8 @@ const LAYERS: Record<string, string> = {
   'cluster/state': 'base log storage model access tree queries rules .',
   'cluster/state/rules': 'accounts files gateway groups cluster',
   'cluster/node': 'base transport replication maintenance membership presence server .',
-  daemon: 'pieces sources queue base storage network transfers session folder bucket control gateway . bin',
+  daemon:
+    'pieces sources queue base storage network transfers session folder tree-downloads bucket control gateway . bin',
   'daemon/base': 'system process',
   'daemon/storage': 'database disk local-content',
   'daemon/network': 'flow trackers peer',
@@ -31,8 +32,9 @@ const LAYERS: Record<string, string> = {
   'daemon/network/peer': 'connection auth nat swarm . serve',
   'daemon/transfers/fetch': '. ranges delta swarm staged batch',
   'daemon/transfers/shares': 'reports . integrity',
-  'daemon/folder': 'core ports rules disk engine locks service scrub subtree rewind browse selective-sync top-folder',
+  'daemon/folder': 'core ports rules disk engine locks service scrub rewind browse selective-sync top-folder',
   'daemon/folder/engine': 'database base private workspace bundles scan siblings archive apply round commands keeper .',
+  'daemon/tree-downloads': 'core base plan install fetch .',
   'daemon/gateway': 'peers process acme access spool http dav .',
   cli: 'bin render client server answers input common read drive doctor help . shell desktop page commands reference man packaging',
   'cli/commands': '. daemon desktop offsite operator second_factor server',
@@ -51,6 +53,7 @@ const PURE = [
   'daemon/sources/',
   'daemon/queue/',
   'daemon/folder/core/',
+  'daemon/tree-downloads/core/',
 ];
 const IMPURE =
   /\bDate\b|\bMath\.random\b|\bset(Timeout|Interval|Immediate)\b|\bprocess\.|\bBuffer\b|\bperformance\b|\bglobalThis\b|['"]node:/;
@@ -97,6 +100,7 @@ const MAY_IMPORT: Record<string, string[]> = {
   'daemon/queue': ['codec', 'daemon/queue'],
   'daemon/sources': ['codec', 'daemon/sources'],
   'daemon/folder/core': ['codec', 'daemon/folder/core'],
+  'daemon/tree-downloads/core': ['codec', 'daemon/tree-downloads/core'],
   'codec/system': ['codec', 'codec/system'],
   'codec/service': ['codec', 'codec/system', 'codec/service'],
   cluster: ['codec', 'codec/system', 'codec/service', 'cluster', 'cluster/raft', 'cluster/state'],
@@ -109,6 +113,7 @@ const MAY_IMPORT: Record<string, string[]> = {
     'daemon/sources',
     'daemon/queue',
     'daemon/folder/core',
+    'daemon/tree-downloads/core',
   ],
   cli: ['codec', 'codec/system', 'cli'],
 };

@@ -6,7 +6,7 @@
 //   folders/              a database for each folder (folder/engine/database/schema.ts)
 //   downloads/, staging/  the resume maps of unfinished downloads (storage/disk/resume.ts)
 //   repairs/              the repairs of single shares (transfers/shares/integrity/)
-//   snapshots/            what `mt download_snapshot` of release 0.8.0 has written (folder/subtree/destination.ts)
+//   snapshots/            what `mt download_snapshot` of release 0.8.0 has written (tree-downloads/plan/destination.ts)
 //   cache/                the read cache, which may be deleted at any time (transfers/reader/slice-cache.ts)
 //   sha1-states/          saved SHA-1 states, whose loss only slows downloads (storage/disk/sha1-state-cache.ts)
 import { join } from 'node:path';

@@ -5,7 +5,6 @@ import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { Folders } from '../../folder/service/folders.ts';
 import type { Modes } from '../../folder/service/modes.ts';
-import type { TreeDownloads } from '../../folder/subtree/tree-downloads.ts';
 import type { TopFolder } from '../../folder/top-folder/top-folder.ts';
 import type { DataPlane } from '../../network/flow/ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -21,6 +20,7 @@ import type { Scrubber } from '../../transfers/shares/integrity/scrubber.ts';
 import type { ShareMaintenance } from '../../transfers/shares/integrity/share-maintenance.ts';
 import type { Shares } from '../../transfers/shares/registry.ts';
 import type { Uploads } from '../../transfers/shares/upload.ts';
+import type { TreeDownloads } from '../../tree-downloads/base/tree-downloads.ts';
 import type { SourceNames } from './source-names.ts';
 
 /** The daemon's components that the control API's handlers use. */

@@ -4,9 +4,9 @@ import type { PublicationEvent, SourceRow } from '../../../codec/control/downloa
 import { nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
-import { statOrNull } from '../../folder/subtree/inspect.ts';
-import type { DownloadPorts } from '../../folder/subtree/ports.ts';
 import { SourceTally } from '../../network/flow/source-tally.ts';
+import { statOrNull } from '../../tree-downloads/base/inspect.ts';
+import type { DownloadPorts } from '../../tree-downloads/base/ports.ts';
 import { type ControlContext, callOptions } from './context.ts';
 import { pathOfCopy } from './local-copy.ts';
 

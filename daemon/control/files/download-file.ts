@@ -3,10 +3,10 @@
 import type { DownloadProgress } from '../../../codec/control/control-api.ts';
 import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
-import { reportReplaced } from '../../folder/subtree/last-copies.ts';
-import { SingleDestination } from '../../folder/subtree/single-destination.ts';
-import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
 import type { DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
+import { joinWarnings } from '../../tree-downloads/base/write-subtree.ts';
+import { reportReplaced } from '../../tree-downloads/install/last-copies.ts';
+import { SingleDestination } from '../../tree-downloads/single-destination.ts';
 import type { ControlContext } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner, sourcesOfCall } from '../base/downloads.ts';
 import type { DownloadStart } from './download-starts.ts';

@@ -7,10 +7,9 @@ import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts'
 import { isMtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { downloadSubdirectory } from '../../folder/subtree/download-subdirectory.ts';
-import { treeError } from '../../folder/subtree/fetch-contents.ts';
-import { listTree } from '../../folder/subtree/list-tree.ts';
-import { joinWarnings } from '../../folder/subtree/write-subtree.ts';
+import { joinWarnings, treeError } from '../../tree-downloads/base/write-subtree.ts';
+import { downloadSubdirectory } from '../../tree-downloads/download-subdirectory.ts';
+import { listTree } from '../../tree-downloads/plan/list-tree.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner, sourcesOfCall } from '../base/downloads.ts';
 import { browseHandlers } from './browse.ts';

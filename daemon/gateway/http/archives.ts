@@ -3,8 +3,8 @@
 import { type Archive, type ExactListing, type MissingFiles, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
-import { refusalOf } from '../../folder/subtree/write-subtree.ts';
 import type { GroupTree } from '../../transfers/reader/group-tree.ts';
+import { refusalOf } from '../../tree-downloads/base/write-subtree.ts';
 import { PublicError } from './errors.ts';
 
 /**

@@ -47,7 +47,7 @@ export interface Written {
   /** Unix ms: when a run last wrote the record, and when one last left every file as wanted. */
   readonly writtenAtMs?: number;
   readonly verifiedAtMs?: number;
-  /** Of a finished snapshot: the stamps of its files (daemon/folder/subtree/stamps.ts). */
+  /** Of a finished snapshot: the stamps of its files (daemon/tree-downloads/plan/stamps.ts). */
   readonly stamps?: readonly string[];
   readonly features?: DiskFeatures | undefined;
   /** Pairs of a bundle's hash on a disk without modes, and its hash in the group. */

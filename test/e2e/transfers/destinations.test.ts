@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { STAGED_TREE } from '../../../daemon/folder/subtree/stage-snapshot.ts';
+import { STAGED_TREE } from '../../../daemon/tree-downloads/fetch/stage-snapshot.ts';
 import { type Content, contentOf, Folder, runSideBySide, type Scene, startFrom } from '../../harness/folders.ts';
 import {
   mountRefusal,

@@ -14,7 +14,7 @@ const TRANSFERS = 'daemon/transfers/guards';
 const DATA_PLANE = 'daemon/data-plane-guards';
 const ADMISSION = 'daemon/network/peer/auth/admission';
 const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
-const LAST_COPIES = 'daemon/folder/subtree/last-copies';
+const LAST_COPIES = 'daemon/tree-downloads/last-copies';
 const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const BUCKET = 'sim/bucket/seeds';
@@ -508,14 +508,14 @@ export const MUTANTS: readonly GuardMutant[] = [
   // Deletions by downloads.
   {
     name: 'a mirror acts on an expired proof',
-    file: 'daemon/folder/subtree/last-copies.ts',
+    file: 'daemon/tree-downloads/install/last-copies.ts',
     find: 'refused.has(index) || isExpired',
     replace: 'refused.has(index)',
     test: [LAST_COPIES, 'proof has expired'],
   },
   {
     name: 'a mirror ignores a refused eviction',
-    file: 'daemon/folder/subtree/last-copies.ts',
+    file: 'daemon/tree-downloads/install/last-copies.ts',
     find: 'refused.has(index) || isExpired',
     replace: 'isExpired',
     test: [LAST_COPIES, 'only one deletes'],
@@ -571,7 +571,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   {
     name: 'a mirror relies on trackers that order no evictions',
-    file: 'daemon/folder/subtree/last-copies.ts',
+    file: 'daemon/tree-downloads/install/last-copies.ts',
     find: 'by.length > 0 ? index : []',
     replace: '[]',
     test: [LAST_COPIES, 'order no evictions'],

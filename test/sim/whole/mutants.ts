@@ -20,7 +20,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: '--delete keeps nothing that the group needs',
     start: 2,
-    file: 'daemon/folder/subtree/last-copies.ts',
+    file: 'daemon/tree-downloads/install/last-copies.ts',
     find: 'const proof = await prove(pending, evictions, ports, kept);',
     replace: 'for (const hash of pending.splice(0)) await remove(hash); const proof = null;',
   },
