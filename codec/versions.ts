@@ -159,6 +159,14 @@ export const RULES_SINCE = {
   visitorNames: 11,
   /** `operator_logo`. */
   logo: 11,
+  /** A demotion revokes the invitations above the new role that the member has used. */
+  demotions: 12,
+  /** The reset of a lost authenticator revokes the account's app passwords. */
+  lostPhones: 12,
+  /** A cluster that has no gateway yet trusts only the gateways that it records. */
+  recordedGateways: 12,
+  /** A guest restores nothing that was retired before they joined. */
+  guestHistory: 12,
 } as const;
 
 /**

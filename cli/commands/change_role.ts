@@ -14,7 +14,7 @@ An admin does what the owner does, except changing or removing the owner and oth
 
 A reader lists, fetches and seeds the group's files, and changes nothing. What a reader edits in a folder stays on that computer.
 
-An invitation made before now no longer admits that account, so leaving and joining again does not undo the change.`;
+An invitation made before now no longer admits that account, so leaving and joining again does not undo the change. For a new reader, the members' invitations that they have used end, since the codes would work under a new name.`;
   static override examples = ['mt change_role lab bob reader', 'mt change_role lab cat admin'];
   static override args = {
     group_id: groupArg,

@@ -134,7 +134,7 @@ export const users: Subcommand = {
     reset_second_factor: {
       usage: 'USER',
       summary:
-        'Removes the app and the recovery codes, logs the account out everywhere, and prints a login code. The password and the app passwords stay.',
+        'Removes the app, the recovery codes and the app passwords, logs the account out everywhere, and prints a login code. The password stays.',
     },
     login_code: { usage: 'USER', summary: "Prints a code that replaces the app's code at one login. It ends nothing." },
     operator: {

@@ -12,7 +12,7 @@ import { userArg } from '../../input/arguments.ts';
 export default class OperatorResetSecondFactor extends OperatorCommand<'operator reset_second_factor'> {
   static override description = `Removes an account's authenticator app, and logs it out everywhere.
 
-It is for a lost phone. Verify the person's identity before you hand the login code over.`;
+It is for a lost phone, so the account's app passwords end too. Verify the person's identity before you hand the login code over.`;
   static override examples = ['mt operator reset_second_factor cat'];
   static override args = { user_id: userArg };
   static override flags = { ...YES_FLAG, ...OTP_FLAG };

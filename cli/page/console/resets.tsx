@@ -90,7 +90,7 @@ export function ResetAppDialog({ id }: { id: Id }) {
             {personName(id)}’s authenticator app and recovery codes stop working. You get a login code for them. First
             make sure that the request really comes from them.
           </p>
-          <Effects lines={[logoutLine(plan.computers), 'Their password does not change.']} />
+          <Effects lines={[logoutLine(plan.computers), 'Their app passwords end. Their password does not change.']} />
           <ServerLogout plan={plan} />
         </>
       )}

@@ -26,6 +26,7 @@ import { fileNameOfPath, leafName, parentOf } from '../../../codec/group-path.ts
 import { BROWSERS_PER_USER_MAX } from '../../../codec/limits.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { safety } from '../../harness/safety.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
@@ -36,10 +37,16 @@ const G = { group_id: 'g' };
 const ADDRESS = { host: '192.0.2.1', port: 18_443 };
 const HOLDER = { fingerprint: fingerprintOf('gateway'), address: ADDRESS };
 
-function team() {
-  const world = StateWorld.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
+/** @param gateway null records only the address. */
+function team({ rules = RULES_VERSION, gateway = 'gateway' as string | null } = {}) {
+  const world = StateWorld.ofToday(rules).people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
-  ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
+  ok(
+    world.runCluster('set_gateway_url', {
+      url: 'https://files.example.org',
+      ...(gateway && { key: fingerprintOf(gateway) }),
+    }),
+  );
   const ann = new TestFolder(world, 'ann');
   ann.commit(['pub/a', 'pub/sub/b', 'pub-secret/c', 'secret'].map((path) => ann.put(path)));
   return { world, ann };
@@ -430,8 +437,17 @@ test("a visitor's directory has plain names and a bounded depth, and no refusal 
   safety.equal({ taken: isAccepted('b', 'sub'), free: isAccepted('c', 'new') }, { taken: false, free: false });
 });
 
+test('a new cluster takes no upload from a gateway whose key was never recorded', () => {
+  const { world } = team({ gateway: null });
+  ok(makeLink(world, 'bob', 's', { mode: 'upload', files_max: 9 }));
+  world.restart();
+  const upload = { secret_hash: secretHashOf('s'), name: 'x', address: ADDRESS, ...realContentOf('secret') };
+  refused(world.run('visitor', 'link_upload', upload), 'FORBIDDEN');
+});
+
 test('only a recorded gateway publishes for a visitor, and no other spool learns of a content that it does not hold', () => {
-  const { world, ann } = team();
+  const { world, ann } = team({ rules: 11, gateway: null });
+  ok(world.runCluster('upgrade', { version: RULES_VERSION }));
   const record = (key: string) =>
     ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org', key: fingerprintOf(key) }));
   const claim = (key: string, text: string) =>

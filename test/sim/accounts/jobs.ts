@@ -7,7 +7,16 @@ import { requireAppPassword, snapshotScopeOf } from '../../../cluster/state/quer
 import { listLinkDirectory } from '../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { hashOf, TestFolder } from '../../cluster/state/folder.ts';
-import { closeState, fingerprintOf, ok, passwordOf, StateWorld, secretHashOf } from '../../cluster/state/world.ts';
+import { asOperator } from '../../cluster/state/operator.ts';
+import {
+  closeState,
+  fingerprintOf,
+  ok,
+  passwordOf,
+  StateWorld,
+  secretHashOf,
+  tokenOf,
+} from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 
 const ACTION_COUNT = 50;
@@ -110,11 +119,15 @@ class JobHistory {
   #endPasswords(): void {
     const { world } = this;
     const password_version = world.state.users.get('ci')!.password.version;
+    const login_code = { id: tokenOf(`code ${world.index}`).slice(0, 12), secret_hash: secretHashOf('code') };
     const endings = [
       () => world.run('ci', 'leave_group', G),
       () => world.run('ann', 'remove_member', { ...G, ...CI }),
       () => world.run('ci', 'change_password', { password_version, password: passwordOf('new') }),
       () => world.run('ci', 'retire_computer', { group_id: null, ...CI, fingerprint: fingerprintOf('ci') }),
+      () => world.runCluster('reset_password', { ...CI, password: passwordOf('reset') }),
+      () => world.runCluster('reset_second_factor', { ...CI, login_code }),
+      () => asOperator(world, 'operator_reset_second_factor', { ...CI, login_code }),
       () => ok(world.runCluster('suspend_user', CI)) && world.runCluster('resume_user', CI),
     ];
     ok(this.#random.pick(endings)());

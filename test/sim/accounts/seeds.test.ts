@@ -42,14 +42,14 @@ test('no history gives a protected account a session without a proof, or refuses
   );
 });
 
-test('no suspended or removed user, and no thief, comes back by an invitation that was used', async () => {
+test('no demoted, suspended or removed user, and no thief, comes back by an invitation that was used', async () => {
   const reached = new Set<string>();
   for (let seed = SEED; seed < SEED + 20; seed++) {
     const explain = (error: Error) =>
       Promise.reject(new Error(`npm run sim -- accounts --seed ${seed}: ${error.message}`));
     for (const way of await forSafety(Promise.resolve(seed).then(runStaffHistory).catch(explain))) reached.add(way);
   }
-  assert.is(reached.size, 6, `only these have revoked an invitation: ${[...reached]}`);
+  assert.is(reached.size, 7, `only these have revoked an invitation: ${[...reached]}`);
 });
 
 test('a guest stays a guest, gains no role, sees only its own groups, and is never left alone in one', async () => {

@@ -1,5 +1,5 @@
-// One random history of a firm's staff: invitations, additions, suspensions and removals, by a group's owner, an
-// operator and the cluster key. Whoever is shut out tries each invitation that they have used, also under a new name.
+// One random history of a firm's staff: invitations, additions, demotions, suspensions and removals, by a group's
+// owner, an operator and the cluster key. Whoever is shut out tries each used invitation, also under a new name.
 import { isDeepStrictEqual } from 'node:util';
 import type { Applied } from '../../../cluster/state/log/types.ts';
 import {
@@ -69,6 +69,7 @@ class StaffHistory {
       [4, (user) => this.#closeAccess(user)],
       [2, (user) => this.#reportTheft(user)],
       [3, (user, group) => this.#removeMember(user, group)],
+      [3, (user, group) => this.#demote(user, group)],
       [1, () => world.passHours(1)],
       [1, () => this.#restart()],
     ];
@@ -167,6 +168,26 @@ class StaffHistory {
       return { ...plan, revoked_invitations: result.revoked_invitations };
     });
     this.#requireRefused(user_id, this.#into(group_id), way);
+  }
+
+  /** Makes a member a reader, or adds a former member as one. No code that they have used may admit a member. */
+  #demote(user_id: string, group_id: string): void {
+    const { world } = this;
+    const demotion = { group_id, user_id, role: 'reader' } as const;
+    const before = this.#codes.filter((code) => this.#isOpen(code));
+    const { reply } =
+      this.#isMember(user_id, group_id) && this.#random.chance(0.5)
+        ? world.run('ann', 'change_role', demotion)
+        : asOperator(world, 'operator_add_member', demotion);
+    if (!reply.ok) return;
+
+    const forMembers = this.#into(group_id).filter(({ role }) => role === 'member');
+    const used = forMembers.filter(({ usedBy }) => usedBy.delete(user_id));
+    this.#requireRefused(`new-${user_id}`, used, 'a demotion');
+    const ended = before.filter((code) => !this.#isOpen(code) && code.maker !== user_id);
+    if (ended.some((code) => !used.includes(code) && !(code.isOld && forMembers.includes(code))))
+      throw new Error(`a demotion revoked an invitation that gives ${user_id} nothing more`);
+    if (ended.length > 0) this.reached.add('a demotion');
   }
 
   /** Runs a suspension or removal, and checks its effects and its answer. @param scope the codes that it concerns. */

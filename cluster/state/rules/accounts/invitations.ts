@@ -227,6 +227,13 @@ export function revokeRedeemed(tx: Transaction, user: User, invitations: Iterabl
   for (const invitation of redeemed.sort((a, b) => compareText(a.id, b.id))) revokeInvitation(tx, invitation);
 }
 
+/** Revokes the invitations that a reader has used, and that would admit a member to the group. */
+export function revokeRedeemedByReader(tx: Transaction, { group, user, isReader }: Member): void {
+  if (!isReader || tx.state.version < RULES_SINCE.demotions) return;
+  const forMembers = invitationsInto(tx.state, group).filter(({ isForReader }) => !isForReader);
+  revokeRedeemed(tx, user, forMembers);
+}
+
 function recordRedemption(state: State, invitation: Invitation, { id }: User): void {
   if (state.version < RULES_SINCE.redemptions || isInvitationExhausted(invitation, state.elapsed)) return;
   if (!invitation.redemptions.has(id)) state.addRedemption(new Redemption(invitation, id));

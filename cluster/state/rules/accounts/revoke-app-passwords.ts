@@ -1,9 +1,10 @@
 // Revokes app passwords. ../gateway/app-passwords.ts lists the causes.
 import { parentOf } from '../../../../codec/group-path.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
 import type { Entry } from '../../model/entry.ts';
-import type { Group } from '../../model/records.ts';
+import type { Group, User } from '../../model/records.ts';
 import { resolveAppPassword } from '../../queries/app-queries.ts';
 
 export function revokeAppPasswords(tx: Transaction, apps: readonly AppPassword[]): void {
@@ -12,6 +13,11 @@ export function revokeAppPasswords(tx: Transaction, apps: readonly AppPassword[]
     tx.state.appPasswords.remove(app);
     tx.emit({ type: 'app_password_ended', group_id: group.id, user_id: user.id, fingerprint });
   }
+}
+
+/** Revokes all of the user's app passwords, since the trackers cannot know which of them the phone had. */
+export function revokeAppPasswordsOfLostPhone(tx: Transaction, { id }: User): void {
+  if (tx.state.version >= RULES_SINCE.lostPhones) revokeAppPasswords(tx, tx.state.appPasswords.of(id));
 }
 
 /**

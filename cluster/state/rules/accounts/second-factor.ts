@@ -13,6 +13,7 @@ import { browsersOf } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
 import { requireCode } from './factor-checks.ts';
 import { revokeLoginCodes } from './login-codes.ts';
+import { revokeAppPasswordsOfLostPhone } from './revoke-app-passwords.ts';
 
 /** The handlers of the commands that enrol and remove an authenticator app. */
 export const secondFactorRules = {
@@ -42,6 +43,7 @@ export const secondFactorRules = {
     const withoutSession = state.factors.codesOf(user).filter(({ terms }) => terms.session === '');
     revokeLoginCodes(state, withoutSession);
     tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'on' });
+    if (replaced && code?.kind === 'recovery') revokeAppPasswordsOfLostPhone(tx, user);
     return {};
   },
 
@@ -53,6 +55,7 @@ export const secondFactorRules = {
     requireCode(tx, app, code)(tx.session());
     tx.state.factors.removeAuthenticatorOf(user);
     tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'off' });
+    if (code?.kind === 'recovery') revokeAppPasswordsOfLostPhone(tx, user);
     return {};
   },
 } satisfies Partial<Rules>;

@@ -26,6 +26,7 @@ import {
   revokeRedeemed,
 } from '../accounts/invitations.ts';
 import { addLoginCode, revokeLoginCodes } from '../accounts/login-codes.ts';
+import { revokeAppPasswordsOfLostPhone } from '../accounts/revoke-app-passwords.ts';
 import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
 import { endLink, suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
 import { addMember } from '../groups/additions.ts';
@@ -230,8 +231,8 @@ export function resetPassword(
 }
 
 /**
- * Removes the authenticator of a lost phone. Its finder may be logged in, so sessions, devices and login codes are
- * revoked.
+ * Removes the authenticator of a lost phone. Its finder may be logged in, so sessions, devices, login codes and app
+ * passwords are revoked.
  */
 export function resetSecondFactor(tx: Transaction, user: User): void {
   const { state } = tx;
@@ -241,6 +242,7 @@ export function resetSecondFactor(tx: Transaction, user: User): void {
   state.factors.removeAuthenticatorOf(user);
   revokeLoginCodes(state, state.factors.codesOf(user));
   tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'reset' });
+  revokeAppPasswordsOfLostPhone(tx, user);
 }
 
 /**

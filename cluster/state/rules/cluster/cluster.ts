@@ -14,6 +14,7 @@ import { backfillInvitationExpiry } from '../accounts/invitations.ts';
 import { revokePasswordOnlyAccess } from '../accounts/second-factor.ts';
 import { expireLocks } from '../files/locks.ts';
 import { expireAppPasswords } from '../gateway/app-passwords.ts';
+import { beginGatewayKeys } from '../gateway/gateway-keys.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
 
 /** The handlers of the commands for quotas, periodic expiry and upgrades of the log rules. */
@@ -75,6 +76,7 @@ export const clusterRules = {
     if (enables(RULES_SINCE.liveLinks)) adoptEarlierLosses(tx.state);
     if (enables(RULES_SINCE.closedRegistration)) backfillInvitationExpiry(tx.state);
     if (enables(RULES_SINCE.redemptions)) beginRules8(tx.state);
+    if (enables(RULES_SINCE.recordedGateways)) beginGatewayKeys(tx.state);
     tx.emit({ type: 'upgraded', version });
     return {};
   },

@@ -4,6 +4,7 @@
 // An app password is revoked when:
 // - it, or the computer or browser that created it, is retired;
 // - its user changes password or leaves the group;
+// - its user's authenticator is reset, or is replaced or removed with a recovery code;
 // - its directory is deleted or replaced;
 // - it expires, or the state is recovered into a new cluster.
 

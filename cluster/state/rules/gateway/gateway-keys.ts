@@ -7,6 +7,7 @@
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { GatewayKeys } from '../../model/gateway-records.ts';
 import type { State } from '../../model/state.ts';
 
@@ -20,14 +21,20 @@ export function recordGatewayKey({ gateway }: State, fingerprint: string): void 
 }
 
 /** Unregisters a gateway key, or all keys if `fingerprint` is null. */
-export function forgetGatewayKey({ gateway }: State, fingerprint: string | null): void {
-  if (gateway.keys === null) return;
-  gateway.setKeys(new GatewayKeys(gateway.keys.filter((key) => fingerprint !== null && key !== fingerprint)));
+export function forgetGatewayKey({ gateway, version }: State, fingerprint: string | null): void {
+  if (gateway.keys === null && (fingerprint !== null || version < RULES_SINCE.recordedGateways)) return;
+  const kept = fingerprint === null ? [] : gateway.keys!.filter((key) => key !== fingerprint);
+  gateway.setKeys(new GatewayKeys(kept));
+}
+
+/** Begins an empty list of keys, unless a gateway is in use. Runs at the upgrade to rules 12, as every founding does. */
+export function beginGatewayKeys({ gateway }: State): void {
+  if (gateway.keys === null && gateway.url === null) gateway.setKeys(new GatewayKeys([]));
 }
 
 /**
- * Reports whether a key is accepted as a gateway's. Until the first key is registered, every key is, so that a gateway
- * set up under release 0.4.0 still takes uploads through links.
+ * Reports whether a key is accepted as a gateway's. Without a list, every key is, so that a gateway that an earlier
+ * release set up without its key still takes uploads through links.
  */
 export function countsAsGateway({ gateway }: State, fingerprint: string): boolean {
   return gateway.keys?.includes(fingerprint) ?? true;

@@ -9,7 +9,7 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Role } from '../../log/types.ts';
 import { type Group, Member, type User } from '../../model/records.ts';
 import { olderComputersOf } from '../../tree/older-daemons.ts';
-import { excludeFromInvitations } from '../accounts/invitations.ts';
+import { excludeFromInvitations, revokeRedeemedByReader } from '../accounts/invitations.ts';
 
 export const additionRules = {
   add_member(tx, { group_id, user_id, role }) {
@@ -64,6 +64,7 @@ export function addMember(
   state.addMember(member);
   if (member.isReader) excludeFromInvitations(state, group, user);
   tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id, role });
+  revokeRedeemedByReader(tx, member);
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Payloads, Role } from '../../log/types.ts';
 import type { Member } from '../../model/records.ts';
 import { raiseRevision } from '../../tree/tree.ts';
-import { excludeFromInvitations, revokeInvitationsInto } from '../accounts/invitations.ts';
+import { excludeFromInvitations, revokeInvitationsInto, revokeRedeemedByReader } from '../accounts/invitations.ts';
 import { releaseLocksOf } from '../files/locks.ts';
 
 export const roleRules = {
@@ -49,6 +49,7 @@ export function giveRole(tx: Transaction, member: Member, role: Role): void {
   if (role !== 'admin') revokeInvitationsInto(tx, group, member.user);
   excludeFromInvitations(tx.state, group, member.user);
   setRole(tx, member, role);
+  revokeRedeemedByReader(tx, member);
 }
 
 export function setRole(tx: Transaction, member: Member, role: Role): void {

@@ -22,7 +22,7 @@ const G = { group_id: 'g' };
 function team() {
   const world = StateWorld.ofToday().people('ann', 'bob').group('g', 'ann', 'bob');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
-  ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
+  ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org', key: fingerprintOf('gateway') }));
   for (const path of ['acme', 'zenith']) {
     ok(world.run('ann', 'edit_tree', { ...G, path, to: null }));
     const terms = {

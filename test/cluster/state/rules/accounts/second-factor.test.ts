@@ -47,6 +47,25 @@ test("an operator's command that is applied twice brings no used code back, and 
   }
 });
 
+test('replacing or removing the app revokes the app passwords with a recovery code, and keeps them with its own code', () => {
+  for (const type of ['second_factor_on', 'second_factor_off'] as const) {
+    for (const kind of ['app', 'recovery'] as const) {
+      const world = StateWorld.ofToday().people('ann').group('lab', 'ann');
+      ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
+      const key = { secret_hash: secretHashOf('phone'), fingerprint: fingerprintOf('phone') };
+      const terms = { group_id: 'lab', path: '', write: false, name: 'phone', life_ms: null };
+      ok(world.run('ann', 'create_app_password', { ...terms, ...key }));
+      const { index: version } = turnOn(world, 'ann');
+
+      const proof = { password_version: versionOf(world, 'ann'), code: { kind, version, match: 2 } };
+      const recovery_hashes = Array.from({ length: 10 }, (_, at) => secretHashOf(`next ${at}`));
+      const app = { secret: secretHashOf('next'), step: 3, recovery_hashes };
+      ok(world.run('ann', type, type === 'second_factor_on' ? { ...proof, ...app } : proof));
+      safety.is(world.state.appPasswords.of('ann').length, kind === 'app' ? 1 : 0, `${type} with ${kind}`);
+    }
+  }
+});
+
 test("an operator's code lasts for a day, also while the trackers are off", () => {
   const world = StateWorld.ofToday().people('ann');
   const login_code = codeOf('day');
