@@ -3,7 +3,7 @@ import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { VERSIONS_PER_FILE_MAX } from '../../folder/core/retention.ts';
 import { hashBytesOf } from '../../folder/ports/trackers.ts';
 import { type Content, PAGE_ROWS } from '../index/contents.ts';
-import { isLoss } from '../objects/storage.ts';
+import { isBucketError, isLoss } from '../objects/storage.ts';
 import { type Facts, judge, withThinning } from '../plan/verdict.ts';
 import { readVersions } from './feed.ts';
 import { type DirectoryContext, type GroupContext, retentionOf } from './ports.ts';
@@ -95,9 +95,9 @@ export async function withPaths(context: DirectoryContext, contents: readonly Co
   return contents.map((content) => group.contents.get(content.hash) ?? content);
 }
 
-/** Stops counting a stored content, if the error shows that the bucket has lost a part of it. */
+/** Stops counting a stored content, if the error shows that the bucket has lost or withholds a part of it. */
 export function markAwayIfLoss({ group, ports, signal }: DirectoryContext, content: Content, error: unknown): boolean {
-  if (!isLoss(error) || signal.aborted) return false;
+  if (!(isLoss(error) || isBucketError(error, 'unreadable')) || signal.aborted) return false;
   if (group.contents.get(content.hash)?.state !== 'stored') return true;
   group.contents.update(content, { state: 'away', isClaimDue: 1, isReviewDue: 1, dueAtMs: 0 });
   ports.log.warn({ group: group.progress.identity?.groupId, hash: content.hash }, 'a content in the bucket is damaged');

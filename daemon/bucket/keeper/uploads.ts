@@ -77,6 +77,8 @@ export class Uploads {
     signal.throwIfAborted();
     const isRepair = group.contents.get(content.hash)?.state === 'away';
     await objects.put(content, { ...upload, read, isRepair }, signal);
+    // A policy that refuses to send an object also refuses its replacement.
+    if (isRepair) await objects.confirm(content, signal);
     markStored(this.#context, content);
   }
 
@@ -113,6 +115,7 @@ export class Uploads {
       this.#end(content, null);
     } catch (error) {
       const missing = { state: 'wanted', isClaimDue: 1, isReviewDue: 1, dueAtMs: 0 } as const;
+      if (isBucketError(error, 'unreadable')) return this.#end(content, { ...missing, state: 'away' });
       this.#end(content, isLoss(error) ? missing : this.#failure(content, error));
     }
   }

@@ -175,20 +175,22 @@ export class GroupObjects {
     return this.#get(content, range, (sealed) => this.#cipherOf(content).openTrailer(sealed), signal);
   }
 
-  /** Fresh proof: resolves only if the trailer decrypts now, and every other object exists with its size. */
+  /**
+   * Fresh proof: resolves only if the trailer decrypts now, the first objects can be read, and every other object
+   * exists with its size. A listing also has the objects in an archive class, which a small last object never enters.
+   */
   async confirm(content: StoredContent, signal?: AbortSignal): Promise<void> {
     await this.trailer(content, signal);
     const last = lastObjectOf(content);
-    if (last === 0) return;
 
-    // Absence from a listing proves nothing, so such an object is read at its last byte and one beyond.
-    const present = await this.#listObjects(content, signal);
-    const unlisted = [...Array(last).keys()].filter((object) => !present.has(object));
+    // Absence from a listing proves nothing, so such an object is read too, at its last byte and one beyond.
+    const listed = last > REQUESTS_AT_ONCE ? await this.#listObjects(content, signal) : new Set();
+    const toRead = [...Array(last).keys()].filter((object) => object < REQUESTS_AT_ONCE || !listed.has(object));
     const size = sealedSize(OBJECT_SIZE);
     const expectOneByte = (sealed: Buffer): void => {
       if (sealed.length !== 1) throw damaged();
     };
-    await forEachConcurrently(unlisted, REQUESTS_AT_ONCE, (object) =>
+    await forEachConcurrently(toRead, REQUESTS_AT_ONCE, (object) =>
       this.#get(content, { object, start: size - 1, end: size + 1 }, expectOneByte, signal),
     );
   }
@@ -263,11 +265,23 @@ export class GroupObjects {
     signal?: AbortSignal,
   ): Promise<T> {
     const key = this.#names.prefixOf(content) + object;
-    const sealed = await this.#storage.get(key, start, end, signal);
+    const read = (): Promise<Buffer> => this.#storage.get(key, start, end, signal);
+    const requireOwnRefusal = async (error: unknown): Promise<void> => {
+      if (!isBucketError(error, 'permission', 'refused')) throw error;
+      await this.#storage.get(OWNER_KEY, 0, undefined, signal).catch(() => Promise.reject(error));
+    };
+    const sealed = await read().catch(async (first: unknown) => {
+      // So does a refusal, since the whole bucket may have just recovered.
+      await requireOwnRefusal(first);
+      return await read().catch(async (second: unknown) => {
+        await requireOwnRefusal(second);
+        throw unreadable();
+      });
+    });
     try {
       return open(sealed);
     } catch {
-      return open(await this.#storage.get(key, start, end, signal));
+      return open(await read());
     }
   }
 
@@ -290,6 +304,11 @@ function pieceVerifier(manifest: Manifest): (bytes: Buffer, start: number) => vo
       digest = createHash('sha256');
     }
   };
+}
+
+function unreadable(): BucketError {
+  const advice = "Check the bucket's policy, and that no rule moves objects to an archive class.";
+  return new BucketError('unreadable', 'The bucket refuses to send a content that it has', { advice });
 }
 
 function wrongSource(): BucketError {

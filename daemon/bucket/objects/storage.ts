@@ -30,6 +30,8 @@ const CODE_OF = {
   missing: 'INTEGRITY',
   /** An object did not decrypt, twice in a row. */
   damaged: 'INTEGRITY',
+  /** An object is refused while `owner` can be read, as in an archive class. */
+  unreadable: 'FORBIDDEN',
   /** The bytes that were offered for an upload do not match their manifest. */
   source: 'INTEGRITY',
   /** `owner` does not decrypt with the store's key. */

@@ -147,17 +147,32 @@ test('a check names a corrupt content, which is then repaired', async () => {
   assert.is((await store.call('bucket_check', { all: true })).damaged, 0);
 });
 
-test('a content that cannot be read fails the check, and does not hide the damage in a later group', async () => {
-  const [unreadable] = await storeFiles({ file: 'moved to an archive class' });
-  await startGroup();
-  const [corrupt] = await storeFiles({ file: 'corrupted as well' });
-  s3.objects.get(corrupt!)![20]! ^= 1;
-  const { checked_at } = await status();
-  s3.fault = ({ operation, key }) =>
-    operation === 'PUT' || key === unreadable ? { status: 403, code: 'AccessDenied' } : null;
-  await failsWith('FORBIDDEN', store.call('bucket_check', { all: true }));
+test('a content with a listed but refused object is neither confirmed nor counted, also after an upload', async () => {
+  const [first] = (await storeFiles({ file: randomBytes(8 * MIB + 1) })).sort();
+  let uploadCount = 0;
+  s3.fault = ({ operation, key }) => {
+    if (key === first && operation === 'PUT') uploadCount++;
+    return key === first && operation === 'GET' ? { status: 403, code: 'InvalidObjectState' } : null;
+  };
+  await ann.call('free', { group_id, paths: ['file'] }).catch(() => {});
+  safety.ok(existsSync(pathOf('file')));
+  await until('its upload is repeated', () => uploadCount > 1);
   safety.is((await status()).damaged, 1);
-  assert.is((await status()).checked_at, checked_at);
+
+  s3.fault = () => null;
+  await until('it is repaired', async () => (await status()).damaged === 0);
+});
+
+test('a check marks a refused content away, and none while the bucket refuses everything', async () => {
+  const [refused] = await storeFiles({ file: 'moved to an archive class' });
+  const { checked_at } = await status();
+  s3.fault = ({ operation }) => (operation === 'GET' ? { status: 403, code: 'AccessDenied' } : null);
+  await failsWith('FORBIDDEN', store.call('bucket_check', { all: true }));
+  const after = await status();
+  assert.equal({ damaged: after.damaged, checked_at: after.checked_at }, { damaged: 0, checked_at });
+
+  s3.fault = ({ key }) => (key === refused ? { status: 403, code: 'AccessDenied' } : null);
+  safety.equal((await store.call('bucket_check', { all: true })).files, [{ group_id, path: 'file', size: 25 }]);
 
   s3.fault = () => null;
   await until('it is repaired', async () => (await status()).damaged === 0);
