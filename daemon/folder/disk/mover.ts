@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
 import { join, parentOf } from '../../../codec/group-path.ts';
 import { filesWithWriters } from '../../../codec/system/process/writers.ts';
+import { setPermissions, setPermissionsOfOpen } from '../../storage/disk/permissions.ts';
 import { mtimeMsOf } from '../core/entries.ts';
 import { errnoOf, hasStamp, type Stat } from '../ports/disk.ts';
 import type { RealDisk } from './real-disk.ts';
@@ -56,8 +57,11 @@ export class Mover {
   }
 
   makeDirectory(from: string, { mode }: Stat, to = from): void {
-    const { target } = this.#deps;
-    if (!target.stat(to)) fs.mkdirSync(target.locate(to), { mode: mode | 0o700 });
+    const { source, target } = this.#deps;
+    if (!target.stat(to)) {
+      fs.mkdirSync(target.locate(to), { mode: (mode & 0o7000) | 0o700 });
+      setPermissions(target.locate(to), { bits: null, executable: null, replaced: source.locate(from) });
+    }
     this.#changedDirectories.add(parentOf(to));
     this.directories.push(from);
   }
@@ -132,8 +136,8 @@ export class Mover {
       await withFile(source.locate(from), READING, (input) =>
         withFile(target.locate(temporary), 'wx', async (output) => {
           for await (const chunk of chunksOf(input, this.#buffers[0], signal)) await writeAll(output, chunk);
-          const mtimeMs = mtimeMsOf(stat);
-          target.setAttributes(temporary, { mtimeMs, executable: stat.executable, mode: stat.mode });
+          target.setAttributes(temporary, { mtimeMs: mtimeMsOf(stat), executable: stat.executable });
+          setPermissionsOfOpen(output, { bits: null, executable: null, replaced: source.locate(from) });
           await fsync(output);
         }),
       );
@@ -165,7 +169,7 @@ export class Mover {
   }
 }
 
-/** Runs `use` with an open file. A new file is private until it gets the mode of its original. */
+/** Runs `use` with an open file. A new file is private until it gets the access of its original. */
 async function withFile<T>(path: string, flags: number | string, use: (fd: number) => Promise<T>): Promise<T> {
   const fd = fs.openSync(path, flags, 0o600);
   try {

@@ -8,7 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { join, leafName, parentOf } from '../../../codec/group-path.ts';
@@ -33,6 +33,7 @@ import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../../cod
 import { otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { serverReserveAt } from '../../../codec/system/network/own-server.ts';
+import { type Acl, readAcl, writeAcl } from '../../../codec/system/process/acl.ts';
 import { syncWholeDisk } from '../../../codec/system/process/syncfs.ts';
 import {
   isLeaseRefused,
@@ -46,6 +47,7 @@ import { isOnLocalFileSystem, mayRenumberInodes } from '../../base/system/local-
 import { type NetworkDisk, networkDisksOf } from '../../base/system/network-disks.ts';
 import { mayBePlantedHardLink, plantedHardLinkError } from '../../base/system/other-users.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
+import { setPermissionsOfOpen } from '../../storage/disk/permissions.ts';
 import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
 import type { Mode } from '../core/steps.ts';
@@ -85,8 +87,8 @@ const NOT_FLUSHABLE = new Set([
 /** Identifies a folder's root. A folder in the mode `send` has no marker that proves its root. */
 type RootIdentity = DirectoryIdentity & { readonly mode?: Mode };
 
-/** What a directory gives to a new file: `modeOfNewFileIn`, and its group if it has the setgid bit. */
-type NewFileDefaults = Readonly<Record<'mode' | 'gid', number | null>>;
+/** What a directory gives to a new file: `modeOfNewFileIn`, its default ACL, and its group if it is setgid. */
+type NewFileDefaults = Readonly<Record<'mode' | 'gid', number | null> & { acl: Acl }>;
 
 interface Handles {
   readonly fd: number;
@@ -437,6 +439,7 @@ export class RealDisk implements Disk {
   inheritAccess(staged: string, path: string, role: 'new' | 'update' | 'replacement'): void {
     if (!HAS_MODES) return;
     this.#inheritAcl(staged, path, role === 'update');
+    if (role === 'update') this.#carryAccess(staged, path);
     const old = role === 'new' ? null : this.#lstat(path);
     const uid = old?.isFile() ? Number(old.uid) : -1;
     const gid = old?.isFile() ? Number(old.gid) : this.#defaultsIn(parentOf(path)).gid;
@@ -694,23 +697,35 @@ export class RealDisk implements Disk {
     return Number(stats.size);
   }
 
+  /** Gives a staged file, or each entry of a staged bundle, the access of the one that it replaces. */
+  #carryAccess(staged: string, path: string): void {
+    const stat = this.stat(staged);
+    const isDirectory = stat?.kind === 'directory';
+    if ((!isDirectory && stat?.kind !== 'file') || this.stat(path)?.kind !== stat.kind) return;
+    this.#withFile(staged, O_RDONLY, (fd) =>
+      setPermissionsOfOpen(fd, { bits: null, executable: stat.executable, replaced: this.#at(path) }),
+    );
+    if (isDirectory) for (const name of this.list(staged)) this.#carryAccess(join(staged, name), join(path, name));
+  }
+
   /**
-   * Gives a staged file the default ACL of its destination. A file gets an ACL only when it is created, so it is copied
-   * if its directory gives another mode than the staging area does.
-   * A bundle is not copied, so its files do not get the ACL.
+   * Gives a staged file the default ACL of its destination, if that differs from the staging area's. Where an ACL
+   * cannot be written, a copy that is created there gets it. The files of a bundle do not get it.
    */
   #inheritAcl(staged: string, path: string, isUpdate: boolean): void {
-    const here = this.#defaultsIn(parentOf(staged)).mode;
-    const there = this.#defaultsIn(parentOf(path)).mode;
-    const stats = here === null || there === null || here === there ? null : this.#lstat(staged);
+    const { mode: here, acl: stagingAcl } = this.#defaultsIn(parentOf(staged));
+    const { mode: there, acl } = this.#defaultsIn(parentOf(path));
+    const isSame = here === there && isDeepStrictEqual(stagingAcl, acl);
+    const stats = here === null || there === null || isSame ? null : this.#lstat(staged);
     if (!stats) return;
     const before = Number(stats.mode) & 0o777;
     // Without the ACL's entries, its mask must not become the rights of the file's group.
     const narrowed = before & there! & (0o707 | ((there! & 0o007) << 3));
     if (!stats.isFile()) return this.setMode(staged, narrowed);
-    if (!isUpdate) this.setMode(staged, there! & (before & 0o100 ? 0o777 : 0o666));
+    const hasAcl = this.#withFile(staged, O_RDONLY, (fd) => writeAcl(fd, 'access', acl));
+    this.setMode(staged, isUpdate ? before : there! & (before & 0o100 ? 0o777 : 0o666));
     // On another volume, the rename is such a copy.
-    if (stats.dev !== this.#lstat(parentOf(path))?.dev) return;
+    if (hasAcl || stats.dev !== this.#lstat(parentOf(path))?.dev) return;
     const copy = join(parentOf(path), `${TEMPORARY_PREFIX}acl`);
     try {
       this.copy(staged, copy);
@@ -723,10 +738,12 @@ export class RealDisk implements Disk {
 
   #defaultsIn(directory: string): NewFileDefaults {
     return getOrInsert(this.#open().defaults, directory, () => {
-      const mode = modeOfNewFileIn(this.#descentFor(directory).directory(directory));
+      const held = this.#descentFor(directory).directory(directory);
+      const mode = modeOfNewFileIn(held);
+      const acl = readAcl(`${held}/.`, 'default');
       // By its own name, the descent would leave the directory and enter it again.
       const stats = this.#lstat(join(directory, '.'));
-      return { mode, gid: stats && (stats.mode & SET_GROUP_ID) !== 0n ? Number(stats.gid) : null };
+      return { mode, acl, gid: stats && (stats.mode & SET_GROUP_ID) !== 0n ? Number(stats.gid) : null };
     });
   }
 
@@ -838,6 +855,7 @@ function copyDurably(source: string, target: string): void {
     if (HAS_MODES) {
       const fd = fs.openSync(temporary, O_RDONLY | SAFELY);
       try {
+        setPermissionsOfOpen(fd, { bits: null, executable: null, replaced: source, directory });
         takeOwner(fd, Number(before.uid), Number(before.gid));
       } finally {
         fs.closeSync(fd);

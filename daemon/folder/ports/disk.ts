@@ -144,7 +144,8 @@ export interface Disk {
   /**
    * Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there,
    * and the default ACL of that directory. It may get another inode.
-   * @param role `update` keeps its mode. `new`: the path was just found free. `replacement`: any other case.
+   * @param role `update`: it gets the mode and the ACL of the entry at `path`, and keeps its executable bit.
+   * `new`: the path was just found free. `replacement`: any other case.
    */
   inheritAccess(staged: string, path: string, role: 'new' | 'update' | 'replacement'): void;
   /** Removes other users' access to a directory, as far as the disk supports that. */

@@ -1,13 +1,15 @@
-// The permissions of downloaded files. A new one gets the umask of the command, which need not be the daemon's, and a
-// replacement keeps the permissions of the file that it replaces.
+// The permissions of the files that a daemon writes. A new download gets the umask of the command, which need not be
+// the daemon's. A replacement or a copy, in a folder or a download, gets the access of the original.
 
 import { constants, fchmodSync, fchownSync, fstatSync, lstatSync, readdirSync, type Stats } from 'node:fs';
+import { dirname } from 'node:path';
 import { join } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
 import { modeOfNewFileIn } from '../../../codec/system/files/default-acl.ts';
+import { readAcl, writeAcl } from '../../../codec/system/process/acl.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { type DirectoryHandle, PathResolver } from '../../base/system/directory-handle.ts';
 
@@ -28,7 +30,10 @@ interface Wanted {
   readonly bits: number | null;
   /** null: as the replaced file was, or else as this one is. */
   readonly executable: boolean | null;
-  readonly replaced?: Stats | null | undefined;
+  /** The path of the entry whose access it takes over, if that exists and is of its kind. */
+  readonly replaced?: string | null;
+  /** The directory that it will be in. Default: that of `replaced`. */
+  readonly directory?: string;
 }
 
 /** Returns what the caller would create in a directory. A default ACL overrides the umask, as for any program. */
@@ -46,11 +51,12 @@ export function setPermissions(path: string, wanted: Wanted): void {
   setPermissionsOfOpen(file.fd, wanted);
 }
 
-export function setPermissionsOfOpen(fd: number, { bits, executable, replaced }: Wanted): void {
+export function setPermissionsOfOpen(fd: number, { bits, executable, replaced, directory }: Wanted): void {
   if (!HAS_MODES) return;
   const stats = fstatSync(fd);
-  const model = (stats.isFile() ? replaced?.isFile() : replaced?.isDirectory()) ? replaced : null;
-  let mode = (model ? takeGroup(fd, stats, model) : (bits ?? stats.mode)) & 0o777;
+  const old = replaced ? orNull(() => lstatSync(replaced)) : null;
+  const model = (stats.isFile() ? old?.isFile() : old?.isDirectory()) ? old : null;
+  let mode = (model ? carryAccess(fd, replaced!, model, directory) : (bits ?? stats.mode)) & 0o777;
 
   if (stats.isFile()) {
     const mayRun = executable ?? isExecutable((model ?? stats).mode);
@@ -59,7 +65,7 @@ export function setPermissionsOfOpen(fd: number, { bits, executable, replaced }:
     // A directory keeps the set-group-ID bit that it has inherited, and stays writable for the rename.
     mode |= (stats.mode & 0o7000) | 0o700;
   }
-  if (mode !== (stats.mode & 0o7777)) ifSupported(() => fchmodSync(fd, mode));
+  if (mode !== ((model ? fstatSync(fd) : stats).mode & 0o7777)) ifSupported(() => fchmodSync(fd, mode));
 }
 
 /** Sets the permissions in an unpacked bundle. @param replaced the path of the copy that it will replace. */
@@ -75,7 +81,7 @@ export async function setBundlePermissions(
     if (stats.isDirectory()) for (const name of readdirSync(held)) paths.push(join(path, name));
     // A file that is hard-linked from the replaced copy has its permissions already.
     else if (stats.nlink > 1) return;
-    const old = replaced === null ? null : orNull(() => lstatSync(`${replaced}/${path}`));
+    const old = replaced && `${replaced}/${path}`;
     setPermissions(held, { bits, executable: isExecutable(stats.mode), replaced: old });
   };
   try {
@@ -85,11 +91,25 @@ export async function setBundlePermissions(
   }
 }
 
-/** Takes over the model's group. @returns its mode, in which another group gets no more than everybody has. */
-function takeGroup(fd: number, stats: Stats, { gid, mode }: Stats): number {
-  if (stats.gid === gid) return mode;
-  ifSupported(() => fchownSync(fd, -1, gid));
-  return fstatSync(fd).gid === gid ? mode : mode & (0o707 | ((mode & 0o007) << 3));
+/**
+ * Gives an open file the group and the ACL of the model at `path`. With an ACL, a mode's group bits are its mask
+ * (acl(5)), so the mode alone would give the file's group every right that any named user has.
+ * @returns the mode that gives nobody more access than the model does.
+ */
+function carryAccess(fd: number, path: string, model: Stats, directory = dirname(path)): number {
+  if (fstatSync(fd).gid !== model.gid) ifSupported(() => fchownSync(fd, -1, model.gid));
+  const withoutGroupRights = model.mode & (0o707 | ((model.mode & 0o007) << 3));
+  const mode = fstatSync(fd).gid === model.gid ? model.mode : withoutGroupRights;
+
+  if (model.isDirectory()) writeAcl(fd, 'default', readAcl(path, 'default'));
+  const acl = readAcl(path, 'access');
+  if (acl === 'unsupported') writeAcl(fd, 'nfs4', readAcl(path, 'nfs4'));
+  if (acl === 'unsupported' || writeAcl(fd, 'access', acl)) return mode;
+
+  // The ACL is lost, and its entries may have denied what others may do.
+  if (acl !== 'unknown') return mode & 0o700;
+  const hasDefaultAcl = (modeOfNewFileIn(directory) ?? OWN_BITS) !== OWN_BITS;
+  return hasDefaultAcl ? mode : withoutGroupRights;
 }
 
 function isExecutable(mode: number): boolean {

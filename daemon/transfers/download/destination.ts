@@ -145,7 +145,7 @@ export function editedCopyError(path: string, { isDirectory }: { isDirectory: bo
 export async function createPartFile({ directory, name }: Destination, umask?: number): Promise<string> {
   // Nobody may read it who may not read the file that it will replace.
   const replaced = await statOrNull(directory.at(name), lstat);
-  const bits = replaced?.isFile() ? 0o600 | (replaced.mode & 0o666) : newModesIn(directory.root, umask).bits & 0o666;
+  const bits = replaced?.isFile() ? 0o600 : newModesIn(directory.root, umask).bits & 0o666;
   const { O_WRONLY, O_CREAT, O_EXCL } = constants;
   for (let attempt = 0; ; attempt++) {
     const unique = attempt === 0 ? 'part' : `${randomBytes(4).toString('hex')}.part`;

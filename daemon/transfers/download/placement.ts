@@ -59,7 +59,8 @@ export async function isStillReplaceable(
 /** Sets the permissions of the finished file or the unpacked bundle, before it is renamed. */
 export async function setFinalPermissions(record: DownloadRecord, partFd: number): Promise<void> {
   const { umask, executable = null } = record.placement;
-  const replaced = lstatSync(record.destination, { throwIfNoEntry: false });
+  const old = lstatSync(record.destination, { throwIfNoEntry: false });
+  const replaced = old && !old.isSymbolicLink() ? record.destination : null;
   // The part file has had a new file's permissions from the start.
   if (!isDirectory(record)) return setPermissionsOfOpen(partFd, { bits: null, executable, replaced });
 
@@ -67,8 +68,7 @@ export async function setFinalPermissions(record: DownloadRecord, partFd: number
     const { bits, isDefault } = newModesIn(place.root, umask);
     if (isDefault && !replaced) return;
     await using bundle = await place.enter(unpackDirectoryName(record));
-    if (bundle.inode === record.inode)
-      await setBundlePermissions(bundle, { bits, replaced: replaced?.isDirectory() ? record.destination : null });
+    if (bundle.inode === record.inode) await setBundlePermissions(bundle, { bits, replaced });
   });
 }
 

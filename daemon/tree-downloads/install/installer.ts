@@ -1,17 +1,7 @@
 // Carries out a tree download's plan. It deletes only what it has just read again and found unchanged. Each step is
 // atomic, so after a crash a path has its old entry, its new one, or none.
 
-import {
-  closeSync,
-  constants,
-  lstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmdirSync,
-  rmSync,
-  unlinkSync,
-} from 'node:fs';
+import { closeSync, constants, openSync, readdirSync, renameSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
@@ -192,7 +182,7 @@ export class Installer implements Disposable {
     const { directory } = this.#run;
     const old = this.#stat(oldPath);
     if (entry.kind === 'file' && old?.isFile()) {
-      const replaced = lstatSync(this.at(oldPath));
+      const replaced = this.at(oldPath);
       setPermissions(this.#staged.at(path), { bits: null, executable: entry.executable, replaced });
     } else if (entry.kind !== 'file' && entry.kind !== 'link' && old?.isDirectory()) {
       await using bundle = await directory.enter(path);

@@ -1,0 +1,110 @@
+// An update or a move gives nobody new access to a file, in a folder or a download.
+import { execFileSync } from 'node:child_process';
+import { chmodSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import { findTool } from '../../codec/system/base/tools.ts';
+import { loadLibc } from '../../codec/system/process/libc.ts';
+import { speedUpSchedules } from '../../daemon/base/system/ticks.ts';
+import { safety } from '../harness/safety.ts';
+import { testOrSkip } from '../harness/skip.ts';
+import { until } from '../harness/until.ts';
+import { LocalTeam } from './local-team.ts';
+
+speedUpSchedules(10);
+const team = await LocalTeam.start();
+const ann = await team.member('ann');
+const bob = await team.member('bob');
+const whyNoAcls = findTool('setfacl') && loadLibc() ? null : 'it needs Linux, Koffi and setfacl';
+
+const test = suite('ACLs');
+test.before.each(() => team.nextGroup());
+test.after(() => team.close());
+
+const aclsOf = (...paths: string[]): string => execFileSync('getfacl', ['-cpnE', ...paths], { encoding: 'utf8' });
+
+/** Makes each entry private, apart from one named user. */
+function restrict(...paths: string[]): string {
+  execFileSync('setfacl', ['-m', 'user:12345:rwX,group::---,other::---', ...paths]);
+  return aclsOf(...paths);
+}
+
+function untilText(path: string, text: string): Promise<boolean> {
+  return until(`${path} is updated`, async () => {
+    await bob.call('wait_for_folder', { group_id: team.groupId });
+    return readFileSync(path, 'utf8') === text;
+  });
+}
+
+async function syncBob(): Promise<void> {
+  await bob.call('sync', { group_id: team.groupId, path: bob.path() });
+  await bob.call('wait_for_folder', { group_id: team.groupId });
+}
+
+testOrSkip(test, "a folder's file keeps its ACL, and gains none from its directory", whyNoAcls, async () => {
+  for (const name of ['with', 'without']) await ann.publish(name, `${name} 1`);
+  await syncBob();
+  execFileSync('setfacl', ['-d', '-m', 'user:23456:rw', bob.path()]);
+  restrict(bob.path('with'));
+  const before = aclsOf(bob.path('with'), bob.path('without'));
+
+  for (const name of ['with', 'without']) await ann.publish(name, `${name} 2`);
+  for (const name of ['with', 'without']) await untilText(bob.path(name), `${name} 2`);
+  safety.is(aclsOf(bob.path('with'), bob.path('without')), before);
+});
+
+testOrSkip(test, "the entries of a folder's bundle keep their ACLs and modes", whyNoAcls, async () => {
+  const publish = async (text: string): Promise<void> => {
+    for (const name of ['item/sub/acl', 'item/mode']) ann.write(name, text);
+    await ann.upload('item', { replace: true });
+  };
+  await publish('1');
+  await syncBob();
+  const paths = ['item', 'item/sub', 'item/sub/acl', 'item/mode'].map((name) => bob.path(name));
+  restrict(...paths.slice(0, 2));
+  execFileSync('setfacl', ['-d', '-m', 'other::---', paths[1]!]);
+  chmodSync(paths[0]!, 0o710);
+  const before = aclsOf(...paths);
+
+  await publish('22');
+  await untilText(bob.path('item/mode'), '22');
+  safety.is(aclsOf(...paths), before);
+});
+
+testOrSkip(test, 'a directory that a keeper moves file by file keeps its ACL', whyNoAcls, async () => {
+  const group_id = team.groupId;
+  ann.write('old/file', 'moved');
+  await ann.call('sync', { group_id, path: ann.path() });
+  await bob.call('keep', { group_id, path: bob.path(), room: null, copies: null, versions: 0 });
+  await ann.call('wait_for_folder', { group_id, everyone: true });
+  const before = restrict(bob.path('old'));
+
+  renameSync(ann.path('old'), ann.path('new'));
+  await ann.call('wait_for_folder', { group_id, everyone: true });
+  safety.is(aclsOf(bob.path('new')), before);
+});
+
+testOrSkip(test, 'a downloaded file, bundle or subdirectory keeps its ACLs', whyNoAcls, async () => {
+  const group_id = team.groupId;
+  const outside = join(team.dir, 'outside');
+  const publishAndDownload = async (text: string): Promise<void> => {
+    for (const name of ['file', 'directory/file']) ann.write(name, `${name} ${text}`);
+    await ann.call('wait_for_folder', { group_id });
+    rmSync(outside, { recursive: true, force: true });
+    mkdirSync(join(outside, 'item'), { recursive: true });
+    execFileSync('cp', [ann.path('file'), join(outside, 'item')]);
+    await ann.call('upload_file', { group_id, path: join(outside, 'item'), replace: true });
+    for (const name of ['file', 'item']) await bob.download(name, { update: true });
+    await bob.call('download_subdirectory', { group_id, path: 'directory', destination: bob.path(), update: true });
+  };
+  await ann.call('sync', { group_id, path: ann.path() });
+  await publishAndDownload('1');
+  const paths = ['file', 'item/file', 'directory/file', 'item'].map((name) => bob.path(name));
+  const before = restrict(...paths);
+
+  await publishAndDownload('22');
+  for (const path of paths.slice(0, 3)) safety.match(readFileSync(path, 'utf8'), '22');
+  safety.is(aclsOf(...paths), before);
+});
+
+test.run();
