@@ -248,6 +248,7 @@ class PeerDataPlane implements DataPlane {
     if (userId === null) this.#serving.stop(null);
     this.#staged.onSession(userId);
     if (userId === null) this.#batches.stop(notLoggedIn());
+    else this.#manager.listedUserId = userId;
     // A change may wait for a slow disk. It then takes the latest user, so that a past logout stops no new download.
     this.#userId = userId;
     this.#sessionChanges = this.#sessionChanges

@@ -36,7 +36,7 @@ If you have an earlier version, only what differs is fetched, and the new file t
 
 A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. An earlier version is replaced as a whole. If you changed it, add --force, which keeps yours as <name>.old. With -T, another existing directory, such as a volume, is filled like a subdirectory's copy.
 
-Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection.
+Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection. Inside another group's folder, you must name the destination.
 
 Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; files that the group has moved or deleted stay with a warning, unless you add --delete. Files that you changed are refused, and --force moves them to <directory>.old. In a script, add -T, so that the destination itself is always the copy.`;
   static override examples = [
@@ -145,9 +145,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       warn: (sentence) => this.urgentWarning(sentence),
       readPieces: (name) => this.rpc('show_pieces', { group_id, file_name: name }),
     });
-    const common: Omit<Params<ControlApi, 'download_subdirectory'>, 'path' | 'is_named'> = {
+    const common: Omit<Params<ControlApi, 'download_subdirectory'>, 'path'> = {
       group_id,
       destination,
+      is_named: isNamed,
       force,
       detach,
       peer,
@@ -165,8 +166,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     }
 
     // Try the path as a subdirectory first. If there is none, it may be a directory that was shared as one item.
-    const request: Params<ControlApi, 'download_subdirectory'> = { ...common, path };
-    if ((await this.client()).protocolVersion >= PROTOCOL_SINCE.downloadRecords) request.is_named = isNamed;
+    const request = { ...common, path };
     const outcome =
       typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, events) : 'none';
     if (outcome === 'fetched') return;

@@ -16,6 +16,8 @@ export type PublicationEvent = v.InferOutput<typeof publicationEventSchema>;
 
 export const placementFields = {
   ...callerFields,
+  /** False: the user has not named the destination, which is the working directory or that for downloads. */
+  is_named: v.optional(v.boolean()),
   /** The destination is the copy itself, even if it is a directory. */
   no_target_directory: v.optional(v.boolean()),
   /** Removes a directory's unchanged files that the group no longer has there. Since protocol 11. */

@@ -25,7 +25,7 @@ export const publicApi = {
   upload_file: api.upload_file,
   list_files: { params: v.omit(api.list_files.params, ['in_pages', 'brief']), result: api.list_files.result },
   download_file: {
-    params: v.omit(api.download_file.params, ['warns_early']),
+    params: v.omit(api.download_file.params, ['warns_early', 'is_named']),
     event: downloadRowSchema,
     result: api.download_file.result,
   },

@@ -48,6 +48,7 @@ export class SingleDestination {
   private constructor(request: DownloadRequest, call: Call) {
     const { group_id, file_name, version = null } = request;
     this.#path = orNull(() => targetOf(request));
+    if (this.#path !== null) call.requireIntended(this.#path);
     this.#file = { groupId: group_id, fileName: file_name };
     this.#selector = { group_id, file_name, ...(version !== null && { version }) };
     this.#call = call;

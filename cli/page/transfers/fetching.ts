@@ -18,8 +18,10 @@ interface Wanted {
 }
 
 /** Starts a download through the daemon. @param folder by default the user's download directory. */
-export async function download(file: Wanted, folder = computer.value?.downloads ?? ''): Promise<void> {
-  await fetchTo(file, folder, `Downloading ${pathOf(file.file_name)} to ${shortPath(folder)}.`);
+export async function download(file: Wanted, folder?: string): Promise<void> {
+  const destination = folder ?? computer.value?.downloads ?? '';
+  const done = `Downloading ${pathOf(file.file_name)} to ${shortPath(destination)}.`;
+  await fetchTo({ ...file, is_named: folder !== undefined }, destination, done);
 }
 
 /** Updates the local copy to the newest version in place. Only the differences are fetched. */
@@ -34,7 +36,7 @@ export function shortPath(path: string): string {
   return isBelow ? `~${path.slice(home.length)}` : path;
 }
 
-async function fetchTo(file: Wanted, destination: string, done: string): Promise<void> {
+async function fetchTo(file: Wanted & { is_named?: boolean }, destination: string, done: string): Promise<void> {
   const begin = (to: string, force: boolean) =>
     rpc('download_file', { ...file, destination: to, force, detach: true, peer: null });
   await attempt(async () => {

@@ -1,9 +1,13 @@
 // What the handlers of `download_file`, `download_subdirectory` and `download_snapshot` share.
 
+import { readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { PublicationEvent, SourceRow } from '../../../codec/control/download-fields.ts';
-import { nullOn } from '../../../codec/errors.ts';
+import { MtError, nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
+import { markerPath, PRIVATE_DIRECTORY } from '../../folder/rules/ignore.ts';
+import type { FolderRecord } from '../../folder/rules/settings.ts';
 import { SourceTally } from '../../network/flow/source-tally.ts';
 import { statOrNull } from '../../tree-downloads/base/inspect.ts';
 import type { DownloadPorts } from '../../tree-downloads/base/ports.ts';
@@ -12,7 +16,7 @@ import { pathOfCopy } from './local-copy.ts';
 
 export async function downloadPortsOf(
   context: ControlContext,
-  request: { group_id: string; timeout_ms?: number | undefined },
+  request: { group_id: string; is_named?: boolean | undefined; timeout_ms?: number | undefined },
   signal: AbortSignal,
 ): Promise<DownloadPorts> {
   const { client, copies, shares, hasher, trees, folders } = context;
@@ -32,8 +36,39 @@ export async function downloadPortsOf(
     wait: callOptions(request, signal),
     dataDir: context.about.dataDir,
     folderRoots: records.map(({ path }) => path),
+    requireIntended: (path) => {
+      if (request.is_named === false) requireNoForeignFolder(path, groupId, records);
+    },
     pathOfCopy: (fileName) => pathOfCopy(context, { groupId, fileName }),
   };
+}
+
+/** Refuses a path inside or around a folder that could publish the download in another group. */
+function requireNoForeignFolder(path: string, groupId: string, records: readonly FolderRecord[]): void {
+  const overlaps = (root: string): boolean =>
+    root === path || Boolean(pathWithin(root, path) ?? pathWithin(path, root));
+  const folders = records.filter((record) => record.mode !== 'receive' && overlaps(record.path));
+  const groups = folders.map((record) => record.groupId);
+
+  // Only their markers reveal the folders of other accounts and daemons.
+  for (let root = path; root !== dirname(root); root = dirname(root))
+    if (!records.some((record) => record.path === root)) groups.push(...groupsMarkedIn(root));
+
+  const other = groups.find((group) => group !== groupId);
+  if (other === undefined) return;
+  throw new MtError(
+    'USAGE',
+    `A download to ${path} would write into a folder of ${other}, whose members would get it`,
+    'Name a destination outside that folder. To publish it there, name this one.',
+  );
+}
+
+function groupsMarkedIn(root: string): string[] {
+  const namesIn = (path: string): string[] => orNull(() => readdirSync(join(root, path))) ?? [];
+  return namesIn(PRIVATE_DIRECTORY).filter((group) => {
+    const directory = `${PRIVATE_DIRECTORY}/${group}`;
+    return namesIn(directory).some((name) => `${directory}/${name}`.startsWith(markerPath(group, '')));
+  });
 }
 
 type SourcesField = { sources?: SourceRow[] };

@@ -86,6 +86,8 @@ export class DownloadManager {
   /** Runs only while a download is due. */
   #timer: Ticker | null = null;
   #userId: string | null = null;
+  /** Whose downloads the commands see: the latest user to log in. It does not wait for a slow disk, as `setUser` may. */
+  listedUserId: string | null = null;
 
   constructor(context: DownloadContext, fetches: Fetches) {
     this.#context = { ...context, scheduler: new Scheduler(context.ports, fetches) };
@@ -138,9 +140,7 @@ export class DownloadManager {
   }
 
   list(): DownloadRow[] {
-    return [...this.#downloads.values()]
-      .filter(({ record }) => this.#userId === null || record.userId === this.#userId)
-      .map((download) => download.row());
+    return this.#listed().map((download) => download.row());
   }
 
   /** Reports whether the logged-in user has an unfinished download of this file, or in this directory. */
@@ -210,10 +210,15 @@ export class DownloadManager {
     return [...this.#downloads.values()].filter(({ record }) => record.userId === this.#userId);
   }
 
-  /** Returns the download of this file, and those in a directory of this name. Without a login, any user's count. */
+  /** Returns the downloads that commands see. Before the first login, any user's count. */
+  #listed(): Download[] {
+    const userId = this.listedUserId;
+    return [...this.#downloads.values()].filter(({ record }) => userId === null || record.userId === userId);
+  }
+
+  /** Returns the download of this file, and those in a directory of this name. */
   #named(file: FileRef): Download[] {
-    const all = this.#userId === null ? [...this.#downloads.values()] : this.#ofUser();
-    const found = all.filter(
+    const found = this.#listed().filter(
       ({ record }) => record.groupId === file.groupId && isNameWithin(record.fileName, file.fileName),
     );
     return found.filter(({ record }) => record.userId === found[0]!.record.userId);

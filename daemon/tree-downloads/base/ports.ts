@@ -21,6 +21,8 @@ export interface DownloadPorts extends Hashing {
   readonly dataDir: string;
   /** The roots of this computer's folders, of all groups. */
   readonly folderRoots: readonly string[];
+  /** Called before anything is written to the copy's path. @throws MtError USAGE if the user must name that place. */
+  requireIntended(path: string): void;
   /** Returns where a folder or a single share has some version of the group's file. */
   pathOfCopy(fileName: string): string | undefined;
 }

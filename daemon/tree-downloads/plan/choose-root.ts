@@ -34,8 +34,8 @@ export async function chooseRoot(search: Search): Promise<{ root: string; warnin
   const typed = request.destination;
   if (!orNull(() => statSync(typed))?.isDirectory()) {
     const path = join(realpathSync.native(dirname(typed)), basename(typed));
-    if (request.no_target_directory || !/[/\\]$/.test(typed)) return { root: makeCopy(path, request), warning: null };
-    if (request.dry_run) return { root: join(makeCopy(path, request), basename(request.path)), warning: null };
+    if (request.no_target_directory || !/[/\\]$/.test(typed)) return { root: makeCopy(path, search), warning: null };
+    if (request.dry_run) return { root: join(makeCopy(path, search), basename(request.path)), warning: null };
     if (makeDirectory(path)) applyNewModes(path, newModesIn(path, request.umask));
   }
   const outer = (await requireDirectory(typed)).path;
@@ -48,7 +48,7 @@ export async function chooseRoot(search: Search): Promise<{ root: string; warnin
   if (rule !== null)
     throw new MtError('INVALID_NAME', `${rule} is never written from a group`, 'Name a new directory for it.');
   const warning = `Both ${outer} and ${inner} have files of ${request.path}/, and only ${root} is updated. Choose with -T.`;
-  return { root: makeCopy(root, request), warning: isAmbiguous ? warning : null };
+  return { root: makeCopy(root, search), warning: isAmbiguous ? warning : null };
 }
 
 async function chooseBetween(
@@ -114,7 +114,8 @@ async function holdsOnlyVersions({ scanner }: Destination, search: Search): Prom
 }
 
 /** Creates a new copy and marks it without an await, so that no other run takes it for a directory to nest in. */
-function makeCopy(path: string, request: SubdirectoryRequest): string {
+function makeCopy(path: string, { request, requireIntended }: Search): string {
+  requireIntended(path);
   if (request.dry_run) {
     if (statOrNull(path)?.isDirectory() === false) throw destinationExistsError(path);
   } else if (makeDirectory(path)) {

@@ -298,6 +298,7 @@ const CASES: Case[] = [
     params: {
       ...labFile,
       destination: '/tmp/out/',
+      is_named: true,
       force: true,
       detach: false,
       peer: 'bob',
@@ -313,6 +314,7 @@ const CASES: Case[] = [
     params: {
       ...labFile,
       destination: '/tmp',
+      is_named: false,
       force: false,
       detach: false,
       peer: null,

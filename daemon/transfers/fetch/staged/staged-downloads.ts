@@ -73,11 +73,11 @@ export class StagedDownloads {
   }
 
   find({ groupId, fileName }: FileRef): StagedDownload[] {
-    return [...this.#running].filter(({ request }) => request.groupId === groupId && request.fileName === fileName);
+    return this.#ofUser().filter(({ request }) => request.groupId === groupId && request.fileName === fileName);
   }
 
   list(): DownloadRow[] {
-    return [...this.#running].flatMap((download) => download.row() ?? []);
+    return this.#ofUser().flatMap((download) => download.row() ?? []);
   }
 
   transferring(): OpenDownload[] {
@@ -96,6 +96,12 @@ export class StagedDownloads {
     this.#isClosed = true;
     for (const download of this.#running) download.stop(stopping());
     await Promise.allSettled([this.#cleanup, ...[...this.#running].map(({ result }) => result)]);
+  }
+
+  /** Leaves out the downloads of an earlier session, which a slow disk keeps from ending. */
+  #ofUser(): StagedDownload[] {
+    const userId = this.#context.ports.identity.userId();
+    return [...this.#running].filter((download) => download.userId === userId);
   }
 }
 

@@ -4,6 +4,7 @@ import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PieceFile } from '../../../../daemon/storage/disk/piece-file.ts';
+import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
 import { LocalTeam } from '../../local-team.ts';
 
@@ -37,6 +38,25 @@ test('a logout that waits for a slow disk does not stop a download of the next l
   await ann.login();
   assert.is(await outcome, 'complete');
   assert.is(readFileSync(bob.path('second'), 'utf8'), 'two');
+});
+
+test("during a slow logout, the list has none of another account's downloads", async () => {
+  await ann.publish('private', 'one');
+  const disk = Promise.withResolvers();
+  const flushes = mock.method(PieceFile.prototype, 'sync', () => disk.promise);
+  await bob.download('private');
+  await until('the flush has begun', () => flushes.mock.callCount() > 0);
+  flushes.mock.restore();
+  await bob.call('logout', {});
+
+  await bob.call('create_user', { user_id: 'eve', password: 'secret' });
+  await bob.call('login', { user_id: 'eve', password: 'secret' });
+  const loggedIn = (await bob.call('show_downloads', {})).downloads;
+  await bob.call('logout', {});
+  const loggedOut = (await bob.call('show_downloads', {})).downloads;
+  disk.resolve(null);
+  await bob.login();
+  safety.equal({ loggedIn, loggedOut }, { loggedIn: [], loggedOut: [] });
 });
 
 test.run();
