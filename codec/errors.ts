@@ -2,7 +2,6 @@
 // Every program throws MtError for a mistake of a user or a peer. A broken invariant of our own is an AssertionError
 // and ends the process.
 import * as v from 'valibot';
-import { PROTOCOL_SINCE } from './versions.ts';
 
 /** Exit number of each code. Codes are stable: programs rely on them. */
 export const EXIT_OF = {
@@ -70,21 +69,6 @@ export const EXIT_OF = {
 export type ErrorCode = keyof typeof EXIT_OF;
 
 /**
- * The codes of release 0.1.0. It speaks protocol version 1 and closes the connection on any other code, so it is sent
- * the nearest of these instead. Never add to this list.
- */
-const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
-  (
-    'INTERNAL USAGE INVALID_NAME INVALID_ARGUMENT INVALID_TRACKER_INFO DAEMON_UNREACHABLE DAEMON_VERSION NOT_LOGGED_IN BAD_CREDENTIALS ' +
-    'TOO_MANY_ATTEMPTS ALREADY_LOGGED_IN NOT_MEMBER NOT_OWNER FORBIDDEN UNTRUSTED_CLUSTER NO_SUCH_GROUP NO_SUCH_MEMBER NO_SUCH_FILE ' +
-    'NO_SUCH_REQUEST NO_SUCH_DOWNLOAD NO_SUCH_SHARE PATH_NOT_FOUND TRACKER_UNREACHABLE NO_QUORUM OUTCOME_UNKNOWN NO_SEEDERS TIMEOUT ' +
-    'INTEGRITY DISK_FULL PERMISSION ADDRESS_IN_USE DATA_DIR_LOCKED USER_EXISTS GROUP_EXISTS ALREADY_MEMBER ALREADY_REQUESTED FILE_EXISTS ' +
-    'ALREADY_SHARED ALREADY_DOWNLOADED DESTINATION_EXISTS INTERRUPTED PROTOCOL PROTOCOL_VERSION TOO_LARGE OVERLOADED CLIENT_EXPIRED ' +
-    'CANCELLED CLOSED'
-  ).split(' '),
-);
-
-/**
  * Why something has failed: a sentence for a terminal, and a cause with its arguments for programs
  * (codec/causes/causes.ts).
  */
@@ -143,13 +127,10 @@ export class MtError extends Error {
     return Object.hasOwn(EXIT_OF, this.code) ? EXIT_OF[this.code] : EXIT_OF.INTERNAL;
   }
 
-  /** Serialises the error. @param version the receiver's protocol version. */
-  toWire(version = Number.POSITIVE_INFINITY): ErrorWire {
-    const code = codeFor(this.code, version);
-    const { message, suggestion, command } = this;
+  toWire(): ErrorWire {
+    const { code, message, suggestion, command } = this;
     const { cause, args } = this.reason;
     const wire = { code, message, ...(suggestion !== undefined && { suggestion }) };
-    if (version < PROTOCOL_SINCE.unknownErrorCodes) return wire;
     return { ...wire, ...(cause && { cause }), ...(args && { args }), ...(command && { command }) };
   }
 
@@ -163,14 +144,7 @@ function adviceOf({ suggestion, command }: Pick<ErrorWire, 'suggestion' | 'comma
   return suggestion === undefined || command === undefined ? suggestion : { text: suggestion, command };
 }
 
-/** Maps a code to one that this protocol version accepts. */
-export function codeFor(code: ErrorCode, version: number): ErrorCode {
-  if (code === 'SECOND_FACTOR_NEEDED' && version < PROTOCOL_SINCE.secondFactor) return 'BAD_CREDENTIALS';
-  if (version >= PROTOCOL_SINCE.unknownErrorCodes || CODES_OF_VERSION_1.has(code)) return code;
-  return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // keeps whether it is retryable
-}
-
-/** The fields of a reason besides its message. Releases up to 0.6.0 omit both. */
+/** The fields of a reason besides its message. */
 export const causeEntries = { cause: v.optional(v.string()), args: v.optional(v.record(v.string(), v.string())) };
 
 /**

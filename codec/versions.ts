@@ -23,6 +23,8 @@
  * a release raises the number, and later changes share it.
  */
 export const RULES_VERSION = 12;
+/** The log rules that every tracker of PROTOCOL_VERSION_MIN knows. No request is served under earlier ones. */
+export const RULES_VERSION_MIN = 11;
 
 /** The first log rules with each feature. */
 export const RULES_SINCE = {
@@ -170,10 +172,10 @@ export const RULES_SINCE = {
 } as const;
 
 /**
- * The protocol versions that this program speaks, which each hello carries. Version 1 refuses whatever it does not
- * know; later ones ignore unknown error codes, fields and values (codec/wire/lenient.ts).
+ * The protocol versions that trackers and peers admit (codec/wire/hello.ts). Programs ignore unknown error codes, fields
+ * and values (codec/wire/lenient.ts). A change that needs more than that raises the minimum.
  */
-export const PROTOCOL_VERSION_MIN = 1;
+export const PROTOCOL_VERSION_MIN = 12;
 export const PROTOCOL_VERSION_MAX = 13;
 
 /** The first protocol version with each feature. */

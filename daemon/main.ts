@@ -33,7 +33,7 @@ async function main(): Promise<void> {
   if (args.help) return printAnswer(`${USAGE}\n`);
   if (args.version) return printVersion('mt-peerd', VERSION);
   if (args.config !== null) return printAnswer(args.config);
-  if (args.detach) return detach(args.dataDir);
+  if (args.detach) return detach(args);
   const isInBucket = IS_SUPERVISED && args.storeDirectory !== null && process.env[BUCKET_VARIABLE];
   await run(isInBucket ? { ...args, storeBucket: await requestFromSupervisor('store_bucket') } : args);
 }

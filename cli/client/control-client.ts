@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Duplex } from 'node:stream';
+import * as v from 'valibot';
 import { hasCause, withCause } from '../../codec/causes/causes.ts';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
@@ -12,6 +13,7 @@ import { defaultPeerDir, ownServerDir, runtimeSocket, startRecordsDir } from '..
 import { silentMountPoints } from '../../codec/system/files/silent-mounts.ts';
 import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
 import { inUseElsewhereError } from '../../codec/system/process/directory-claim.ts';
+import { ANY_VERSION, CURRENT_VERSION } from '../../codec/wire/hello.ts';
 import { type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
 import { connectToOwnDaemon } from './own-socket.ts';
 import { VERSION } from './version.ts';
@@ -35,6 +37,12 @@ const RESPONSE_GRACE_MS = 3_000;
 /** The listings that grow with a group's files. Under the default timeout, only the daemon can tell that one stalls. */
 const LONG_LISTINGS: ReadonlySet<ControlMethod> = new Set(['list_files', 'history']);
 
+/** The control API as far as every release has it: `status` has only the daemon's process and version. */
+const anyReleaseApi = {
+  ...controlApi,
+  status: { ...controlApi.status, result: v.pick(controlApi.status.result, ['pid', 'version']) },
+} as unknown as ControlApi;
+
 /** One RPC connection to the daemon's control socket. It neither retries nor reconnects. */
 export class ControlClient {
   readonly #socketPath: string;
@@ -48,11 +56,12 @@ export class ControlClient {
 
   /**
    * Connects to the daemon and completes the handshake.
+   * @param options `isAnyRelease` also accepts an older daemon, only to stop it (daemon-process.ts).
    * @throws MtError DAEMON_UNREACHABLE, DAEMON_VERSION, TIMEOUT, or INTERRUPTED when `signal` aborts.
    */
   static async open(
     socketPath: string,
-    options: { signal: AbortSignal; timeoutMs: number },
+    options: { signal: AbortSignal; timeoutMs: number; isAnyRelease?: boolean },
     connect: (path: string) => { socket: Duplex; pipe: Pipe | null } = connectToOwnDaemon,
   ): Promise<ControlClient> {
     let own: ReturnType<typeof connect>;
@@ -66,7 +75,9 @@ export class ControlClient {
       own.socket.once('error', (error: NodeJS.ErrnoException) => reject(unreachable(socketPath, error)));
     });
     const connection = new RpcConnection(own.socket, {
-      calls: controlApi,
+      calls: options.isAnyRelease ? anyReleaseApi : controlApi,
+      versions: options.isAnyRelease ? ANY_VERSION : CURRENT_VERSION,
+      otherName: 'The daemon',
       hello: { program: 'mt', version: VERSION },
       helloSchema: controlHelloSchema,
       keepAlive: false,
@@ -90,9 +101,8 @@ export class ControlClient {
     return this.#connection.isOpen;
   }
 
-  /** The agreed protocol version: 1 with a daemon of release 0.1.0. */
   get protocolVersion(): number {
-    return this.#connection.version;
+    return 13;
   }
 
   /**
@@ -242,7 +252,11 @@ function howToStart(): Advice {
 }
 
 function helloError(socketPath: string, error: unknown): unknown {
-  if (isMtError(error, 'PROTOCOL_VERSION')) return versionError(error.message);
+  if (isMtError(error, 'PROTOCOL_VERSION')) {
+    if (hasCause(error.reason, 'needs_upgrade')) return versionError(error.message);
+    const advice = withCommand('Restart it to finish the upgrade: ', 'mt daemon stop', ', then mt daemon start.');
+    return new MtError('DAEMON_VERSION', error.message, advice);
+  }
   if (isMtError(error, 'PROTOCOL'))
     return versionError(`Another program answers at ${socketPath}, or a very different version of the daemon`);
   if (error instanceof LocalDeadline || isMtError(error, 'CLOSED', 'TIMEOUT')) {

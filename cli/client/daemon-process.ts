@@ -1,4 +1,4 @@
-// Starts the daemon as a background process, and stops one of release 0.1.0.
+// Starts the daemon as a background process, and stops a daemon of any release.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
@@ -6,19 +6,18 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { errorWireSchema, MtError } from '../../codec/errors.ts';
+import { closing } from '../../codec/closing.ts';
+import { errorWireSchema, isMtError, MtError } from '../../codec/errors.ts';
 import { ownProgramArgument } from '../../codec/system/base/own-files.ts';
 import { isRunning } from '../../codec/system/process/processes.ts';
 import { WARNING_PREFIX } from '../../codec/text/warning.ts';
+import { ControlClient } from './control-client.ts';
 
 const POLL_MS = 20;
 
-export interface StartedDaemon {
-  readonly pid: number | null;
-  readonly socket: string | null;
-  /** The text output of mt-peerd. */
-  readonly text: string;
-}
+/** What `mt-peerd --detach` reports. `text` is its output for a terminal. */
+const startedSchema = v.object({ pid: v.number(), socket: v.string(), text: v.string() });
+export type StartedDaemon = v.InferOutput<typeof startedSchema>;
 
 /**
  * Starts mt-peerd in the background, and waits until it is ready.
@@ -35,19 +34,36 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
   if (code !== 0) throw failure(stderr);
   for (const line of stderr.split('\n')) if (line.startsWith(WARNING_PREFIX)) process.stderr.write(`${line}\n`);
-  const pid = /process (\d+)/.exec(stdout)?.[1];
-  return {
-    pid: pid === undefined ? null : Number(pid),
-    socket: /, socket (.+)$/m.exec(stdout)?.[1] ?? null,
-    text: stdout.trimEnd(),
-  };
+  return v.parse(startedSchema, JSON.parse(stdout));
+}
+
+interface WaitOptions {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/** Returns the process and version of a daemon of any release. @throws MtError DAEMON_UNREACHABLE, TIMEOUT */
+export async function findDaemon(socket: string, wait: WaitOptions): Promise<{ pid: number; version: string }> {
+  using client = closing(await ControlClient.open(socket, { ...wait, isAnyRelease: true }));
+  return await client.call('status', {}, wait);
 }
 
 /**
- * Stops a daemon of release 0.1.0, which needs a signal for that.
- * @throws MtError PERMISSION, TIMEOUT, INVALID_ARGUMENT
+ * Stops a daemon of any release, and waits until its process has exited.
+ * @throws MtError DAEMON_UNREACHABLE, PERMISSION, TIMEOUT, INVALID_ARGUMENT
  */
-export async function stopOldDaemon(pid: number, timeoutMs: number): Promise<void> {
+export async function stopDaemon(socket: string, wait: WaitOptions): Promise<void> {
+  using client = closing(await ControlClient.open(socket, { ...wait, isAnyRelease: true }));
+  try {
+    await client.stopDaemon(wait);
+  } catch (error) {
+    if (!isMtError(error, 'PROTOCOL')) throw error;
+    await stopOldDaemon((await client.call('status', {}, wait)).pid, wait.timeoutMs);
+  }
+}
+
+/** Stops a daemon of release 0.1.0, which needs a signal for that. */
+async function stopOldDaemon(pid: number, timeoutMs: number): Promise<void> {
   // If the socket belongs to a container, the pid names another process here.
   if (!isRunning(pid, 'mt-peerd')) {
     throw new MtError(

@@ -97,7 +97,11 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   if (status.listening === null)
     lines.push(['problem', `this computer does not have the address ${status.address} now`]);
   if (status.clone_error) lines.push(['problem', `${status.clone_error.message}. See: mt doctor`]);
-  if (tracker.error) lines.push(['problem', tracker.error.message]);
+  if (tracker.error) {
+    const { code, message, suggestion } = tracker.error;
+    // Only an upgrade ends this problem, so it comes with its remedy.
+    lines.push(['problem', code === 'PROTOCOL_VERSION' ? `${message}. ${suggestion}` : message]);
+  }
   for (const path of status.silent_disks ?? [])
     lines.push(['problem', `the disk at ${path} does not answer, so its folders and downloads wait`]);
   if (tracker.outbox > 0) lines.push(['updates', describePendingUpdates(tracker.outbox)]);

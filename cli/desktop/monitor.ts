@@ -9,7 +9,7 @@ import { openBrowser } from '../../codec/system/desktop/desktop.ts';
 import { openDirectory } from '../../codec/system/desktop/open-file.ts';
 import { adoptDisplay, mustRestartDaemon } from '../../codec/system/desktop/session.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
-import { startDaemon } from '../client/daemon-process.ts';
+import { startDaemon, stopDaemon } from '../client/daemon-process.ts';
 import type { DaemonRpc } from '../client/folders.ts';
 import { driveStatusOf } from '../drive/login/records.ts';
 import { querySupervisor } from '../server/socket.ts';
@@ -185,7 +185,9 @@ export class Monitor {
       }
       case 'quit_anyway':
         if (!(await isServerRunning()))
-          await daemon.stopDaemon(this.#closed.signal).catch(nullOn('DAEMON_UNREACHABLE'));
+          await stopDaemon(daemon.socketPath, { signal: this.#closed.signal, timeoutMs: daemon.timeoutMs }).catch(
+            nullOn('DAEMON_UNREACHABLE'),
+          );
         return onQuit();
     }
   }

@@ -12,13 +12,12 @@ import { pagesOf } from '../../codec/pages.ts';
 import { defaultTrackerInfoPath, ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
+import { CURRENT_VERSION } from '../../codec/wire/hello.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { dial, makeIdentity } from '../node/transport/tls.ts';
 import { openClusterKey } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
-import { needsNewerTrackers } from '../state/access/guards.ts';
 
 /** The timeout of an admin call. A membership change may have to wait for another. */
 export const ADMIN_TIMEOUT_MS = 15_000;
@@ -81,20 +80,28 @@ async function withTrackersOf<T>(
     let isConnected = false;
     try {
       const socket = await dial(address, isLocal ? null : at + 1, identity, key);
-      const options = { calls: adminApi, hello: { role: 'admin' }, helloSchema: trackerHelloSchema } as const;
-      using connection = closing(new RpcConnection(socket, options));
+      using connection = closing(
+        new RpcConnection(socket, {
+          calls: adminApi,
+          hello: { role: 'admin' },
+          helloSchema: trackerHelloSchema,
+          versions: CURRENT_VERSION,
+          otherName: `The tracker at ${formatAddress(address)}`,
+        }),
+      );
       await connection.ready;
       isConnected = true;
       return await work(connection, infoPath);
     } catch (error) {
-      // The cluster's response is final. Try the next tracker only if this one is down, frozen or without a quorum.
+      // The cluster's response is final. Try the next tracker only if this one is down, frozen, without a quorum
+      // or not upgraded yet.
       const isNextOne = isMtError(error, 'TRACKER_UNREACHABLE', 'CLOSED', 'NO_QUORUM', 'UNTRUSTED_CLUSTER');
-      if (!isNextOne && (isConnected || !isMtError(error, 'TIMEOUT'))) throw error;
-      if (refusal === null || isMtError(error, 'NO_QUORUM')) refusal = error;
+      if (!isNextOne && (isConnected || !isMtError(error, 'TIMEOUT', 'PROTOCOL_VERSION'))) throw error;
+      if (refusal === null || isMtError(error, 'NO_QUORUM', 'PROTOCOL_VERSION')) refusal = error;
     }
   }
 
-  if (isMtError(refusal, 'NO_QUORUM', 'UNTRUSTED_CLUSTER')) throw refusal;
+  if (isMtError(refusal, 'NO_QUORUM', 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION')) throw refusal;
   throw unreachable(info);
 }
 
@@ -107,11 +114,6 @@ function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
     existsSync(path),
   );
   return there.length > 0 ? there : [INFO_DEFAULT];
-}
-
-/** Throws PROTOCOL_VERSION if the tracker predates protocol 8, since it would reject the request as malformed. */
-export function requireProtocol8({ version }: AdminConnection, what: string): void {
-  if (version < PROTOCOL_SINCE.secondFactor) throw needsNewerTrackers(what);
 }
 
 /** Returns all accounts. */

@@ -15,14 +15,7 @@ import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { auditDaysSchema } from '../../codec/tracker/audit-rpc.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
-import {
-  ADMIN_TIMEOUT_MS,
-  CLUSTER_OPTIONS,
-  CLUSTER_USAGE,
-  listUsers,
-  requireProtocol8,
-  withCluster,
-} from './connect.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 /** The most accounts named in the text output. --json names all. */
@@ -51,8 +44,6 @@ export const limits: Subcommand = {
     const change = parseChange(values);
 
     const now = await withCluster(values, env, async (cluster) => {
-      if (change.second_factor !== undefined) requireProtocol8(cluster, 'A second factor');
-      if (change.audit_days !== undefined) requireProtocol8(cluster, 'The audit trail');
       const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_TIMEOUT_MS });
       const users = inForce.second_factor && (await listUsers(cluster));
       return { ...inForce, without_app: users?.filter(({ app }) => !app).map(({ user_id }) => user_id) };

@@ -10,18 +10,9 @@ import { decodePassword } from '../../codec/text/typed-text.ts';
 import { authenticatorReminder, removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
 import { guestChangeLine, withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../codec/tracker/password-calls.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
-import { needsNewerTrackers } from '../state/access/guards.ts';
-import {
-  ADMIN_TIMEOUT_MS,
-  CLUSTER_OPTIONS,
-  CLUSTER_USAGE,
-  listUsers,
-  requireProtocol8,
-  withCluster,
-} from './connect.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, withCluster } from './connect.ts';
 import { formatColumns } from './format-columns.ts';
 import { confirmNewValue } from './guessed-action.ts';
 import { storeCopiesText } from './store.ts';
@@ -173,8 +164,6 @@ export const users: Subcommand = {
 
     const call: Request['call'] = (method, params) =>
       withCluster(values, env, (cluster) => {
-        if (needsProtocol8(method, params)) requireProtocol8(cluster, `users ${verb}`);
-        if (method === 'set_guest' && cluster.version < PROTOCOL_SINCE.guests) throw needsNewerTrackers('A guest');
         const timeoutMs = isPasswordCall(method, params) ? PASSWORD_CALL_MS_DEFAULT : ADMIN_TIMEOUT_MS;
         return cluster.call(method, params, { timeoutMs });
       });
@@ -182,12 +171,6 @@ export const users: Subcommand = {
     print({ user_id, ...json }, lines.join('\n'));
   },
 };
-
-/** Reports whether trackers up to 0.6.0 lack the method, or one of its parameters. */
-function needsProtocol8(method: keyof AdminApi, params: object): boolean {
-  if (method === 'remove_user') return Object.keys(params).some((name) => name !== 'user_id');
-  return ['reset_second_factor', 'login_code', 'set_operator', 'suspend_user', 'resume_user'].includes(method);
-}
 
 function unknownVerb(word: string): MtError {
   const all = ['list', ...Object.keys(VERBS)];

@@ -7,7 +7,6 @@ import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { OFFER_MS } from '../node/presence/relays.ts';
 import { type ClusterKey, dial, makeIdentity } from '../node/transport/tls.ts';
@@ -43,7 +42,7 @@ export async function offerRelay({ trackers, key, at, tracker, clock, log, signa
         signal.addEventListener('abort', () => connection.close(), { once: true });
         await connection.ready;
 
-        const shared = tracker !== undefined && connection.version >= PROTOCOL_SINCE.onePort && { tracker };
+        const shared = tracker !== undefined && { tracker };
         while (!signal.aborted) {
           const { now } = await connection.call('offer_relay', { ...at(), ...shared }, { timeoutMs: OFFER_MS });
           clock.recordSample(now);

@@ -19,7 +19,7 @@ export const ERROR_CAUSES = {
   unavailable: titled('The server is not available', 'If this lasts, tell whoever runs it', OUTAGE),
   outcome_unknown: titled('No answer came in time, so this may or may not have taken effect', 'Check whether it did before you try again', OUTAGE),
   untrusted: titled('The server is not the one that this computer knows', 'Ask whoever runs it whether it was replaced', OUTAGE),
-  other_release: titled('The version of the server does not allow this', 'Ask whoever runs it to upgrade it', OUTAGE),
+  other_release: titled('The server needs an upgrade', 'Ask whoever runs it to upgrade it', OUTAGE),
   proxy_unusable: titled<'why'>(({ why }) => `The proxy setting ${why}, so it cannot be used`, 'Correct the proxy settings', OUTAGE),
   proxy_unreachable: titled<'proxy'>(({ proxy }) => `The server and the proxy at ${proxy} cannot be reached`, 'Check your connection and the proxy settings', OUTAGE),
   proxy_login: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} needs a valid name and password`, 'Enter them in the proxy settings', OUTAGE),

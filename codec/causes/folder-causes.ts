@@ -42,6 +42,7 @@ export const FOLDER_CAUSES = {
   retired: stopped<'group'>('stop', ({ group }) => `This computer was retired from ${group}`, `${FILES_STAY}. To use the group here again, log in again`, ['This computer was retired', SYNC_ENDED]),
   older_trackers: stopped(null, 'The server needs an upgrade', 'Tell whoever runs it. Syncing then continues by itself', ['The server needs an upgrade', 'Tell whoever runs it.']),
   cloned: stopped(null, 'Another computer is a copy of this one', 'The server cannot tell the two apart. Ask whoever runs it to give one of them a new identity', ['Another computer is a copy of this one', 'The folder does not sync. Tell whoever runs the server.']),
+  needs_upgrade: stopped(null, 'This computer needs a newer version of mini-torrent', 'Install it. Syncing then continues by itself', ['This computer needs a newer version of mini-torrent', 'Install it to continue syncing.']),
   newer_data: stopped(null, 'A newer version of mini-torrent has used this computer', 'This version cannot read its data, so nothing syncs. Your files are unchanged. Install the newer version again', ['This version of mini-torrent is too old for its data', 'Nothing syncs. Install the newer version again.']),
   not_started: stopped(null, 'mini-torrent cannot open its data about your folders', 'Nothing syncs, and your files are unchanged. Check the disk, then restart this computer', ['The folder could not be started', 'Open mini-torrent to see why.']),
   held: problem(null, 'A large change is held back'),

@@ -7,7 +7,7 @@
 //   proposed  leader → follower: their outcomes, [[ref, outcome, reply | reason | null] …]
 
 import * as v from 'valibot';
-import { errorWireSchema, MtError } from '../errors.ts';
+import { errorWireSchema } from '../errors.ts';
 import { addressSchema, countSchema, fingerprintSchema, ipAddressSchema, tokenSchema } from '../ids.ts';
 import { PIECE_COUNT_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../limits.ts';
 import { fetchHintReads } from '../tracker/fetch-hints.ts';
@@ -300,18 +300,11 @@ export function decodeProposals(payload: Uint8Array): ForwardedProposal[] {
 /**
  * Splits outcomes into payloads of `proposed` frames within the size limit, since after a stall all pending commands
  * complete at once.
- * @param version the other side's protocol version.
  */
-export function* encodeOutcomes(outcomes: readonly ForwardedOutcome[], version: number): Generator<Uint8Array> {
+export function* encodeOutcomes(outcomes: readonly ForwardedOutcome[]): Generator<Uint8Array> {
   for (let at = 0; at < outcomes.length; at += OUTCOMES_MAX) {
-    yield encodeCbor(outcomes.slice(at, at + OUTCOMES_MAX).map((outcome) => downgradeOutcome(outcome, version)));
+    yield encodeCbor(outcomes.slice(at, at + OUTCOMES_MAX));
   }
-}
-
-/** Maps the error to a code that the other tracker knows. */
-function downgradeOutcome(outcome: ForwardedOutcome, version: number): ForwardedOutcome {
-  if (outcome.outcome !== 'applied' || outcome.reply.ok) return outcome;
-  return { ...outcome, reply: { ok: false, error: MtError.fromWire(outcome.reply.error).toWire(version) } };
 }
 
 /** Decodes a `proposed` frame. @throws MtError PROTOCOL */

@@ -15,15 +15,12 @@ import type { FairCalls, Lane } from './fair-calls.ts';
 import { lenient } from './lenient.ts';
 import type { Api, Handlers, Method } from './rpc-types.ts';
 import { callSchema, encodeRpcError, idSchema, TIMER_MS_MAX, tooLarge } from './rpc-wire.ts';
-import { forVersion1 } from './version-1.ts';
 
 export interface IncomingOptions {
   readonly serves: Api | undefined;
   readonly handlers: Handlers<Api> | undefined;
   readonly fairCalls: FairCalls | undefined;
   readonly strictParams: boolean;
-  /** The connection's protocol version. */
-  readonly version: () => number;
   /** The largest reply or event in bytes. */
   readonly valueMax: number;
   /** Sends a frame. Returns false under backpressure. */
@@ -183,8 +180,7 @@ export class IncomingCalls {
    * @throws MtError TOO_LARGE for an oversized value, since sending it would close the whole connection.
    */
   #respond(type: 'event' | 'reply', id: number, name: string, value: unknown): boolean {
-    const known = this.#options.version() === 1 ? forVersion1(name, value) : value;
-    const payload = encodeCbor([id, known]);
+    const payload = encodeCbor([id, value]);
     if (payload.length > this.#options.valueMax) {
       throw tooLarge(`${name} ${type}`, payload.length, this.#options.valueMax);
     }
@@ -193,6 +189,6 @@ export class IncomingCalls {
 
   #refuse(id: number, error: MtError): void {
     if (error.cause && error.code === 'INTERNAL') this.#options.onHandlerError(error.cause);
-    this.#options.send('error', encodeRpcError(id, error, this.#options.version()));
+    this.#options.send('error', encodeRpcError(id, error));
   }
 }

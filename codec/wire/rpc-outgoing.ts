@@ -128,10 +128,7 @@ export class OutgoingCalls {
   }
 }
 
-/**
- * Leaves out the fields that are undefined. CBOR would carry their names, and release 0.1.0 refuses a field that it
- * does not know.
- */
+/** Leaves out the fields that are undefined. CBOR would carry their names, which would override the receiver's defaults. */
 function withoutUnset(params: unknown): unknown {
   if (params?.constructor !== Object || !Object.values(params).includes(undefined)) return params;
   return Object.fromEntries(Object.entries(params).filter(([, value]) => value !== undefined));

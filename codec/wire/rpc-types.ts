@@ -1,6 +1,7 @@
 // The types of an RPC API over codec/wire/rpc.ts: methods with their schemas, handlers, and call options.
 import type * as v from 'valibot';
 import type { FairCalls } from './fair-calls.ts';
+import type { VersionRange } from './hello.ts';
 import type { KeepAliveTimes } from './keep-alive.ts';
 
 export type Schema = v.GenericSchema;
@@ -83,6 +84,10 @@ export interface RpcOptions<Calls extends Api, Serves extends Api, Hello extends
   /** This side's hello, and the schema of the other side's. */
   hello: object;
   helloSchema: Hello;
+  /** The protocol versions to accept. Default: OWN_VERSIONS. */
+  versions?: VersionRange;
+  /** How the refusal of its version names the other program. */
+  otherName?: string;
   extra?: ExtraFrames;
   /** Largest reply or event in bytes, the same on both sides. Default: RPC_PAYLOAD_BYTES_MAX. */
   valueBytesMax?: number;

@@ -63,8 +63,8 @@ export function rpcPayloadMax(type: string, helloSeen: boolean, serves: boolean,
 }
 
 /** Encodes the payload of an `error` frame for a reader of this protocol version. */
-export function encodeRpcError(id: number, error: MtError, version: number): Uint8Array {
-  const { code, message, suggestion, command, cause, args } = error.toWire(version);
+export function encodeRpcError(id: number, error: MtError): Uint8Array {
+  const { code, message, suggestion, command, cause, args } = error.toWire();
   const texts = {
     code,
     message: cut(message),

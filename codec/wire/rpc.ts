@@ -11,10 +11,9 @@ import {
   RPC_UNSENT_BYTES_HARD_MAX,
   RPC_UNSENT_BYTES_MAX,
 } from '../limits.ts';
-import { PROTOCOL_VERSION_MIN } from '../versions.ts';
 import { checkSchema, decodeCbor, encodeCbor } from './cbor.ts';
 import { encodeFrame, encodeFrameHeader, FrameParser } from './frames.ts';
-import { agreeOnVersion, OWN_VERSIONS } from './hello.ts';
+import { OWN_VERSIONS, requireCommonVersion } from './hello.ts';
 import { KeepAlive, type KeepAliveTimes } from './keep-alive.ts';
 import { lenient } from './lenient.ts';
 import { IncomingCalls } from './rpc-incoming.ts';
@@ -54,7 +53,6 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
   readonly #keepAlive: KeepAlive | null;
   readonly #pings = new Pings((type, payload) => this.send(type, payload));
   #helloSeen = false;
-  #version = PROTOCOL_VERSION_MIN;
   #over: MtError | null = null;
   #corked = false;
   #paused = false;
@@ -74,7 +72,6 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
       handlers: options.handlers as Handlers<Api> | undefined,
       fairCalls: options.fairCalls,
       strictParams: options.strictParams ?? false,
-      version: () => this.#version,
       valueMax,
       send: (type, payload) => this.send(type, payload),
       guarded: (work) => this.#guarded(work),
@@ -102,16 +99,11 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#handshake.unref();
     const { keepAlive = true } = options;
     this.#keepAlive = keepAlive === false ? null : this.#watch(keepAlive === true ? undefined : keepAlive);
-    this.send('hello', encodeCbor({ versions: OWN_VERSIONS, hello: options.hello }));
+    this.send('hello', encodeCbor({ versions: options.versions ?? OWN_VERSIONS, hello: options.hello }));
   }
 
   get isOpen(): boolean {
     return this.#over === null;
-  }
-
-  /** The negotiated protocol version; the oldest supported version until `ready` resolves. */
-  get version(): number {
-    return this.#version;
   }
 
   get inFlight(): number {
@@ -259,7 +251,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     if (this.#helloSeen) throw new MtError('PROTOCOL', 'a second hello');
     // Versions first: the rest of the hello of another version may look different.
     const { versions, hello } = decodeCbor(payload, helloEnvelope, 'hello');
-    this.#version = agreeOnVersion(OWN_VERSIONS, versions);
+    requireCommonVersion(this.#options.versions ?? OWN_VERSIONS, versions, this.#options.otherName);
     const checked = checkSchema(hello, lenient(this.#options.helloSchema), 'hello');
     this.#helloSeen = true;
     this.#ready.resolve(checked);

@@ -9,6 +9,7 @@ import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { IS_SUPERVISED } from '../../codec/service/supervised.ts';
 import { type Pipe, pipeProofOf, removePipeFile } from '../../codec/system/network/pipes.ts';
+import { CONTROL_VERSIONS } from '../../codec/wire/hello.ts';
 import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { isDiskFull, stateError } from '../base/system/disk-error.ts';
 import { accountHandlers } from './accounts/accounts.ts';
@@ -172,6 +173,7 @@ export class ControlServer {
       },
       hello: { program: 'mt-peerd', version: this.#context.about.version },
       helloSchema: controlHelloSchema,
+      versions: CONTROL_VERSIONS,
       strictParams: true,
       keepAlive: false,
       valueBytesMax: CONTROL_PAYLOAD_BYTES_MAX,

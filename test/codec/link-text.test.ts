@@ -7,7 +7,6 @@ import { LOGO_BYTES_MAX } from '../../codec/content/logo.ts';
 import { normalizeLinkText } from '../../codec/text/link-text.ts';
 import { logoSchema, newLinkEntries, visitorNameSchema } from '../../codec/tracker/link-api.ts';
 import { rulesNeeded } from '../../codec/tracker/since.ts';
-import { requireKnownFields } from '../../daemon/network/trackers/older-trackers.ts';
 import { safety } from '../harness/safety.ts';
 
 const test = suite("a link's texts and logo");
@@ -33,11 +32,8 @@ test('the log takes no text that is too long, or has controls', () => {
   }
 });
 
-test('earlier log rules and trackers refuse a title, and do not drop it', () => {
+test('earlier log rules refuse a title, and do not drop it', () => {
   assert.is(rulesNeeded(v.strictObject(newLinkEntries), { title: 'Plans' }), 11);
-  const older = { rpc: { version: 11 } };
-  requireKnownFields(older, { secret_hash: 'x' });
-  assert.throws(() => requireKnownFields(older, { secret_hash: 'x', title: 'Plans' }), /title or note/);
 });
 
 test('a logo is a PNG or JPEG by its bytes, and of limited size', () => {

@@ -77,12 +77,12 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
     if (started === null) return;
     if (running !== null && mapPort.length > 0)
       this.warning(`${mapPort[0]} counts from the next start on: mt daemon stop, then mt daemon start ${mapPort[0]}`);
-    const page = await this.#startPage(started.socket ?? socket, flags.web);
+    const page = await this.#startPage(started.socket, flags.web);
     const lines = [started.text, ...(page === null ? [] : [`The page is always there: ${page}`])];
-    if (flags['at-login']) lines.push(await this.#startAtLogin(started.socket ?? socket));
+    if (flags['at-login']) lines.push(await this.#startAtLogin(started.socket));
     const more = { ...(page !== null && { page }), ...(flags['at-login'] && { at_login: true }) };
     this.done({ pid: started.pid, socket: started.socket, ...more }, lines.join('\n'));
-    if (flags.wait) await this.#waitForEnd(started.socket ?? socket);
+    if (flags.wait) await this.#waitForEnd(started.socket);
   }
 
   /**

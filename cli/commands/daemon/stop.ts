@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
-import { isMtError, nullOn } from '../../../codec/errors.ts';
+import { nullOn } from '../../../codec/errors.ts';
 import { daemonElsewhereError } from '../../client/control-client.ts';
-import { stopOldDaemon } from '../../client/daemon-process.ts';
+import { findDaemon, stopDaemon } from '../../client/daemon-process.ts';
 import { socketPath } from '../../client/socket-path.ts';
 import { startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
 import { BaseCommand } from '../../common/base-command.ts';
@@ -26,13 +26,14 @@ export default class DaemonStop extends BaseCommand<'daemon stop'> {
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(DaemonStop);
     const socket = socketPath(flags.socket, process.env);
-    const pid = (await this.rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
+    const wait = { signal: this.signal, timeoutMs: this.timeoutMs };
+    const pid = (await findDaemon(socket, wait).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
     const isForGood = flags['at-login'];
     const atLogin = isForGood ? `\n${stopAtLogin(socket)}` : '';
     await (await import('../../desktop/address/permanent-page.ts')).stopPageOfDaemon(socket);
     const isServers =
       pid !== null && (await querySupervisor().catch(nullOn()))?.programs.some((program) => program.pid === pid);
-    if (pid !== null) await this.#endProcess(pid);
+    if (pid !== null) await stopDaemon(socket, wait);
     if (isServers) this.note('The server starts it again. To stop it with the tracker and the gateway: mt server stop');
     const elsewhere = pid === null && daemonElsewhereError(socket);
     if (elsewhere) this.warning(`${elsewhere.message}. Stop it there.`);
@@ -41,14 +42,5 @@ export default class DaemonStop extends BaseCommand<'daemon stop'> {
         ? `mini-torrent is not running${elsewhere ? ' on this computer' : ''} (no daemon answers at ${socket}).`
         : `Stopped mini-torrent (process ${pid}).`;
     this.done({ stopped: pid, ...(isForGood && { at_login: startsAtLogin(socket) }) }, `${text}${atLogin}`);
-  }
-
-  async #endProcess(pid: number): Promise<void> {
-    try {
-      await this.stopDaemon();
-    } catch (error) {
-      if (!isMtError(error, 'PROTOCOL')) throw error;
-      await stopOldDaemon(pid, this.timeoutMs);
-    }
   }
 }

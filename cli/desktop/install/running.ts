@@ -10,8 +10,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
 import { userUnitOf } from '../../../codec/system/process/processes.ts';
-import { ControlClient } from '../../client/control-client.ts';
-import { stopOldDaemon } from '../../client/daemon-process.ts';
+import { findDaemon, stopDaemon } from '../../client/daemon-process.ts';
 import { querySupervisor } from '../../server/socket.ts';
 import { isPageRunning, type PermanentPage, readPermanentPage, stopPage } from '../address/permanent-page.ts';
 
@@ -47,7 +46,7 @@ export async function findRunning(context: InstallContext): Promise<RunningProgr
     );
   }
   const kept = readPermanentPage(context.socket);
-  const status = await withDaemon(context, (client) => client.call('status', {}, context));
+  const status = await findDaemon(context.socket, context).catch(nullIfNotRunning);
   return {
     daemon: status && { pid: status.pid, version: status.version, unit: userUnitOf(status.pid) },
     page: kept?.withDaemon && (await isPageRunning(kept)) ? kept : null,
@@ -59,12 +58,7 @@ export async function findRunning(context: InstallContext): Promise<RunningProgr
  * @throws MtError TIMEOUT, INTERRUPTED
  */
 export async function stopRunning({ daemon, page }: RunningPrograms, context: InstallContext): Promise<void> {
-  if (daemon) {
-    await withDaemon(context, (client) => client.stopDaemon({ ...context, timeoutMs: STOP_MS_MAX })).catch((error) => {
-      if (!isMtError(error, 'PROTOCOL')) throw error;
-      return stopOldDaemon(daemon.pid, STOP_MS_MAX);
-    });
-  }
+  if (daemon) await stopDaemon(context.socket, { ...context, timeoutMs: STOP_MS_MAX }).catch(nullIfNotRunning);
   if (!page) return;
   await stopPage(page);
   const deadlineMs = performance.now() + STOP_MS_MAX;
@@ -123,12 +117,8 @@ export async function runProgram([executable, ...script]: readonly string[], wor
   throw error ? MtError.fromWire(error) : new MtError('INTERNAL', `mt ${words[0]} ended with ${code ?? 'a signal'}`);
 }
 
-/** Runs `work` with a connection to the daemon. @returns null if no daemon runs. */
-async function withDaemon<T>(context: InstallContext, work: (client: ControlClient) => Promise<T>): Promise<T | null> {
-  const client = await ControlClient.open(context.socket, context).catch((error: unknown) => {
-    // A frozen daemon has the same code, and would go on running the old version.
-    if (isMtError(error) && hasCause(error.reason, 'not_running')) return null;
-    throw error;
-  });
-  return client && (await work(client).finally(() => client.close()));
+/** Tests the cause, since a frozen daemon has the same code, and would go on running the old version. */
+function nullIfNotRunning(error: unknown): null {
+  if (isMtError(error) && hasCause(error.reason, 'not_running')) return null;
+  throw error;
 }

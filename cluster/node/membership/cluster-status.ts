@@ -2,11 +2,14 @@
 // a quorum.
 import { formatAddress } from '../../../codec/ids.ts';
 import type { TrackerStatus } from '../../../codec/tracker/tracker-rpc.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import type { Engine, EngineStatus } from '../replication/engine.ts';
 import type { Channels } from '../transport/channels.ts';
+import { rulesOf } from './upgrade.ts';
 
 /** The timeout of a query. A running tracker responds in a few ms. */
 const CALL_TIMEOUT_MS = 500;
+const HOLDS_BACK = 'new features wait until it runs this release, or is removed';
 const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_index: null } as const;
 
 /** One tracker's status, without the fields that the querying tracker derives. */
@@ -14,10 +17,22 @@ export type StatusRow = Omit<TrackerStatus['trackers'][number], 'lag' | 'reachab
 type Entry = EngineStatus['members'][number];
 
 /** Queries every tracker for its status, and adds its lag and reachability. It needs no quorum. */
-export async function clusterStatus(own: StatusRow, engine: Engine, channels: Channels): Promise<TrackerStatus> {
+export async function clusterStatus(
+  own: StatusRow,
+  engine: Engine & { readonly state: { version: number } },
+  channels: Channels,
+): Promise<TrackerStatus> {
   const { members, leader } = engine.status();
   const rows = await Promise.all(
-    members.map((member) => (member.number === own.number ? own : queryStatus(member, channels))),
+    members.map(async (member) => {
+      if (member.number === own.number) return own;
+      const mayHoldBack = engine.state.version < RULES_VERSION && member.standing !== 'removed';
+      const [row, rules] = await Promise.all([
+        queryStatus(member, channels),
+        mayHoldBack ? rulesOf(channels.byNumber(member.number)?.rpc, CALL_TIMEOUT_MS) : RULES_VERSION,
+      ]);
+      return rules < RULES_VERSION ? { ...row, note: row.note ? `${row.note}; ${HOLDS_BACK}` : HOLDS_BACK } : row;
+    }),
   );
   const lastOf = (row: StatusRow) => row.last_index ?? 0;
   const leading = rows.find((row) => row.role === 'leader');
@@ -80,7 +95,7 @@ export async function clockOf(number: number, channels: Channels): Promise<Other
     channel.noteRoundTrip(performance.now() - from);
     return { number, ahead_ms: Math.round(now - (sentAtMs + Date.now()) / 2) };
   } catch {
-    return null; // it is unreachable, or of an older release
+    return null; // it is unreachable
   }
 }
 

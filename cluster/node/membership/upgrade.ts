@@ -1,11 +1,13 @@
 // Rolling upgrades. Old and new trackers run side by side, so the log may hold only commands that all of them know. The
 // leader queries every member for its log rules, and logs an `upgrade` once all support newer ones. Until then, newer
 // commands are refused. The leader also waits for unreachable members, which may return with the older program.
+// It never waits for RULES_VERSION_MIN, since no tracker that lacks those rules passes the hello.
 import type { Logger } from 'pino';
 import { nullOn, toMtError } from '../../../codec/errors.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
+import { RULES_VERSION, RULES_VERSION_MIN } from '../../../codec/versions.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
+import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 2_000;
@@ -29,23 +31,24 @@ export class Upgrade {
     try {
       const { voters, learners } = this.#engine.membership;
       const others = [...voters, ...learners].filter((node) => node !== this.#engine.id);
-      const version = Math.min(RULES_VERSION, ...(await Promise.all(others.map((node) => this.#rulesOf(node)))));
+      const known = await Promise.all(others.map((node) => rulesOf(this.#channels.byNode(node)?.rpc, CALL_MS)));
+      const version = Math.min(RULES_VERSION, ...known);
       if (version <= this.#engine.state.version) return;
       const actor = { fingerprint: null, session: null };
       const command = { type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, payload: { version } } as const;
       await this.#engine.propose(command, { timeoutMs: COMMAND_MS_DEFAULT });
-      this.#log.info({ version }, 'every tracker supports the current log rules: all features are enabled');
+      if (version < RULES_VERSION)
+        this.#log.info({ version }, 'newer log rules wait until every tracker supports them');
+      else this.#log.info({ version }, 'every tracker supports the current log rules: all features are enabled');
     } catch (error) {
       this.#log.debug({ error: toMtError(error).message }, 'newer rules wait'); // retried in a second
     } finally {
       this.#busy = false;
     }
   }
+}
 
-  /** Returns the newest rules that a node supports, or 0 if it is not connected. @throws MtError if the call fails. */
-  async #rulesOf(node: string): Promise<number> {
-    const rpc = this.#channels.byNode(node)?.rpc;
-    if (!rpc) return 0;
-    return (await rpc.call('rules', {}, { timeoutMs: CALL_MS }).catch(nullOn('PROTOCOL')))?.version ?? 1;
-  }
+/** Returns the newest rules that another tracker supports, or the minimum if it does not respond. */
+export async function rulesOf(rpc: ChannelConnection | null | undefined, timeoutMs: number): Promise<number> {
+  return (await rpc?.call('rules', {}, { timeoutMs }).catch(nullOn()))?.version ?? RULES_VERSION_MIN;
 }

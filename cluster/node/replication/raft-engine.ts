@@ -306,7 +306,7 @@ export class RaftEngine implements Engine, DriverHost {
   onTurnEnd(): void {
     this.#reads.appliedTo(this.state.index);
     for (const [from, outcomes] of this.#commands.takeOutcomes()) {
-      for (const payload of encodeOutcomes(outcomes, from.version)) from.send(PROPOSED_FRAME, payload);
+      for (const payload of encodeOutcomes(outcomes)) from.send(PROPOSED_FRAME, payload);
     }
   }
 

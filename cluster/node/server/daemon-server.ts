@@ -12,8 +12,10 @@ import {
   trackerApi,
 } from '../../../codec/tracker/tracker-rpc.ts';
 import { SEEN_IN_TUNNEL } from '../../../codec/tracker/tunnelled.ts';
+import { RULES_VERSION_MIN } from '../../../codec/versions.ts';
 import { FairCalls } from '../../../codec/wire/fair-calls.ts';
 import { type CallContext, type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
+import { waitForMinimumRules } from '../replication/rules.ts';
 import { accountHandlers } from './accounts.ts';
 import { appPasswordHandlers } from './app-passwords.ts';
 import { archivingHandlers } from './archiving.ts';
@@ -118,7 +120,7 @@ export class DaemonServer {
         remote,
         seen,
         trackerHost,
-        version: () => connection.version,
+        version: () => 13,
         setPace: (pace) => connection.slowKeepAlive(pace),
       }),
       hello: hello(),
@@ -169,8 +171,11 @@ export class DaemonServer {
    */
   #handlersFor(caller: Caller): Handlers<TrackerApi> {
     return new Proxy({} as Handlers<TrackerApi>, {
-      get: (_, method: keyof TrackerApi) => (params: GatedRequest['params'], call: CallContext) => {
+      get: (_, method: keyof TrackerApi) => async (params: GatedRequest['params'], call: CallContext) => {
         const context = this.#context();
+        // The status must explain a cluster without a quorum, which cannot raise its rules.
+        if (context.state().version < RULES_VERSION_MIN && method !== 'tracker_status')
+          await waitForMinimumRules(context.state, call.timeoutMs);
         const request = { method, params, fingerprint: caller.fingerprint, timeoutMs: call.timeoutMs };
         const handler = HANDLERS[method] as (...all: unknown[]) => unknown;
         return withGuestGate(context, request, () => handler(context, caller, params, call));

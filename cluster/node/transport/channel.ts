@@ -181,6 +181,7 @@ export class Channel {
       calls: channelApi,
       hello: ownHello(),
       helloSchema: trackerHelloSchema,
+      otherName: `Tracker ${this.number}`,
       keepAlive: CHANNEL_KEEP_ALIVE,
       extra: {
         payloadMax: channelPayloadMax,

@@ -22,7 +22,6 @@ import {
 import { toMtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { type TrackerHello, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Entry, NodeId } from '../../raft/types.ts';
@@ -36,8 +35,6 @@ import { fromWire, toWire, toWireEntry } from './wire.ts';
 /** A tracker that dialled us. */
 export interface AcceptedChannel {
   readonly hello: TrackerHello;
-  /** Protocol version of the connection. */
-  readonly version: number;
   /** The id of its run, once it has introduced itself. */
   run: string | null;
   /** Sends a frame with the outcomes of forwarded commands. */
@@ -161,9 +158,7 @@ export class Channels {
   }
 
   #aimBusySignals(): void {
-    const channels = [...this.#byNode.values()].filter(
-      ({ rpc }) => rpc !== null && rpc.version >= PROTOCOL_SINCE.loadControl,
-    );
+    const channels = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null);
     this.busySignals.sendTo(channels.map(({ address }) => address!));
   }
 
@@ -181,7 +176,7 @@ export class Channels {
     const rpc = this.#byNode.get(message.to)?.rpc;
     if (!rpc) return;
     const entries = message.type === 'append' ? this.#encoded(message.entries) : undefined;
-    rpc.sendParts(RAFT_FRAME, encodeRaftMessage(toWire(message, rpc.version), entries));
+    rpc.sendParts(RAFT_FRAME, encodeRaftMessage(toWire(message), entries));
     this.#corked.add(rpc);
   }
 
@@ -252,7 +247,6 @@ export class Channels {
 
         const ready: AcceptedChannel = {
           hello: theirs,
-          version: connection.version,
           run: null,
           send: (type, payload) => connection.send(type, payload),
         };

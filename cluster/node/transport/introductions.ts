@@ -4,7 +4,6 @@
 import type { Introduction } from '../../../codec/cluster/tracker-channel.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { TrackerHello } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { RevertedError } from '../../persistence/database.ts';
 import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import { findForgotten, type Testimony } from '../../raft/witness.ts';
@@ -34,7 +33,6 @@ export class Introductions {
 
   /** Introduces this tracker on a connection that it has dialled. @throws MtError, RevertedError */
   async introduce(connection: ChannelConnection, to: TrackerHello, dialled: Address): Promise<void> {
-    if (connection.version < PROTOCOL_SINCE.introductions) return;
     const database = this.#host.database();
     const introduction = {
       run: database?.run ?? null,

@@ -3,7 +3,6 @@
 //
 // Entries travel as plain rows, because generic CBOR would cost more than the consensus.
 import type { RaftMessageWire, WireEntry } from '../../../codec/cluster/raft-messages.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { attach } from '../../persistence/attachments.ts';
 import { attachmentFrom } from '../../persistence/manifest-pack.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
@@ -13,9 +12,8 @@ type Sent = Exclude<Message, InstallSnapshot>;
 
 /**
  * Converts a message to its wire form, without an append's entries, which are encoded once for all followers.
- * @param version the receiver's protocol version.
  */
-export function toWire(message: Sent, version: number): RaftMessageWire {
+export function toWire(message: Sent): RaftMessageWire {
   const { term } = message;
   switch (message.type) {
     case 'request_vote': {
@@ -26,9 +24,7 @@ export function toWire(message: Sent, version: number): RaftMessageWire {
       return { type: message.type, term, pre: message.pre, granted: message.granted };
     case 'append': {
       const { type, prevIndex: prev_index, prevTerm: prev_term, commit, durable } = message;
-      const append = { type, term, prev_index, prev_term, commit, boot: 0, entries: [] };
-      // Release 0.1.0 refuses unknown fields.
-      return version < PROTOCOL_SINCE.introductions ? append : { ...append, durable: durable ?? 0 };
+      return { type, term, prev_index, prev_term, commit, boot: 0, entries: [], durable: durable ?? 0 };
     }
     case 'append_reply': {
       const { type, boot, ok, index, hintIndex: hint_index, hintTerm: hint_term } = message;

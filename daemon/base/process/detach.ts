@@ -16,7 +16,7 @@ const TAIL_CHARS_MAX = 4_000;
  * Exits this process: with 0 once the daemon is ready, otherwise with the daemon's exit code.
  * @throws MtError DISK_FULL if the daemon could not even log why it exited.
  */
-export async function detach(dataDir: string): Promise<void> {
+export async function detach({ dataDir, socket }: { dataDir: string; socket: string }): Promise<void> {
   const { path, fd, sizeBefore } = openLog(dataDir);
   const args = process.argv.slice(1).filter((arg) => arg !== '--detach');
   const child = spawn(process.execPath, [...process.execArgv, ...args], {
@@ -42,7 +42,11 @@ export async function detach(dataDir: string): Promise<void> {
     process.exit(result);
   }
 
-  process.stdout.write(`${result}In the background as process ${child.pid}, log ${path}\n`);
+  const text = `${result}In the background as process ${child.pid}, log ${path}`;
+  // `mt` requests JSON, for the result as for an error.
+  process.stdout.write(
+    `${process.env.MT_ERRORS === 'json' ? JSON.stringify({ pid: child.pid, socket, text }) : text}\n`,
+  );
   process.exit(0);
 }
 

@@ -14,7 +14,7 @@ import {
 import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.ts';
 import { isInPhysicalSubnet } from '../../../codec/system/network/interfaces.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
-import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
+import { OWN_VERSIONS, requireCommonVersion } from '../../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
 import { PeerConnection } from './connection/peer-connection.ts';
 import { SocketReader } from './connection/socket-reader.ts';
@@ -207,7 +207,7 @@ class Dial {
     if (this.#left.length > 0) this.#nextTimer = setTimeout(() => this.#tryNext(), NEXT_ADDRESS_MS);
   }
 
-  /** Starts connection reversal while the direct attempts continue. Daemons of release 0.1.0 do not support it. */
+  /** Starts connection reversal while the direct attempts continue. The peer must have reported its `reach`. */
   #call(): void {
     const { peer, groupId, fileName, version, ticket, dialler, mayRelay = true } = this.#options;
     if (this.#isOver || this.#chosen || this.#cancelReversal || !peer.reach || !dialler.reversalRequester) return;
@@ -316,7 +316,7 @@ class Dial {
 
   /** Selects an authenticated attempt, cancels the others, and sends the hello. */
   #choose(attempt: Attempt): void {
-    const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges, takesRuns } = this.#options;
+    const { groupId, fileName, manifestHash, ticket, have, isForGroup, isForRanges, takesRuns } = this.#options;
     this.#chosen = attempt;
     if (this.#options.seemsNear) this.#noteNear(!attempt.isRelayed);
     attempt.socketReader.expectsData = true;
@@ -324,9 +324,8 @@ class Dial {
     this.#timer = this.#failIn(DIAL_MS_MAX);
     this.#helloSentAtMs = performance.now();
     const wanted = { group_id: groupId, file_name: fileName, manifest_hash: manifestHash, ticket };
-    // Daemons of release 0.1.0 report no `reach`.
     const { streams } = attempt;
-    const features = peer.reach && {
+    const features = {
       ...(have && { have: have() }),
       ...(streams && { link: streams.number }),
       ...(takesRuns && { runs: true }),
@@ -345,7 +344,7 @@ class Dial {
   #onWelcome(type: string, payload: Buffer): void {
     if (type === 'refused') return this.fail(MtError.fromWire(decodePeerFrame('refused', payload)));
     const { versions, link: number, ...welcome } = decodePeerHello(payload, welcomeSchema);
-    agreeOnVersion(OWN_VERSIONS, versions);
+    requireCommonVersion(OWN_VERSIONS, versions, 'The peer');
     clearTimeout(this.#timer);
     const { peer, takesRuns = false } = this.#options;
     this.#connection = new PeerConnection({

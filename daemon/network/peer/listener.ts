@@ -23,9 +23,8 @@ import {
 } from '../../../codec/peer/peer-messages.ts';
 import { acceptTls } from '../../../codec/service/accept-tls.ts';
 import { Admission, type AdmissionLimits } from '../../../codec/service/admission.ts';
-import { PROTOCOL_VERSION_MIN } from '../../../codec/versions.ts';
 import { FrameParser } from '../../../codec/wire/frames.ts';
-import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
+import { OWN_VERSIONS, requireCommonVersion } from '../../../codec/wire/hello.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../base/system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
@@ -185,13 +184,13 @@ export class PeerListener {
       clearTimeout(timer);
       if (link) return link.fail(error);
       const refusal = toMtError(error);
-      if (!socket.destroyed) socket.end(encodePeerFrame('refused', refusal.toWire(PROTOCOL_VERSION_MIN)));
+      if (!socket.destroyed) socket.end(encodePeerFrame('refused', refusal.toWire()));
       setTimeout(() => socket.destroy(), REFUSAL_LINGER_MS).unref();
       if (!isMtError(error)) throw error;
     };
 
     const admit = async (hello: WantHello): Promise<void> => {
-      const version = agreeOnVersion(OWN_VERSIONS, hello.versions);
+      requireCommonVersion(OWN_VERSIONS, hello.versions, 'The requesting peer');
       const onOpen = hello.link === undefined ? null : this.#expect(`${fingerprint} ${hello.link}`, socket);
       const { ticket, isOnlyReceiver, attributes, enter } = await this.#gate.admit(hello, fingerprint);
       clearTimeout(timer);
@@ -199,7 +198,7 @@ export class PeerListener {
 
       // With several receivers, one socket each is enough.
       const mayJoin = isOnlyReceiver && onOpen !== null;
-      socket.write(helloInResponseTo(hello, { version, mayJoin, attributes }));
+      socket.write(helloInResponseTo(hello, { mayJoin, attributes }));
 
       const peer = { fingerprint, userId: ticket.user_id, takesRuns: hello.runs ?? false };
       link = new PeerConnection({
@@ -263,14 +262,11 @@ export class PeerListener {
   }
 }
 
-/** Encodes this side's hello, with the features that both peers support. */
+/** Encodes this side's hello, with the features that the dialler has requested. */
 function helloInResponseTo(
   hello: WantHello,
-  { version, mayJoin, attributes }: { version: number; mayJoin: boolean; attributes: FileAttributes | null },
+  { mayJoin, attributes }: { mayJoin: boolean; attributes: FileAttributes | null },
 ): Uint8Array {
-  // Release 0.1.0 speaks version 1 and rejects unknown fields.
-  if (version <= PROTOCOL_VERSION_MIN) return encodePeerHello({ versions: OWN_VERSIONS });
-
   return encodePeerHello({
     versions: OWN_VERSIONS,
     describes: true,

@@ -12,7 +12,7 @@ import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import { isPasswordCall, PASSWORD_CALL_MS_DEFAULT } from '../../../codec/tracker/password-calls.ts';
-import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import { type RequestId, type TrackerApi, trackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
@@ -22,12 +22,6 @@ import { openStreamToTracker, probeTracker, type TrackerConnection } from './dia
 import { isRetryable, listingTimedOut, outcomeUnknown } from './errors.ts';
 import { KnownTunnels } from './known-tunnels.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent } from './listing.ts';
-import {
-  adaptParamsToVersion,
-  explainUnsupportedMethod,
-  requireKnownFields,
-  withoutNewerParams,
-} from './older-trackers.ts';
 import { RequestIds } from './request-ids.ts';
 import type { Route } from './routes.ts';
 import { withLocalSuggestion } from './suggestions.ts';
@@ -144,10 +138,10 @@ export class TrackerClient {
     );
   }
 
-  /** The connection's local address and negotiated protocol version. */
+  /** The connection's local address; null without a connection. */
   get connection(): { local: Address; version: number } | null {
     const connection = this.#connector.current;
-    return connection && { local: connection.local, version: connection.rpc.version };
+    return connection && { local: connection.local, version: 13 };
   }
 
   /**
@@ -220,13 +214,11 @@ export class TrackerClient {
         const request = settings.request ?? own!.ids.requestId(own!.seq);
         if (!attempts.uncertain) settings.onSend?.();
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
-        requireKnownFields(connection, full);
-        const shaped = withoutNewerParams(method, full, connection.rpc.version);
 
         // A hash may take until the deadline, since the next tracker would start again. A tracker without a quorum
         // still reports that after `timeoutMs`, and a dead one fails the liveness check.
         const hashingMs = isHashed ? Math.max(0, attempts.deadlineMs - performance.now() - timeoutMs) : 0;
-        return connection.rpc.call(method, shaped, {
+        return connection.rpc.call(method, full, {
           timeoutMs,
           graceMs: GRACE_MS + hashingMs,
           signal: attempts.signal,
@@ -271,7 +263,7 @@ export class TrackerClient {
       return connection && { answer: await connection.rpc.call(method, full, settings), local: connection.local };
     } catch (error) {
       if (isRetryable(error)) return null;
-      throw explainUnsupportedMethod(error, connection!, method);
+      throw error;
     }
   }
 
@@ -444,8 +436,8 @@ export class TrackerClient {
     full: Params<TrackerApi, M>,
     attempts: RetryState,
   ): Promise<Result<TrackerApi, M>> {
+    const shaped = 'columns' in trackerApi[method].params.entries ? { ...full, columns: true } : full;
     return this.#repeat(attempts, async (connection, timeoutMs) => {
-      const shaped = adaptParamsToVersion(method, full, connection.rpc.version);
       // The only tracker gets until the deadline, since a retry would discard its work and wait in the same queue.
       const isOnlyTracker = this.members().every(({ number }) => number === connection.hello.number);
       const extraMs = isOnlyTracker ? Math.max(0, attempts.deadlineMs - performance.now() - timeoutMs) : 0;
@@ -476,8 +468,7 @@ export class TrackerClient {
         const answer = send(connection, Math.min(this.#connector.timeoutFactor * ATTEMPT_MS_MAX, leftMs));
         return await this.#connector.awaitResponse(connection, answer);
       } catch (error) {
-        if (attempts.signal.aborted || !isRetryable(error))
-          throw withLocalSuggestion(explainUnsupportedMethod(error, connection, attempts.method), attempts.method);
+        if (attempts.signal.aborted || !isRetryable(error)) throw withLocalSuggestion(error, attempts.method);
         attempts.lastError = error;
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(connection, error);

@@ -13,6 +13,7 @@ import { HEARTBEAT_MS } from '../../../codec/limits.ts';
 import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.ts';
 import { mayLackLocalNetworkPermission } from '../../../codec/system/network/local-network.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
+import { CURRENT_VERSION } from '../../../codec/wire/hello.ts';
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../../codec/wire/rpc.ts';
 import { connectTcp } from '../../base/system/connect.ts';
@@ -96,6 +97,8 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
       calls: trackerApi,
       hello: { role: 'daemon' },
       helloSchema: trackerHelloSchema,
+      versions: CURRENT_VERSION,
+      otherName: `The tracker at ${formatAddress(address)}`,
       keepAlive: { ...KEEP_ALIVE, every },
     });
     const hello = await rpc.ready;

@@ -16,7 +16,6 @@ import {
   type Welcome,
 } from '../../../../codec/peer/peer-messages.ts';
 import { isOnLocalNetwork, isPublicIPv4 } from '../../../../codec/system/network/interfaces.ts';
-import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import type { PongListener } from '../../../../codec/wire/rpc-pings.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
@@ -246,7 +245,7 @@ export class PeerConnection {
       case 'got':
         return this.#sendFrame('got', [message.piece, message.count]);
       case 'load':
-        // Earlier releases would close the connection.
+        // A peer that has not offered it would close the connection.
         if (this.welcome.load) this.#sendFrame('load', [message.isCpuBound]);
         return;
       case 'alive':
@@ -348,8 +347,7 @@ export class PeerConnection {
   /** Closes the connection, and sends the reason if it is a refusal. Idempotent. */
   close(error: MtError = new MtError('CLOSED', 'The link was closed')): void {
     if (this.#over) return;
-    if (isMtError(error, 'FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED'))
-      this.#sendFrame('refused', error.toWire(PROTOCOL_VERSION_MIN));
+    if (isMtError(error, 'FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED')) this.#sendFrame('refused', error.toWire());
     this.#over = error;
     clearInterval(this.#timer);
     for (const socketWriter of this.#stripedWriter) socketWriter.end();

@@ -8,7 +8,6 @@ import { attachmentOf } from '../../../../cluster/persistence/attachments.ts';
 import { decodeOutcomes, encodeOutcomes, type ForwardedOutcome } from '../../../../codec/cluster/tracker-channel.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import { RAFT_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';
-import { PROTOCOL_VERSION_MAX } from '../../../../codec/versions.ts';
 
 const test = suite('pending commands');
 const COMMAND = Uint8Array.of(1, 2, 3);
@@ -95,7 +94,7 @@ test('14,000 outcomes are split into frames within the size limit', () => {
     (_, ref): ForwardedOutcome => ({ ref, outcome: 'applied', reply: { ok: false, error } }),
   );
   const read: ForwardedOutcome[] = [];
-  for (const payload of encodeOutcomes(outcomes, PROTOCOL_VERSION_MAX)) {
+  for (const payload of encodeOutcomes(outcomes)) {
     assert.ok(payload.length < RAFT_PAYLOAD_BYTES_MAX);
     for (const outcome of decodeOutcomes(payload)) read.push(outcome);
   }

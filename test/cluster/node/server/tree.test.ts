@@ -5,7 +5,6 @@ import * as assert from 'uvu/assert';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import { BATCH_ITEMS_MAX, type Change, type CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
-import { OWN_VERSIONS } from '../../../../codec/wire/hello.ts';
 import type { EventOf } from '../../../../codec/wire/rpc.ts';
 import { safety } from '../../../harness/safety.ts';
 import { codeOf, type TestClient, until } from '../../harness.ts';
@@ -145,36 +144,6 @@ test('listings and streams of long paths fit their frames', async () => {
   await commit(removals.slice(0, 200));
   await commit(removals.slice(200));
   await until('every removal is told', () => events.flatMap((event) => event.removed_files).length === paths.length);
-});
-
-test('a daemon of protocol 3 sees no long or hidden path in listings, history or events', async () => {
-  const { client, group_id, commit } = await folderOn(1, 'fay');
-  const { max } = OWN_VERSIONS;
-  OWN_VERSIONS.max = 3;
-  const old = await at(2, client).finally(() => Object.assign(OWN_VERSIONS, { max }));
-  const { events } = watch(old, 'watch_session');
-  await until('the stream has begun', () => events.length === 1);
-  const paths = [LONG_PATH, '.env', 'd/.hidden/a', 'd/plain'];
-  const revision = await commit(paths.map((path) => put(path)));
-  const namesOf = (rows: readonly { file_name: string | null }[]) => rows.map(({ file_name }) => file_name);
-  const visible = [fileNameOfPath('d/plain')];
-  safety.equal(namesOf((await old.read('list_files', { group_id })).files), visible);
-  safety.equal(namesOf((await old.read('list_contents', { group_id })).contents), visible);
-  safety.equal(namesOf((await old.read('list_only_here', {})).files), visible);
-  safety.equal(namesOf((await old.read('overview', {})).files), visible);
-  safety.is((await client.read('list_files', { group_id })).files.length, paths.length);
-  await commit(paths.map((path) => ({ op: 'remove', path, expect: revision })));
-  safety.equal(namesOf((await old.read('list_removed', { group_id })).files), visible);
-  const past = await old.call('history', { session: old.session, group_id, file_name: null, after: null, limit: 9 });
-  assert.equal(namesOf(past.events), [...visible, ...visible]);
-  const removed = () => events.flatMap((event) => event.removed_files);
-  await until('the removal is told', () => removed().length > 0);
-  assert.equal(namesOf(removed()), visible);
-  const named = events.flatMap((event) => event.changed_groups ?? []).flatMap((group) => group.file_names ?? []);
-  safety.equal(
-    named.filter((name) => name !== visible[0]),
-    [],
-  );
 });
 
 test('a commit is applied once over a change of leader, and a tracker catches up by snapshot', async () => {
