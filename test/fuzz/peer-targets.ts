@@ -53,7 +53,7 @@ const frameReader: Target = {
       Buffer.concat([Buffer.from([0, 0, 0, random(4), 0, 0, 0, 0]), randomBytes(random(300))]),
     );
     const parts = [
-      encodePeerHello({ versions: { min: 1, max: 1 } }),
+      encodePeerHello({ versions: { min: 1, max: 99 } }),
       encodePeerFrame('offer', [1, false]),
       block,
       encodePeerFrame('alive', []),

@@ -59,7 +59,7 @@ export class Leecher {
     });
     const { hello } = options;
     this.socket.once('secureConnect', () => {
-      if (hello) this.socket.write(encodePeerHello({ versions: { min: 1, max: 1 }, ...hello } as WantHello));
+      if (hello) this.socket.write(encodePeerHello({ versions: { min: 1, max: 99 }, ...hello } as WantHello));
     });
     const parser = new FrameParser(
       (type) => peerPayloadMax(type, 'acceptor', this.isIn),

@@ -120,7 +120,7 @@ export class HostilePeer {
           this.linksTaken++;
           this.ticketsSeen.push(Uint8Array.from(payload));
           const { describes } = lie;
-          socket.write(encodePeerHello({ versions: { min: 1, max: 1 }, ...(describes && { describes }) }));
+          socket.write(encodePeerHello({ versions: { min: 1, max: 99 }, ...(describes && { describes }) }));
           const says = lie.says ?? [encodePeerFrame('bitfield', [fullBitfield(pieceCount)])];
           for (const frame of says) socket.write(frame);
           if (!lie.says) offerMore(4);

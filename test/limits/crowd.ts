@@ -60,7 +60,7 @@ const AT_ONCE = 24;
  * it.
  */
 const SAY_ALIVE_MS = 1_500;
-const hello = encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 1 }, hello: { role: 'daemon' } }));
+const hello = encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 99 }, hello: { role: 'daemon' } }));
 const ping = encodeFrame('ping', encodeCbor([0]));
 const call = (id: number) => encodeFrame('call', encodeCbor([id, 'tracker_status', {}, 10_000]));
 
@@ -235,7 +235,7 @@ function knock(socket: TLSSocket, identity: TlsIdentity, inside: () => void): vo
   socket.once('secureConnect', () =>
     socket.write(
       encodePeerHello({
-        versions: { min: 1, max: 1 },
+        versions: { min: 1, max: 99 },
         group_id: group,
         file_name: file,
         manifest_hash: manifestHash,

@@ -82,7 +82,7 @@ function pair() {
 }
 
 /** The far end of a connection by hand: sends what it likes, and shows the frames that come. */
-function rawPeer(hello: unknown = { versions: { min: 1, max: 1 }, hello: { name: 'raw' } }) {
+function rawPeer(hello: unknown = { versions: { min: 1, max: 99 }, hello: { name: 'raw' } }) {
   const [near, far] = duplexPair();
   const server = new Server();
   const connection = new RpcConnection(near, { ...OPTIONS, calls: api, serves: api, handlers: server.handlers });
@@ -357,12 +357,12 @@ test('ready is refused when the connection ends before the hello', async () => {
 test('a hello without a common version fails with PROTOCOL_VERSION, whatever else it contains', async () => {
   const { connection } = rawPeer({ versions: { min: 98, max: 99 }, hello: { shape: 'of the future' }, more: 1 });
   const error = await rejects(connection.ready, 'PROTOCOL_VERSION');
-  assert.match(error.message, '98 to 99');
+  assert.equal([error.reason.cause, error.suggestion], ['needs_upgrade', 'Upgrade mini-torrent on this computer.']);
   assert.is((await connection.closed).code, 'PROTOCOL_VERSION');
 });
 
 test('the highest common version is taken', async () => {
-  const { connection } = rawPeer({ versions: { min: 1, max: 9 }, hello: { name: 'newer' } });
+  const { connection } = rawPeer({ versions: { min: 1, max: 99 }, hello: { name: 'newer' } });
   assert.equal(await connection.ready, { name: 'newer' });
   connection.close();
 });
@@ -376,7 +376,7 @@ const ATTACKS: [what: string, code: ErrorCode, helloFirst: boolean, attack: Atta
     'a hello of another role',
     'PROTOCOL',
     false,
-    ({ send }) => send('hello', { versions: { min: 1, max: 1 }, hello: { name: 1 } }),
+    ({ send }) => send('hello', { versions: { min: 1, max: 99 }, hello: { name: 1 } }),
   ],
   [
     'a hello with odd versions',
@@ -390,7 +390,7 @@ const ATTACKS: [what: string, code: ErrorCode, helloFirst: boolean, attack: Atta
     'a second hello',
     'PROTOCOL',
     true,
-    ({ send }) => send('hello', { versions: { min: 1, max: 1 }, hello: { name: 'x' } }),
+    ({ send }) => send('hello', { versions: { min: 1, max: 99 }, hello: { name: 'x' } }),
   ],
   ['an unknown frame', 'PROTOCOL', true, ({ send }) => send('surprise', 1)],
   [
@@ -461,7 +461,7 @@ test('methods that do not exist, and names of object properties, are refused one
 });
 
 test('an error code that only a newer program knows fails its own call, with its message; the others go on', async () => {
-  const { connection, send } = rawPeer({ versions: { min: 1, max: 9 }, hello: { name: 'newer', mood: 'good' } });
+  const { connection, send } = rawPeer({ versions: { min: 1, max: 99 }, hello: { name: 'newer', mood: 'good' } });
   assert.equal(await connection.ready, { name: 'newer' }, 'a field more in its hello');
   const unknown = connection.call('wait', {});
   const other = connection.call('add', { a: 1, b: 2 });
@@ -530,7 +530,7 @@ test('a silent peer is pinged and then disconnected, and one that answers stays 
   const keepAlive = { probeMs: 20, lostMs: 500 };
   const [near, far] = duplexPair();
   const silent = new RpcConnection(near, { ...OPTIONS, calls: api, keepAlive });
-  far.write(encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 1 }, hello: { name: 'silent' } })));
+  far.write(encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 99 }, hello: { name: 'silent' } })));
   const types: string[] = [];
   const parser = new FrameParser(
     () => 4096,

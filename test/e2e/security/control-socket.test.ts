@@ -162,7 +162,7 @@ test(
     const identity = await makeDaemonIdentity(Date.now());
     const hello = encodeFrame(
       'hello',
-      encodeCbor({ versions: { min: 1, max: 1 }, hello: { program: 'mt', version: '0.1.0' } }),
+      encodeCbor({ versions: { min: 1, max: 99 }, hello: { program: 'mt', version: '0.1.0' } }),
     );
     for (const method of ['whoami', 'status', 'show_shares', 'logout']) {
       const socket = connectTls(alice.address, identity);

@@ -105,7 +105,7 @@ test(
       let closed = 0;
       const hello = encodeFrame(
         'hello',
-        encodeCbor({ versions: { min: 1, max: 1 }, hello: { program: 'x', version: '0' } }),
+        encodeCbor({ versions: { min: 1, max: 99 }, hello: { program: 'x', version: '0' } }),
       );
       const says = [
         Buffer.alloc(0),

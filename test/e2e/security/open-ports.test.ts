@@ -74,7 +74,7 @@ test(
     };
     const hello = (bytes: Uint8Array) =>
       encodePeerHello({
-        versions: { min: 1, max: 1 },
+        versions: { min: 1, max: 99 },
         group_id: 'lab',
         file_name: 'f',
         manifest_hash: new Uint8Array(32),
@@ -123,7 +123,7 @@ test(
     const trackerHello = encodeFrame(
       'hello',
       encodeCbor({
-        versions: { min: 1, max: 1 },
+        versions: { min: 1, max: 99 },
         hello: { role: 'tracker', number: 2, incarnation: 'ab'.repeat(16), cluster_id: null },
       }),
     );

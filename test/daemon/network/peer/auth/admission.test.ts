@@ -177,7 +177,7 @@ test('frames before the hello, of the other side, or broken end the connection w
 }) => {
   const bob = await makeDaemonIdentity(Date.now());
   const hello = encodePeerHello({
-    versions: { min: 1, max: 1 },
+    versions: { min: 1, max: 99 },
     group_id: GROUP,
     file_name: 'file',
     manifest_hash: world.files.get('file')!.hash,
@@ -260,7 +260,7 @@ class Liar {
           helloSeen = true;
           const full = Buffer.alloc(Math.ceil(pieces / 8));
           for (let piece = 0; piece < pieces; piece++) full[piece >> 3]! |= 0x80 >> (piece & 7);
-          socket.write(encodePeerHello({ versions: { min: 1, max: 1 } }));
+          socket.write(encodePeerHello({ versions: { min: 1, max: 99 } }));
           socket.write(encodePeerFrame('bitfield', [full]));
           for (let piece = 0; piece < pieces; piece++) socket.write(encodePeerFrame('offer', [piece, false]));
         } else if (type === 'accept') {

@@ -2,7 +2,7 @@
 // test on loopback.
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, connect as connectTcp, createServer as createTcpServer, type Server } from 'node:net';
+import { type AddressInfo, type Server } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -228,35 +228,6 @@ test('a source that stays alive but sends only what nobody asked for is given up
   assert.equal(counts, { hellos: 1, batches: 1 });
 });
 
-const OLDER = {
-  '0.2.0': encodePeerHello({ versions: { min: 1, max: 3 }, describes: true, gives: true }),
-  '0.1.0': encodePeerFrame('refused', new MtError('PROTOCOL', 'hello: small_files should be never').toWire(1)),
-};
-for (const [release, answer] of Object.entries(OLDER)) {
-  test(`from a source that answers like release ${release}, files come one by one`, async (scene) => {
-    const { world, alice, bob } = scene;
-    // The first connection gets the older release's answer; later ones reach the daemon, which still speaks the older
-    // ways.
-    const older = tlsServer(alice.identity, (socket, type) => type === 'hello' && socket.write(answer));
-    const { address } = alice;
-    let connections = 0;
-    const front = createTcpServer((socket) => {
-      if (connections++ === 0) return void older.emit('connection', socket);
-      const far = connectTcp(address).on('error', () => {});
-      socket
-        .on('error', () => {})
-        .pipe(far)
-        .pipe(socket);
-    });
-    alice.address = await listen(scene, front);
-    if (release === '0.1.0') world.withoutReach.add('alice');
-    const contents = Array.from({ length: 20 }, (_, i) => randomBytes(1 + i * 10_000));
-    const { got, errors } = await bob.batch(contents.map((content, i) => alice.sync(`${i}`, content)));
-    assert.equal(errors, {});
-    for (const [i, content] of contents.entries()) assert.ok(got.get(`${i}`)!.bytes.equals(content));
-    assert.is(connections, 21);
-  });
-}
 
 test('the record parser gives the same files wherever the blocks end, and otherwise only PROTOCOL errors', () => {
   const files = fc.array(fc.option(fc.uint8Array({ minLength: 1, maxLength: 40 })), { minLength: 1 });
