@@ -169,6 +169,8 @@ export const RULES_SINCE = {
   recordedGateways: 12,
   /** A guest restores nothing that was retired before they joined. */
   guestHistory: 12,
+  /** An account records the end of its suspension, so that its folders publish nothing from that time. */
+  resumptions: 12,
 } as const;
 
 /**

@@ -150,13 +150,15 @@ export const RECORD_LOADERS: readonly Loader[] = [
       'count',
       'count',
       'flag',
+      'count',
     ],
     ({ state }, [, id, createdAt, n, r, p, salt, hash, version, ...more]) => {
       const [seenAt = 0, shareCount = 0, metadataBytes = 0, retiredBytes = 0, hasGeneratedPassword = false, ...later] =
         more;
-      const [endsAt = 0, expiresAt = 0, isGuest = false] = later;
+      const [endsAt = 0, expiresAt = 0, isGuest = false, resumed = 0] = later;
       const user = new User(id, createdAt, { n, r, p, salt, hash, version });
       user.isGuest = isGuest;
+      user.resumed = resumed;
       if (endsAt > 0) user.passwordExpiry = { endsAt, expiresAt };
       state.addUser(Object.assign(user, { seenAt, shareCount, metadataBytes, retiredBytes, hasGeneratedPassword }));
       return user;

@@ -449,6 +449,8 @@ export const treeReads = {
       member_since: v.optional(countSchema),
       /** The revision at which the group was last reopened, if it has ever been archived. */
       reopened: v.optional(countSchema),
+      /** The log index at which a suspension of the caller's account last ended, if there was one. */
+      resumed: v.optional(countSchema),
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),
       /**

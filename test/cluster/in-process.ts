@@ -54,7 +54,13 @@ export class LocalCluster {
   }
 
   /** Logs a command of the cluster's administrator. */
-  async administer(change: AdminChange<'set_limits'> | AdminChange<'store_code'>): Promise<void> {
+  async administer(
+    change:
+      | AdminChange<'set_limits'>
+      | AdminChange<'store_code'>
+      | AdminChange<'suspend_user'>
+      | AdminChange<'resume_user'>,
+  ): Promise<void> {
     const actor = { fingerprint: null, session: null };
     const command = { ...change, clientId: null, seq: 0, acked: 0, actor };
     await this.trackers.get(1)!.engine!.propose(command, { timeoutMs: 60_000 });

@@ -106,6 +106,8 @@ export class User extends StateRecord {
   passwordExpiry: { readonly endsAt: number; readonly expiresAt: number } | null = null;
   /** Whether the account is limited to its own groups (access/guest-rights.ts). Since rules 8. */
   isGuest = false;
+  /** The log index at which a suspension of the account last ended; 0: never. Since rules 12. */
+  resumed = 0;
   /** Unix ms when the last of the user's daemons went offline; 0: not known. */
   seenAt = 0;
   /** The listed files that the user's daemons share, summed over the daemons. */
@@ -155,6 +157,7 @@ export class User extends StateRecord {
       retiredBytes,
     ];
     const expiry = [this.passwordExpiry?.endsAt ?? 0, this.passwordExpiry?.expiresAt ?? 0];
+    if (this.resumed > 0) return [...row, this.hasGeneratedPassword, ...expiry, this.isGuest, this.resumed];
     if (this.isGuest) return [...row, this.hasGeneratedPassword, ...expiry, true];
     if (this.passwordExpiry) return [...row, true, ...expiry];
     // An account that rules 6 can describe keeps its row, and so its hash.

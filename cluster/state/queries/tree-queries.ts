@@ -61,6 +61,7 @@ export function changes(
     joined,
     member_since: memberSince,
     ...(tree?.reopened && { reopened: tree.reopened }),
+    ...(daemon.user.resumed > 0 && { resumed: daemon.user.resumed }),
     settings,
     ...feedPage(state, group, { ...request, hiddenUntil }, rowsMax),
     ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),

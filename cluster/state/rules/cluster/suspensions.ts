@@ -1,6 +1,7 @@
 // Suspending an account: one entry stops everything that acts as it, and deletes no file. `logIn` refuses it until it
-// is resumed. Its spools go on serving, and it stays a member of its groups.
+// is resumed. Its spools go on serving, and it stays a member of its groups. Its folders treat that time as an absence.
 
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { isSuspended } from '../../access/operator.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { SuspendedAccount } from '../../model/operators.ts';
@@ -33,5 +34,9 @@ export function suspendAccount(tx: Transaction, user: User): void {
 export function resumeAccount(tx: Transaction, user: User): void {
   if (!isSuspended(tx.state, user)) return;
   tx.state.operators.removeSuspensionOf(user);
+  if (tx.state.version >= RULES_SINCE.resumptions) {
+    tx.state.records.update(user);
+    user.resumed = tx.index;
+  }
   tx.emit({ type: 'user_resumed', user_id: user.id });
 }

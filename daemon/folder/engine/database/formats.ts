@@ -111,6 +111,7 @@ export const PROGRESS_FORMAT = storedFormat<Progress>({
   joined: 'joined',
   memberSince: 'memberSince',
   reopened: 'reopened',
+  resumed: 'resumed',
   absence: 'absence',
   wasReader: 'wasReader',
   ownJoinAfter: 'ownJoinAfter',

@@ -71,6 +71,8 @@ interface MembershipState {
   memberSince?: number;
   /** The feed's `reopened`. */
   reopened?: number | undefined;
+  /** The feed's `resumed`. */
+  resumed?: number | undefined;
   /** Set until a full scan has followed the return. `joined`: the user asked for the return on this computer. */
   absence?: 'absent' | 'added' | 'joined';
   /** The user has asked to join, and the feed has not been read since. The value is `joined` before that request. */

@@ -15,7 +15,7 @@ import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { lostMarkOf, markLostCopies } from './lost-copies.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
-import { noteMembership, noteReopening } from './membership.ts';
+import { noteMembership, noteReopening, noteResumption } from './membership.ts';
 import { inferOutcome } from './unconfirmed-commit.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
@@ -70,6 +70,7 @@ export async function readFeed(workspace: Workspace): Promise<void> {
     if (page.purged !== undefined) notePurge(workspace, page.purged, isOtherLog);
     noteMembership(workspace, page);
     noteReopening(workspace, page);
+    noteResumption(workspace, page);
     if (isForgotten) await distrustGroup(workspace, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
     db.updateProgress({ epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });

@@ -4,9 +4,9 @@
 //   member ──▶ absent (NOT_MEMBER) ──▶ added or joined (the feed is read again) ──▶ member (after a full scan)
 //      └── a daemon that was off sees only another `member_since` ──┘
 //
-// The reopening of an archived group counts as `added`.
-// A suspended account stays a member, so its changes sync as usual, including deletions. So do those of a reader who
-// becomes a member, except for what the reader has moved in from another folder (private/waiting-entries.ts).
+// The reopening of an archived group counts as `added`, and so does the end of the account's suspension.
+// The changes of a reader who becomes a member sync as usual, except for what the reader has moved in from another
+// folder (private/waiting-entries.ts).
 import { hasCause } from '../../../../codec/causes/causes.ts';
 import { isMtError, type MtError } from '../../../../codec/errors.ts';
 import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
@@ -56,6 +56,12 @@ export function noteReopening(
   const isUndone = progress.settings?.archived && page.settings && !page.settings.archived;
   if (isReopened || isUndone) progress.absence = 'added';
   progress.reopened = page.reopened;
+}
+
+/** Notices in a page of the feed that the account's suspension has ended. Call it before the page's epoch is stored. */
+export function noteResumption({ db: { progress } }: Workspace, { resumed }: { resumed?: number | undefined }): void {
+  if (progress.epoch !== null && resumed !== undefined && resumed !== progress.resumed) progress.absence = 'added';
+  progress.resumed = resumed;
 }
 
 /** Records that the user only reads. Call it with each new policy. */
