@@ -74,7 +74,7 @@ export class ControlServer {
     this.#context = context;
     this.#log = log;
     const downloads = { ...treeHandlers(context), ...transferHandlers(context) };
-    this.#handlers = guarded({
+    this.#handlers = guarded(context, {
       ...accountHandlers(context),
       ...secondFactorHandlers(context),
       ...operatorHandlers(context),
@@ -187,14 +187,14 @@ export class ControlServer {
  * Wraps handlers so that none gets a path in a drive, and so that a full disk under the daemon's own state is DISK_FULL
  * rather than INTERNAL, since the user can fix it.
  */
-function guarded<H extends object>(handlers: H): H {
+function guarded<H extends object>({ folders }: ControlContext, handlers: H): H {
   const each = Object.entries(handlers) as [string, (params: never, call: never) => unknown][];
   const wrapped = each.map(([name, handler]) => {
     const pathFields = diskPathFieldsOf(name);
     const guardedHandler = async (params: never, call: never): Promise<unknown> => {
       requireFieldsOutsideDrives(params, pathFields);
       try {
-        return await handler(params, call);
+        return await folders.explainingClosing(() => handler(params, call));
       } catch (error) {
         throw isDiskFull(error) ? stateError("The daemon's own state cannot be written", error) : error;
       }

@@ -8,7 +8,7 @@ import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import { withCause } from '../../../codec/causes/causes.ts';
 import type { ShareRow } from '../../../codec/control/control-api.ts';
-import { isMtError, MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
+import { isMtError, MtError, notLoggedIn, toMtError, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
@@ -82,6 +82,8 @@ export class Folders implements FolderPort {
   #isSuperseded = false;
   /** The number of logins and logouts that have yet to start or stop the folders. */
   #changingUser = 0;
+  /** Why folders were last closed. Each closing has an error of its own. */
+  #closing: MtError | null = null;
 
   constructor(deps: FoldersDeps) {
     this.#deps = deps;
@@ -200,7 +202,10 @@ export class Folders implements FolderPort {
     };
     // Nothing of the previous user may be committed or served under the next session, however long a command still
     // runs.
-    if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
+    if (userId !== this.#userId) {
+      if (this.#folders.length > 0) this.#closing = notLoggedIn();
+      for (const folder of this.#folders) void folder.close();
+    }
     this.#changingUser++;
     this.#userChange = this.#tasks
       .push(change)
@@ -233,6 +238,19 @@ export class Folders implements FolderPort {
     this.#isSuperseded = isSuperseded;
     if (isSuperseded) this.#deps.log.warn('another computer is online with a copy of this data directory');
     for (const { engine } of this.#folders) engine.setSuperseded(isSuperseded);
+  }
+
+  /**
+   * Runs any command. A folder that closes meanwhile fails it with an abort or a closed database, which is no bug.
+   * @throws MtError why the folder was closed, in place of INTERNAL.
+   */
+  async explainingClosing<T>(command: () => Promise<T> | T): Promise<T> {
+    const before = this.#closing;
+    try {
+      return await command();
+    } catch (error) {
+      throw this.#closing !== before && toMtError(error).code === 'INTERNAL' ? this.#closing : error;
+    }
   }
 
   /** Runs a command that adds, changes or removes folders. @throws MtError NOT_LOGGED_IN */
@@ -282,6 +300,7 @@ export class Folders implements FolderPort {
   /** Forgets a folder with its base. Its files stay. */
   async remove(folder: Folder): Promise<void> {
     this.#folders = this.#folders.filter((other) => other !== folder);
+    this.#closing = folderStopped();
     await folder.close();
     this.#records.delete(folder.record);
     for (const end of ['', '-wal']) rmSync(this.#databasePath(folder.record) + end, { force: true });
@@ -299,6 +318,7 @@ export class Folders implements FolderPort {
     const runningIds = new Set(wanted.map(({ record }) => record.id));
     const stopped = records.filter(({ id }) => !runningIds.has(id));
     this.#folders = [...wanted, ...stopped.map((record) => this.#start(record, records))];
+    if (others.length > 0) this.#closing = folderStopped();
     await Promise.all(others.map((folder) => folder.close()));
   }
 
@@ -445,6 +465,10 @@ export class Folders implements FolderPort {
     this.#folders = [];
     await Promise.all(folders.map((folder) => folder.close()));
   }
+}
+
+function folderStopped(): MtError {
+  return new MtError('CANCELLED', 'The folder was stopped while the command ran', 'Run the command again.');
 }
 
 function notStarted(database: string, cause: unknown): MtError {
