@@ -2,11 +2,10 @@ import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { addedRoleSchema } from '../../codec/tracker/people-api.ts';
-import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
-import { guestPastLine } from '../render/guests.ts';
+import { GUEST_ACCESS_TEXT } from '../render/guests.ts';
 import { olderComputersWarning } from '../render/older-computers.ts';
 
 export default class AddMember extends BaseCommand<'add_member'> {
@@ -47,7 +46,6 @@ If anybody can create an account on the server, only its operator adds people wh
       { group_id, user_id, role, ...added },
       `${withGuestMark(user_id, added.guest)} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.${warning}`,
     );
-    if (added.guest)
-      this.note(guestPastLine(await this.rpc('preview_guest', { group_ids: [group_id] }).catch(nullOnFailure)));
+    if (added.guest) this.note(GUEST_ACCESS_TEXT);
   }
 }

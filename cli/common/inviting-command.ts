@@ -12,7 +12,7 @@ import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params, Result } from '../../codec/wire/rpc-types.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
-import { guestPastLine, OPEN_REGISTRATION_TEXT } from '../render/guests.ts';
+import { GUEST_ACCESS_TEXT, OPEN_REGISTRATION_TEXT } from '../render/guests.ts';
 import { groupIdsOf } from '../render/people.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { formatTime, plural } from '../render/units.ts';
@@ -88,7 +88,7 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
 
     if (flags.guest) {
       const preview = await this.rpc('preview_guest', { group_ids: groupIdsOf(invitation) }).catch(nullOnFailure);
-      this.note(guestPastLine(preview));
+      this.note(GUEST_ACCESS_TEXT);
       if (preview?.open_registration)
         this.warning(`${OPEN_REGISTRATION_TEXT} To stop that: mt trackerd limits --registration invited`);
     }

@@ -26,14 +26,13 @@ export const optionalName = v.optional(displayNameSchema);
 /** Present for a guest's account or invitation. Since protocol 9. */
 export const isGuestSchema = v.optional(v.literal(true));
 
-/** What to know before a guest is admitted: the files in the Trash, and whether anybody can create an account. */
+/** What to know before a guest is admitted: whether anybody can create an account. */
 export const guestPreviewSchema = v.strictObject({
+  /** Always 0 and false: a new guest reads nothing of the Trash. Daemons up to 0.11.0 require both fields. */
   deleted_files: countSchema,
-  /** The Trash is too large to count, and may have more. */
   is_partial: v.boolean(),
   open_registration: v.boolean(),
 });
-export type GuestPreview = v.InferOutput<typeof guestPreviewSchema>;
 
 /** The subject of a display name: a user, a group or the server. */
 export const nameSubjectSchema = v.variant('kind', [

@@ -24,7 +24,7 @@ export const peopleReads = {
     params: v.strictObject({ session: tokenSchema, of: nameSubjectSchema }),
     result: v.strictObject(displayNameFields),
   },
-  /** Counts a group's Trash, for its owner, an admin or an operator. Since protocol 9. */
+  /** Reports whether registration is open, for a group's owner, an admin or an operator. Since protocol 9. */
   preview_guest: {
     params: v.strictObject({ session: tokenSchema, group_id: idSchema }),
     result: guestPreviewSchema,

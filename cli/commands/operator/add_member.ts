@@ -1,10 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
 import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
-import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
-import { guestPastLine } from '../../render/guests.ts';
+import { GUEST_ACCESS_TEXT } from '../../render/guests.ts';
 import { olderComputersWarning } from '../../render/older-computers.ts';
 
 export default class OperatorAddMember extends OperatorCommand<'operator add_member'> {
@@ -38,7 +37,6 @@ The group's history shows it, also when you add yourself.`;
     );
     const warning = olderComputersWarning(group_id, user_id, added.older_computers);
     this.done(added, `${withGuestMark(user_id, added.guest)} is in ${group_id} now, as ${added.role}.${warning}`);
-    if (added.guest)
-      this.note(guestPastLine(await this.rpc('preview_guest', { group_ids: [group_id] }).catch(nullOnFailure)));
+    if (added.guest) this.note(GUEST_ACCESS_TEXT);
   }
 }

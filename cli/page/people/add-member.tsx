@@ -1,7 +1,7 @@
 // Adds somebody who has an account to a group: a colleague from the list, or any account by its user name.
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import { guestPastText } from '../../render/guests.ts';
+import { GUEST_ACCESS_TEXT } from '../../render/guests.ts';
 import { rpc } from '../api/server.ts';
 import { colleagues, groupLabel, isGuestPerson, personLabel, personName, refreshNames } from '../state/names.ts';
 import { refreshGroups } from '../state/page-state.ts';
@@ -47,8 +47,7 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
     const send = async () => {
       const { guest } = await rpc('add_member', { group_id: groupId, user_id, role });
       // Only the response tells that a typed name is a guest's. This kind of notice stays until it is closed.
-      if (guest && !isGuest)
-        showErrorNotice(`${user_id} is a guest. ${guestPastText(null)} The owner can purge files.`);
+      if (guest && !isGuest) showErrorNotice(`${user_id} is a guest. ${GUEST_ACCESS_TEXT}`);
     };
     if (!(await attempt(send, done))) return;
     onClose();

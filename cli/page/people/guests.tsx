@@ -1,5 +1,5 @@
 // The choice of a guest's invitation, and what to know before a guest is admitted.
-import { guestPastText, OPEN_REGISTRATION_TEXT } from '../../render/guests.ts';
+import { GUEST_ACCESS_TEXT, OPEN_REGISTRATION_TEXT } from '../../render/guests.ts';
 import { useQuery } from '../state/live.tsx';
 
 const PREVIEW_MS = 30_000;
@@ -9,7 +9,7 @@ export function GuestNotice({ groupIds }: { groupIds: readonly string[] }) {
   const { data } = useQuery('preview_guest', { group_ids: [...groupIds] }, PREVIEW_MS);
   return (
     <>
-      <p>{guestPastText(data)} The owner can first purge what they must not see, with “Delete for good”.</p>
+      <p>{GUEST_ACCESS_TEXT}</p>
       {data?.open_registration && <p class="loss">{OPEN_REGISTRATION_TEXT}</p>}
     </>
   );

@@ -192,7 +192,7 @@ const handlers = {
   list_own_groups: reading(listOwnGroups),
   list_colleagues: reading(listColleagues),
   find_display_name: reading(findDisplayName),
-  preview_guest: counting(previewGuest),
+  preview_guest: reading(previewGuest),
   read_server_name: async ({ engine, state }, _caller, _params, { timeoutMs }) => {
     await engine.readBarrier(timeoutMs);
     const { displayNames, gateway } = state();

@@ -59,8 +59,9 @@ export class ActivityReader {
       const change = this.#changeOf(event, removal);
       if ((!isWanted && change.from === null) || this.#isPurged(change)) continue;
       if (this.#guest?.hidesPath(change.path, subjectRevisionOf(event))) continue;
+      if (event.type === 'unlinked' && this.#guest?.hidesEvent(event)) continue;
 
-      // To a guest, what was moved out of a purged directory is new.
+      // To a guest, what was moved out of a hidden path is new.
       const isSourceHidden = change.from !== null && this.#guest?.hidesPath(change.from, event.log_index - 1);
       yield isSourceHidden ? { ...change, from: null } : change;
     }

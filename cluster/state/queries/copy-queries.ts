@@ -20,6 +20,7 @@ import { versionsWithContent } from '../tree/versions.ts';
 import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { countedHolders, isCounted } from './counted-copies.ts';
 import { FilePage, isVisible } from './file-pages.ts';
+import { guestViewOf } from './guest-view.ts';
 import {
   allPiecesServable,
   type FileParams,
@@ -53,10 +54,11 @@ export function listContents(
   const { daemon } = requireSession(state, actor);
   const keepers = new Set(state.keepers.of(group).map((keeper) => keeper.daemon));
   const page = new FilePage<File>(actor, limit);
+  const guest = guestViewOf(state, actor, group);
   const all = () => contentsOf(state, group, after === null ? { name: '', retired: BEFORE_ALL } : placeAt(after));
   for (const file of file_names ? named(state, group, file_names, after) : all()) {
     if (page.isFull) break;
-    if (file.completeCount > 0) page.add(file, file.name);
+    if (file.completeCount > 0 && !guest?.hidesRow(file)) page.add(file, file.name);
   }
 
   return {

@@ -62,7 +62,8 @@ export class DeletedReader {
     const { path } = rows[0]!;
     const now = state.entries.at(this.#group, path);
     if (now?.kind === 'file') return {};
-    const { file, tombstone } = lastDeleted(rows, this.#servablePiecesOf);
+    const shown = rows.filter((row) => !this.#guest?.hidesRow(row));
+    const { file, tombstone } = lastDeleted(shown, this.#servablePiecesOf);
     const span =
       now === undefined && tombstone !== undefined && !hasOldRules(state) ? removalAt(state, tombstone) : undefined;
     if (file === undefined && (span === undefined || this.#guest?.hidesEntry(span.id, span.ended - 1))) return {};

@@ -1,27 +1,43 @@
-// What a guest does not read of its group's past: purged paths, and other people's fetches.
+// What a guest does not read of its group's past: what was retired before it joined unless a snapshot has it, purged
+// paths, and other people's fetches.
 //
 // A purge deletes the versions and spans of files. Events, tombstones, moves and the spans of directories stay, because
 // members' folders need them. Every read of those asks this class, so purges of earlier releases are covered too.
 
 import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../access/guards.ts';
 import type { Actor } from '../log/types.ts';
 import type { Move } from '../model/directories.ts';
 import type { Place } from '../model/entries.ts';
+import type { Entry } from '../model/entry.ts';
 import { type HistoryEvent, subjectRevisionOf } from '../model/events.ts';
-import type { Group, Member } from '../model/records.ts';
-import type { State } from '../model/state.ts';
+import type { Group, Member, User } from '../model/records.ts';
+import { filesWith, type State } from '../model/state.ts';
+import { historyStartOf } from '../tree/expiry.ts';
 import { flatPrefixAt, nextMoveOf, stateOfPath } from '../tree/path-history.ts';
 
 /** Returns the caller's view of a group, or null if the caller is no guest. The caller must be in the group. */
 export function guestViewOf(state: State, actor: Actor, group: Group): GuestView | null {
-  const { user } = requireSession(state, actor).daemon;
-  return user.isGuest ? new GuestView(state, group.members.get(user.id)!) : null;
+  return guestViewFor(state, requireSession(state, actor).daemon.user, group);
+}
+
+/** As `guestViewOf`, for a member. A command sees no view under the log rules that let a guest restore anything. */
+export function guestViewFor(state: State, user: User, group: Group): GuestView | null {
+  if (!user.isGuest || (state.isApplying && state.version < RULES_SINCE.guestHistory)) return null;
+  return new GuestView(state, group.members.get(user.id)!);
+}
+
+/** Returns from when the caller reads the group's whole history, in Unix ms; null if from its creation. */
+export function historyStartFor(group: Group, guest: GuestView | null): number | null {
+  return Math.max(historyStartOf(group) ?? 0, guest?.start.at ?? 0) || null;
 }
 
 /** Decides which records of the past a guest reads. It caches its results, so use it for one read only. */
 export class GuestView {
+  /** The tree's revision when the guest joined, and the time of that revision in Unix ms. */
+  readonly start: { readonly revision: number; readonly at: number };
   readonly #state: State;
   readonly #member: Member;
   readonly #group: Group;
@@ -36,6 +52,10 @@ export class GuestView {
     this.#member = member;
     this.#group = member.group;
     this.#lastPurge = member.group.tree?.purged ?? 0;
+
+    // The record of that revision may have expired.
+    const revision = Math.min(member.joined, member.group.tree?.revision ?? 0);
+    this.start = state.revisions.nearest(member.group, revision) ?? { revision, at: 0 };
   }
 
   /**
@@ -43,15 +63,35 @@ export class GuestView {
    * joined, and needs every later one, purged or not.
    */
   get feedStart(): number {
-    return this.#lastPurge > 0 ? this.#member.joined : 0;
+    return this.#member.joined;
+  }
+
+  /** Reports whether the tree of this revision was replaced before the guest joined, and is no snapshot. */
+  hidesRevision(revision: number): boolean {
+    return revision < this.start.revision && !this.#isSnapshot(revision);
+  }
+
+  /** Reports whether a row is a tombstone from before the guest joined, or such a version that no snapshot has. */
+  hidesRow({ kind, revision, retired, content }: Entry): boolean {
+    const { joined } = this.#member;
+    if (retired === 0) return kind === 'removed' && revision <= joined;
+    return retired <= joined && !this.#state.spans.isPinned(this.#group, content.manifestHash);
+  }
+
+  /** Reports whether every version with this one's content is hidden. Any of them may serve the content. */
+  hidesContentOf(file: Entry): boolean {
+    if (!this.hidesRow(file)) return false;
+    for (const twin of filesWith(this.#state, this.#group, file.content.manifestHash))
+      if (!this.hidesRow(twin)) return false;
+    return true;
   }
 
   /**
    * Reports whether a page must not end at this path, unless it is a row of the listing. A cursor names its path, and
-   * a purged file's former names are not marked, so only a path that exists is safe.
+   * a hidden file's former names are not marked, so only a path that exists is safe.
    */
   hidesCursor(path: string): boolean {
-    return this.#lastPurge > 0 && this.#state.entries.at(this.#group, path) === undefined;
+    return this.#state.entries.at(this.#group, path) === undefined;
   }
 
   hidesEvent(event: HistoryEvent): boolean {
@@ -65,36 +105,42 @@ export class GuestView {
     return this.hidesPath(path, subjectRevisionOf(event));
   }
 
-  /** Reports whether a path of an earlier revision has a name in it that was purged since. */
+  /** Reports whether a path of an earlier revision may have been retired before the guest joined, or was purged. */
   hidesPath(path: string, revision: number): boolean {
-    if (path === '' || revision >= this.#lastPurge) return false;
+    if (path === '' || revision >= Math.max(this.#lastPurge, this.start.revision)) return false;
     return getOrInsert(this.#isHidden, `${revision} ${path}`, () => {
       const present = this.#state.entries.at(this.#group, path);
       if (present && present.pathRevision <= revision) return false;
+      if (this.hidesRevision(revision)) return true;
 
       // A purged file has no spans, under any of its names.
       const past = stateOfPath(this.#state, this.#group, path, revision);
       if (past === null) return true;
       if (past.id === present?.id) return false;
       // What a snapshot contains cannot be purged.
-      if (this.#group.tree!.snapshots.some((snapshot) => snapshot.revision === revision)) return false;
+      if (this.#isSnapshot(revision)) return false;
       return this.#hasPurgedName(past.id, revision) || this.hidesPath(parentOf(path), revision);
     });
   }
 
-  /** As `hidesPath`, for the path that an entry had at the revision. False if it did not exist then. */
+  /** Reports whether the path that an entry had at a visible revision was purged. False if it did not exist then. */
   hidesEntry(id: number, revision: number): boolean {
     const place = revision < this.#lastPurge && this.#placeOf(id, revision);
     return place ? this.hidesPath(this.#pathAt(place, revision), revision) : false;
   }
 
-  /** Reports whether a directory has moved out of a purged path, or was purged after this move. */
+  /** Reports whether a directory moved before the guest joined or out of a purged path, or was purged since. */
   hidesMove({ dir, old_parent, old_name, revision }: Move): boolean {
+    if (revision <= this.#member.joined) return true;
     const { directories } = this.#state;
     const source = { dir: directories.get(old_parent), leaf: old_name };
     return (
       this.#isPurgedAfter(source, revision) || this.#isPurgedAfter({ dir: directories.get(dir), leaf: '' }, revision)
     );
+  }
+
+  #isSnapshot(revision: number): boolean {
+    return this.#group.tree!.snapshots.some((snapshot) => snapshot.revision === revision);
   }
 
   /** Reports whether the entry was purged, or has left a place that was. */

@@ -14,6 +14,7 @@ import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { findContent, mayFetchVersion, removedVersions, versionsOf, versionsWithContent } from '../tree/versions.ts';
+import { guestViewFor } from './guest-view.ts';
 import { allPiecesServable, type FileParams, peerInfo, remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 /** As `versionSelectorFields` in codec/tracker/tracker-events.ts. */
@@ -96,18 +97,20 @@ export function resolveVersion(
 ): File {
   const group = requireGroup(state, group_id);
   requireMember(group, daemon);
+  const guest = guestViewFor(state, daemon.user, group);
+  const isListed = (file: File): boolean => !guest?.hidesRow(file);
 
   // Several versions may have this content. The one with the most complete copies is chosen.
   if (manifest_hash !== undefined) {
-    const all = versionsWithContent(state, group, file_name, toHex(manifest_hash)).filter((file) =>
-      mayFetchVersion(state, file, daemon),
+    const all = versionsWithContent(state, group, file_name, toHex(manifest_hash)).filter(
+      (file) => mayFetchVersion(state, file, daemon) && !guest?.hidesContentOf(file),
     );
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
   }
 
   const listed = state.entries.file(group, file_name);
   if (listed === undefined) {
-    const removed = removedVersions(state, group, file_name);
+    const removed = removedVersions(state, group, file_name).filter(isListed);
     const named = removed.find((file) => file.version === version && mayFetchVersion(state, file, daemon));
     // Holders of the same content are counted under the newest version that has it.
     if (named) return removed.filter(({ content }) => content.manifestHash === named.content.manifestHash).at(-1)!;
@@ -117,7 +120,7 @@ export function resolveVersion(
 
   const newest = listed ?? requireFile(state, group, file_name);
   if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
-  const named = versionsOf(state, group, file_name).earlier.find((file) => file.version === version);
+  const named = versionsOf(state, group, file_name).earlier.find((file) => file.version === version && isListed(file));
   if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;
 
   throw fileRefusal(

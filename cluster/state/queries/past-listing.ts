@@ -55,7 +55,9 @@ function pathsAfter(state: State, group: Group, after: PastPosition, guest: Gues
   const paths: PastPage['paths'] = [];
   let bytes = 0;
   let count = 0;
-  for (const { path, past, revision, dir, leaf } of rows) {
+  for (const row of rows) {
+    if (guest?.hidesRow(row)) continue;
+    const { path, past, revision, dir, leaf } = row;
     const lost = lostPrefixesOf(past);
     // Even a short hash of a purged content would let a member test guesses of it offline.
     const marks = pastPrefixesOf(past).filter(

@@ -18,7 +18,14 @@ import { countCopiesOn } from './counted-copies.ts';
 import { type GuestView, guestViewOf } from './guest-view.ts';
 import { type ContentParams, resolveVersion } from './locating.ts';
 import { allPiecesServable, type GroupParams, type ServablePiecesOf } from './queries.ts';
-import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnownRevision, sourceOf } from './timeline-queries.ts';
+import {
+  isBundle,
+  PAGE_BYTES_MAX,
+  ROW_BYTES_MAX,
+  requireKnownRevision,
+  requireSinceJoining,
+  sourceOf,
+} from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -51,7 +58,9 @@ export function findEntry(state: State, actor: Actor, params: PathParams, servab
 export function followPath(state: State, actor: Actor, params: PathParams) {
   const group = requireSyncedGroup(state, actor, params.group_id);
   const revision = group.tree?.revision ?? 0;
-  const path = followMoves(state, group, params.path, params.revision ?? revision);
+  // A move from before a guest joined may lead to a name that was deleted before then.
+  const since = Math.max(params.revision ?? revision, guestViewOf(state, actor, group)?.start.revision ?? 0);
+  const path = followMoves(state, group, params.path, since);
   const similar = findCaseCollision(state, group, path)?.path;
   return { revision, path, ...(similar !== undefined && similar !== path && { similar }) };
 }
@@ -132,7 +141,10 @@ export function listHolders(state: State, actor: Actor, params: ContentParams) {
 
 function groupAt(state: State, actor: Actor, { group_id, revision }: PathParams): { group: Group; revision: number } {
   const group = requireSyncedGroup(state, actor, group_id);
-  if (revision !== null) requireKnownRevision(group, revision);
+  if (revision !== null) {
+    requireKnownRevision(group, revision);
+    requireSinceJoining(group, guestViewOf(state, actor, group), revision);
+  }
   return { group, revision: revision ?? group.tree?.revision ?? 0 };
 }
 

@@ -10,18 +10,7 @@ import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { State } from '../model/state.ts';
 import { isOlderDaemon } from '../tree/older-daemons.ts';
-import {
-  additionOf,
-  type GroupParams,
-  nextPageKey,
-  type PageParams,
-  requireGroupAsManager,
-  type ServablePiecesOf,
-} from './queries.ts';
-import { deletedPage } from './trash.ts';
-
-/** The pages of the Trash that a preview counts, at about 20 ms each. A cursor would show an operator the paths. */
-const TRASH_PAGES_MAX = 5;
+import { additionOf, type GroupParams, nextPageKey, type PageParams, requireGroupAsManager } from './queries.ts';
 
 /** Returns one page of the groups that the caller is a member of and can use from this computer. */
 export function listOwnGroups(state: State, actor: Actor, { after, limit: requested }: PageParams) {
@@ -74,21 +63,9 @@ export function findDisplayName(state: State, actor: Actor, { of }: { readonly o
   return { display_name: state.displayNames.get(of) };
 }
 
-/** Counts the deleted files that a new guest could read, for somebody who may admit one. */
-export function previewGuest(
-  state: State,
-  actor: Actor,
-  { group_id }: GroupParams,
-  servablePiecesOf: ServablePiecesOf,
-) {
-  const isOperator = isOperatorSession(state, requireSession(state, actor));
-  const group = isOperator ? requireGroup(state, group_id) : requireGroupAsManager(state, actor, group_id);
-  let deleted_files = 0;
-  let from: string | null = '';
-  for (let count = 0; from !== null && count < TRASH_PAGES_MAX; count++) {
-    const { files, resume } = deletedPage(state, group, { within: '', from }, servablePiecesOf);
-    deleted_files += files.length;
-    from = resume;
-  }
-  return { deleted_files, is_partial: from !== null, open_registration: !state.policy.byInvitation };
+/** Reports whether a guest could create a full account, for somebody who may admit one. */
+export function previewGuest(state: State, actor: Actor, { group_id }: GroupParams) {
+  if (isOperatorSession(state, requireSession(state, actor))) requireGroup(state, group_id);
+  else requireGroupAsManager(state, actor, group_id);
+  return { deleted_files: 0, is_partial: false, open_registration: !state.policy.byInvitation };
 }

@@ -14,7 +14,6 @@ import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
-import { historyStartOf } from '../tree/expiry.ts';
 import { isInFolder } from '../tree/folders.ts';
 import { forbiddenChange } from '../tree/move-check.ts';
 import type { PathRecords, PathState } from '../tree/path-history.ts';
@@ -33,7 +32,7 @@ import {
 } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
-import { type GuestView, guestViewOf } from './guest-view.ts';
+import { type GuestView, guestViewOf, historyStartFor } from './guest-view.ts';
 import type { GroupParams } from './queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -90,13 +89,15 @@ export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot
 export function resolveMoment(state: State, actor: Actor, params: GroupParams & { moment: Moment }, nowMs = state.now) {
   const group = requireSyncedGroup(state, actor, params.group_id);
   const { moment } = params;
+  const guest = guestViewOf(state, actor, group);
   const about = {
     current: group.tree?.revision ?? 0,
-    ...(!hasOldRules(state) && { by_entry: true as const, history_since: historyStartOf(group) }),
+    ...(!hasOldRules(state) && { by_entry: true as const, history_since: historyStartFor(group, guest) }),
   };
   if ('snapshot' in moment) return { revision: requireSnapshot(group, moment.snapshot).revision, ...about };
   if ('revision' in moment) {
     requireKnownRevision(group, moment.revision);
+    requireSinceJoining(group, guest, moment.revision);
     return { revision: moment.revision, ...about };
   }
   if (moment.at > nowMs)
@@ -106,10 +107,25 @@ export function resolveMoment(state: State, actor: Actor, params: GroupParams & 
       'Name an earlier one.',
     );
   if (moment.at < (group.tree?.startAt ?? group.createdAt)) throw beforeHistory(group, 'That time');
-  return {
-    revision: group.tree === null ? 0 : Math.max(group.tree.start, state.revisions.latestAt(group, moment.at)),
-    ...about,
-  };
+  const revision = group.tree === null ? 0 : Math.max(group.tree.start, state.revisions.latestAt(group, moment.at));
+  requireSinceJoining(group, guest, revision);
+  return { revision, ...about };
+}
+
+/** Throws INVALID_ARGUMENT if the caller is a guest who may not read this revision. */
+export function requireSinceJoining(group: Group, guest: GuestView | null, revision: number): void {
+  if (guest?.hidesRevision(revision)) throw beforeJoining(group, guest);
+}
+
+function beforeJoining({ id }: Group, guest: GuestView): MtError {
+  const start = `r${guest.start.revision}`;
+  return new MtError(
+    'INVALID_ARGUMENT',
+    withCause(`A guest reads the history of ${id} from when they joined, which for you is ${start}`, 'before_history', {
+      start,
+    }),
+    'Name a later moment, or a snapshot.',
+  );
 }
 
 /** Throws INVALID_ARGUMENT unless the whole tree at this revision is known. */
@@ -152,8 +168,11 @@ export function listDifferences(state: State, actor: Actor, params: DifferencePa
   const group = requireSyncedGroup(state, actor, params.group_id);
   const { daemon } = requireSession(state, actor);
   requireKnownRevision(group, params.revision);
-  if (params.after === null) requireScope(state, group, params);
   const guest = guestViewOf(state, actor, group);
+  requireSinceJoining(group, guest, params.revision);
+  // Undoing one user's changes returns to revisions after the snapshot's.
+  if (guest && params.by !== null && params.revision < guest.start.revision) throw beforeJoining(group, guest);
+  if (params.after === null) requireScope(state, group, params);
   const differences: Difference[] = [];
   let bytes = 0;
   let pathCount = 0;
@@ -245,7 +264,7 @@ function checkRevert(
   const { path, now = null } = records;
   const needsContent = before?.kind === 'file' && before.content !== now?.content;
   const source = needsContent ? sourceOf(state, caller.group, before, { isForPath: true }) : null;
-  if (source === undefined) return 'unavailable';
+  if (source === undefined || (source && caller.guest?.hidesContentOf(source))) return 'unavailable';
   requireRight(caller, path, now, source);
 
   // Beyond `exactUntil`, a span stands in for later ones that were thinned out.

@@ -138,10 +138,11 @@ export function listRemoved(
       return { columns: fileColumns(page.rows, servablePiecesOf), next: last };
     examined += 1 + rows.length;
     last = name;
+    const shown = (rows as File[]).filter((file) => !guest?.hidesRow(file));
     // A name that has versions was not purged.
-    mayEndAtLast = rows.length > 0 || !guest?.hidesCursor(pathOfItem(name));
+    mayEndAtLast = shown.length > 0 || !guest?.hidesCursor(pathOfItem(name));
 
-    const held = (rows as File[]).filter((file) => mayBeRestored(file, servablePiecesOf) && isVisible(file, actor));
+    const held = shown.filter((file) => mayBeRestored(file, servablePiecesOf) && isVisible(file, actor));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
     if (newest && hasValidPath(newest) && !state.entries.file(group, name)) page.add(newest, name);
   }
@@ -157,7 +158,7 @@ export function listDeleted(
 ): DeletedPage & { moved_to?: string; stored_since?: number; stamp: string } {
   const group = requireSyncedGroup(state, actor, group_id);
   const guest = guestViewOf(state, actor, group);
-  const stamp = `${state.version}.${group.number}.${state.unchangedSince(group)}${guest ? '.guest' : ''}`;
+  const stamp = `${state.version}.${group.number}.${state.unchangedSince(group)}${guest ? `.${guest.feedStart}` : ''}`;
   if (stamp === known_stamp)
     return { files: [], others: [], resume: null, stamp, ...(path === '' && storedSince(state, group)) };
 
@@ -217,10 +218,10 @@ function laterPathsOf(state: State, group: Group, path: string): string[] {
 }
 
 /** Returns one page of the deleted entries below a path. It checks no rights. */
-export function deletedPage(
+function deletedPage(
   state: State,
   group: Group,
-  { within, from, guest }: { readonly within: string; readonly from: string | null; readonly guest?: GuestView | null },
+  { within, from, guest }: { readonly within: string; readonly from: string | null; readonly guest: GuestView | null },
   servablePiecesOf: typeof allPiecesServable,
 ): DeletedPage {
   const reader = new DeletedReader(state, group, guest, servablePiecesOf);

@@ -7,10 +7,9 @@ import { hasOldRules } from '../base/limits.ts';
 import type { Reader } from '../log/types.ts';
 import { compareKeys, type HistoryEvent } from '../model/events.ts';
 import type { State } from '../model/state.ts';
-import { historyStartOf } from '../tree/expiry.ts';
 import { ownEarlierVersions, removedVersions, versionsOf } from '../tree/versions.ts';
 import { FilePage } from './file-pages.ts';
-import { guestViewOf } from './guest-view.ts';
+import { guestViewOf, historyStartFor } from './guest-view.ts';
 import {
   allPiecesServable,
   copiesOf,
@@ -33,9 +32,11 @@ export function listVersions(
 ) {
   const group = requireGroupAsMember(state, actor, group_id);
   const listed = state.entries.file(group, file_name);
-  const all = listed
+  const known = listed
     ? [...(own ? ownEarlierVersions(state, listed) : versionsOf(state, group, file_name).earlier), listed]
     : removedVersions(state, group, file_name);
+  const guest = guestViewOf(state, actor, group);
+  const all = known.filter((file) => !guest?.hidesRow(file));
   if (all.length === 0) requireFile(state, group, file_name);
 
   const versions = all.map((file) => {
@@ -91,7 +92,7 @@ export function history(state: State, actor: Reader, { group_id, file_name, with
       ...describeEvent(state, group.id, event),
     })),
     next: earlyEnd ?? page.next(keyOf),
-    ...(!hasOldRules(state) && { history_since: historyStartOf(group) }),
+    ...(!hasOldRules(state) && { history_since: historyStartFor(group, guest) }),
   };
 }
 

@@ -51,8 +51,8 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       const wait = callOptions(rest, signal);
       const previews = await Promise.all(group_ids.map((group_id) => client.read('preview_guest', { group_id }, wait)));
       return {
-        deleted_files: previews.reduce((sum, preview) => sum + preview.deleted_files, 0),
-        is_partial: previews.some((preview) => preview.is_partial),
+        deleted_files: 0,
+        is_partial: false,
         open_registration: previews.some((preview) => preview.open_registration),
       };
     },

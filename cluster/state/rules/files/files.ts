@@ -18,6 +18,7 @@ import type { Attributes, Content, Daemon, Group, User } from '../../model/recor
 import { isHolder } from '../../model/sharers.ts';
 import type { State } from '../../model/state.ts';
 import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
+import { guestViewFor } from '../../queries/guest-view.ts';
 import { addCompleteShare, fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf } from '../../tree/holding.ts';
 import { markLost } from '../../tree/lost-contents.ts';
 import { hasMetadataQuota, requireMetadataQuota } from '../../tree/metadata-quota.ts';
@@ -130,7 +131,8 @@ export const fileRules = {
     if (listed && version === null && removed.length > 0) throw nameTaken(listed);
     const all = listed ? [...earlier, listed] : removed;
     const newest = all.at(-1);
-    if (newest === undefined) {
+    const guest = guestViewFor(tx.state, daemon.user, group);
+    if (newest === undefined || all.every((file) => guest?.hidesRow(file))) {
       throw new MtError(
         'NO_SUCH_FILE',
         `"${group.id}" has no file "${file_name}", and no removed one that can be brought back`,
@@ -140,7 +142,7 @@ export const fileRules = {
 
     const target = versionToRestore(tx.state, { group, name: file_name, version }, daemon.user);
     requireEditor(listed ?? target ?? newest, daemon, 'bring a version back');
-    if (target === undefined) throw noSuchVersion(newest, version);
+    if (target === undefined || guest?.hidesRow(target)) throw noSuchVersion(newest, version);
     if (listed && target.content.manifestHash === listed.content.manifestHash) return { version: listed.version };
     if (!hasCopies(tx.state, all, target)) throw noCopyError(tx.state, target, file_name);
 

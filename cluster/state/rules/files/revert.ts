@@ -13,7 +13,8 @@ import type { Entry, File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import { enforceMetadataQuota } from '../../old-rules/version-counts.ts';
-import { requireKnownRevision, sourceOf } from '../../queries/timeline-queries.ts';
+import { type GuestView, guestViewFor } from '../../queries/guest-view.ts';
+import { requireKnownRevision, requireSinceJoining, sourceOf } from '../../queries/timeline-queries.ts';
 import { inheritFrom, inheritHolders } from '../../tree/holding.ts';
 import type { PathState } from '../../tree/path-history.ts';
 import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
@@ -32,11 +33,13 @@ export const revertRules = {
     if (hasOldRules(tx.state) && reverts.some(({ entry }) => entry !== undefined))
       throw needsNewerTrackers('This rewind');
     for (const { revision, entry } of reverts) if (entry === undefined) requireKnownRevision(group, revision);
+    const guest = guestViewFor(tx.state, daemon.user, group);
+    for (const { revision } of reverts) requireSinceJoining(group, guest, revision);
 
     const publishers = new Set<User>([daemon.user]);
     const refused: { index: number; reason: string }[] = [];
     for (const [index, revert] of reverts.entries()) {
-      const reason = group.tree === null ? 'stale' : revertPath(tx, { group, daemon, publishers }, revert);
+      const reason = group.tree === null ? 'stale' : revertPath(tx, { group, daemon, guest, publishers }, revert);
       if (reason !== null) refused.push({ index, reason });
     }
 
@@ -50,6 +53,7 @@ export const revertRules = {
 interface Context {
   readonly group: Group;
   readonly daemon: Daemon;
+  readonly guest: GuestView | null;
   /** Collects the users whose metadata may have grown. */
   readonly publishers: Set<User>;
 }
@@ -86,6 +90,8 @@ function revertPath(tx: Transaction, context: Context, revert: Revert): string |
   if (isSameContent) source = present as File;
   else if (goal?.kind === 'file') source = sourceOf(state, group, goal, { isForPath: true });
   if (source === undefined) return 'unavailable';
+  // After thinning, a revision that a guest may read can show a content from before it joined.
+  if (source !== null && context.guest?.hidesContentOf(source)) return 'unavailable';
   // A deleted file returns under its former publisher, whom the check of the steps does not see.
   if (source !== null && now?.kind !== 'file' && !mayEdit(source, daemon.user)) return 'forbidden';
 

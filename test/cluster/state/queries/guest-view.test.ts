@@ -4,17 +4,22 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { resolveAppPassword, scopeOf } from '../../../../cluster/state/queries/app-queries.ts';
 import { listLinkDirectory } from '../../../../cluster/state/queries/link-queries.ts';
+import { locateFile } from '../../../../cluster/state/queries/locating.ts';
 import { listSeeders } from '../../../../cluster/state/queries/queries.ts';
-import { listDifferences } from '../../../../cluster/state/queries/timeline-queries.ts';
-import { history } from '../../../../cluster/state/queries/version-queries.ts';
+import { listDifferences, resolveMoment } from '../../../../cluster/state/queries/timeline-queries.ts';
+import { checkPast } from '../../../../cluster/state/queries/tree-queries.ts';
+import { history, listVersions } from '../../../../cluster/state/queries/version-queries.ts';
+import { stateOfPath } from '../../../../cluster/state/tree/path-history.ts';
 import { isBelow, join, leafName } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
+import { orNull } from '../../../../codec/or-null.ts';
+import type { Moment } from '../../../../codec/tracker/rewind-rpc.ts';
 import type { CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
 import { safety } from '../../../harness/safety.ts';
 import { SEED } from '../../../harness/seed.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
-import { TestFolder } from '../folder.ts';
-import { ALL, closeState, fingerprintOf, ok, StateWorld, secretHashOf } from '../world.ts';
+import { hashOf, TestFolder } from '../folder.ts';
+import { ALL, closeState, fingerprintOf, ok, refused, StateWorld, secretHashOf } from '../world.ts';
 import { readEverything } from './guest-reads.ts';
 
 const test = suite("a guest's view");
@@ -22,8 +27,13 @@ const G = { group_id: 'g' };
 const HISTORY_COUNT = Number(process.env.HISTORIES ?? 25);
 
 class Project {
-  readonly world = StateWorld.ofToday().people('ann').group('g', 'ann');
-  readonly ann = new TestFolder(this.world, 'ann');
+  readonly world: StateWorld;
+  readonly ann: TestFolder;
+
+  constructor(rules?: number) {
+    this.world = StateWorld.ofToday(rules).people('ann').group('g', 'ann');
+    this.ann = new TestFolder(this.world, 'ann');
+  }
 
   get revision(): number {
     return this.world.state.groups.get('g')!.tree!.revision;
@@ -61,6 +71,8 @@ class RandomProject extends Project {
   readonly directories = new Set(['']);
   readonly revisions: number[] = [];
   readonly #namesById = new Map<number, Set<string>>();
+  readonly #snapshotIds = new Set<number>();
+  readonly #snapshotPaths = new Set<string>();
   readonly #random: Prng;
 
   constructor(random: Prng) {
@@ -110,6 +122,19 @@ class RandomProject extends Project {
     this.#record();
   }
 
+  takeSnapshot(): void {
+    ok(this.world.run('ann', 'create_snapshot', { ...G, name: 'early' }));
+    for (const { id } of this.ann.tree.values()) this.#snapshotIds.add(id);
+    this.#record();
+  }
+
+  /** Makes a secret of every name that is not in the tree now, nor in a path of a snapshot's entry. */
+  hideFormerNames(): void {
+    const shown = new Set([...this.ann.tree.keys(), ...this.#snapshotPaths].flatMap((path) => path.split('/')));
+    for (const names of this.#namesById.values())
+      for (const name of names) if (!shown.has(name)) this.secrets.add(name);
+  }
+
   secretsIn(text: string): string[] {
     return [...this.secrets].filter((name) => text.includes(name));
   }
@@ -119,21 +144,25 @@ class RandomProject extends Project {
     this.revisions.push(this.revision);
     for (const { id, path, kind } of this.ann.tree.values()) {
       getOrInsert(this.#namesById, id, () => new Set()).add(leafName(path));
+      if (this.#snapshotIds.has(id)) this.#snapshotPaths.add(path);
       if (kind === 'directory') this.directories.add(path);
     }
   }
 }
 
-test('in random histories, no read names to a later guest what was purged, and its feed gives the whole tree', () => {
+test('in random histories, no read names to a guest what was purged or retired before it joined, and its feed gives the whole tree', () => {
   for (let seed = SEED; seed < SEED + HISTORY_COUNT; seed++) {
     const random = new Prng(seed);
     const project = new RandomProject(random);
     const { world, ann } = project;
+    const hasPurges = seed % 2 === 0;
     for (let step = 1; step <= 45; step++) {
-      if (step % 20 === 0) project.purgeAny();
+      if (hasPurges && step % 20 === 0) project.purgeAny();
       else project.change();
+      if (!hasPurges && step === 15) project.takeSnapshot();
     }
 
+    project.hideFormerNames();
     project.admitGuest('gus');
     const gus = new TestFolder(world, 'gus');
     for (let step = 0; step < 8; step++) {
@@ -142,17 +171,117 @@ test('in random histories, no read names to a later guest what was purged, and i
     }
 
     const known = [...project.directories].filter((path) => project.secretsIn(path).length === 0);
+    const snapshots = world.state.groups.get('g')!.tree!.snapshots.map(({ revision }) => revision);
     const paths = ['', ...random.shuffle(known).slice(0, 5)];
-    const results = readEverything(world, 'gus', { paths, revisions: random.shuffle(project.revisions).slice(0, 6) });
+    const results = readEverything(world, 'gus', {
+      paths,
+      revisions: [...random.shuffle(project.revisions).slice(0, 6), ...snapshots],
+    });
     const leaks = [...results].flatMap(([read, text]) => project.secretsIn(text).map((name) => `${read} ${name}`));
     safety.equal(leaks, [], `seed ${seed}: ${leaks}`);
 
-    project.purgeAny();
+    if (hasPurges) project.purgeAny();
     safety.equal(gus.picture(), ann.picture(), `seed ${seed}: a later purge`);
     const { events } = history(world.state, world.actor('gus'), { ...G, ...ALL, file_name: null });
     safety.equal(project.secretsIn(JSON.stringify(events)), [], `seed ${seed}: a later purge`);
     closeState(world.state);
   }
+});
+
+/** A guest joins a group with a deleted file, a replaced version and a snapshot's file, of which Ann keeps copies. */
+function withRetiredFiles(rules?: number) {
+  const project = new Project(rules);
+  const { world, ann } = project;
+  ann.commit([ann.put('report', 'pinned')]);
+  ok(world.run('ann', 'create_snapshot', { ...G, name: 'audit' }));
+  ann.commit([ann.put('margins', 'deleted'), ann.put('plan', 'replaced'), ann.put('copy', 'current')]);
+  const before = { revision: project.revision, at: world.at, id: ann.at('margins')!.id };
+  world.at += 1_000;
+  ann.commit([ann.remove('margins'), ann.remove('report'), ann.remove('copy'), ann.put('plan', 'current')]);
+  ann.commit([], { hold: ['pinned', 'deleted', 'replaced'] });
+  project.admitGuest('gus');
+  return { project, world, ann, before };
+}
+
+test('a guest locates no content that was retired before it joined, unless a snapshot or a later version has it', () => {
+  const { world, ann } = withRetiredFiles();
+  ann.commit([ann.put('plan', 'later')]);
+  const wanted = [
+    { file_name: 'margins', version: 1 },
+    { file_name: 'margins', manifest_hash: hashOf('deleted') },
+    { file_name: 'plan', version: 1 },
+    { file_name: 'plan', manifest_hash: hashOf('replaced') },
+    { file_name: 'report', manifest_hash: hashOf('pinned') },
+    { file_name: 'copy', manifest_hash: hashOf('current') },
+    { file_name: 'plan', version: 2 },
+  ];
+  const locatedBy = (user: string) =>
+    wanted.map((params) => orNull(() => locateFile(world.state, world.actor(user), { ...G, ...params })) !== null);
+  safety.equal(locatedBy('gus'), [false, false, false, false, true, true, true]);
+  assert.ok(locatedBy('ann').every(Boolean));
+
+  const versionsOf = (file_name: string) =>
+    orNull(() =>
+      listVersions(world.state, world.actor('gus'), { ...G, file_name }).versions.map(({ version }) => version),
+    );
+  safety.equal(['margins', 'plan', 'report'].map(versionsOf), [null, [3, 2], [1]]);
+});
+
+test("a guest's folder still recognises its copies from before it joined", () => {
+  const { world } = withRetiredFiles();
+  const items = [
+    { path: 'margins', hash: hashOf('deleted') },
+    { path: 'plan', hash: hashOf('replaced') },
+  ];
+  safety.equal(checkPast(world.state, world.actor('gus'), { ...G, items }).past, [true, true]);
+});
+
+test('a guest restores and rewinds to a snapshot and to the time since it joined, and to nothing earlier', () => {
+  const { project, world, ann, before } = withRetiredFiles();
+  const joined = project.revision;
+  for (const [file_name, version] of [
+    ['margins', null],
+    ['margins', 1],
+    ['plan', null],
+    ['plan', 1],
+  ] as const)
+    refused(world.run('gus', 'restore_file', { ...G, file_name, version }), 'NO_SUCH_FILE');
+  for (const entry of [{}, { entry: before.id }]) {
+    const revert = { path: 'margins', expect: 0, revision: before.revision, from: null, ...entry };
+    refused(world.run('gus', 'revert', { ...G, reverts: [revert] }), 'INVALID_ARGUMENT');
+  }
+  const resolve = (moment: Moment) =>
+    orNull(() => resolveMoment(world.state, world.actor('gus'), { ...G, moment }).revision);
+  safety.equal([{ revision: before.revision }, { at: before.at }, { at: world.at }].map(resolve), [null, null, joined]);
+
+  ann.commit([ann.put('plan', 'later')]);
+  ann.commit([], { hold: ['current'] });
+  const reverts = [
+    { path: 'plan', expect: ann.at('plan')!.revision, revision: joined, from: null },
+    { path: 'report', expect: 0, revision: resolve({ snapshot: 'audit' })!, from: null },
+  ];
+  assert.equal(world.run('gus', 'revert', { ...G, reverts }).reply, { ok: true, result: { refused: [] } });
+});
+
+test('a guest cannot restore an old content for which thinning lets a later revision stand', () => {
+  const project = new Project();
+  const { world, ann } = project;
+  ann.commit([ann.put('plan', 'secret')]);
+  ann.commit([ann.put('plan', 'public')], { hold: ['secret'] });
+  project.admitGuest('gus');
+  const { revision } = project;
+  const contentThen = () => stateOfPath(world.state, world.state.groups.get('g')!, 'plan', revision)!.content;
+  const shown = contentThen();
+  while (contentThen() === shown) ann.commit([ann.put('plan', `edit ${world.index}`)]);
+
+  const revert = { path: 'plan', expect: ann.at('plan')!.revision, revision, from: null };
+  const { reply } = world.run('gus', 'revert', { ...G, reverts: [revert] });
+  safety.equal(reply, { ok: true, result: { refused: [{ index: 0, reason: 'unavailable' }] } });
+});
+
+test('under rules 11, a guest restores a file from before it joined, as in release 0.11.0', () => {
+  const { world } = withRetiredFiles(11);
+  ok(world.run('gus', 'restore_file', { ...G, file_name: 'margins', version: null }));
 });
 
 test('when a purged directory fills whole pages, no cursor names a part of it', () => {
@@ -193,6 +322,7 @@ test("a guest's app password does not list a purged directory at an earlier revi
 test('after a purge, a guest still reads the rest of the past, and a member the purged names', () => {
   const project = new Project();
   const { world, ann } = project;
+  project.admitGuest('gus');
   ann.commit([ann.put('Staff/dismissal'), ann.put('Drafts/sketch')]);
   const probes = { paths: ['', 'Drafts'], revisions: [project.revision] };
   project.remove('Drafts');
@@ -201,7 +331,6 @@ test('after a purge, a guest still reads the rest of the past, and a member the 
   ann.commit([ann.put('Staff/rota'), ann.put('keys')]);
   project.remove('Staff');
   project.purge('keys');
-  project.admitGuest('gus');
 
   const results = readEverything(world, 'gus', probes);
   const listings = ['history', 'list_activity', 'list_deleted', 'list_past'];
@@ -214,11 +343,11 @@ test('after a purge, a guest still reads the rest of the past, and a member the 
 test("a guest's rewind leaves a file that was moved out of a purged directory", () => {
   const project = new Project();
   const { world, ann } = project;
+  project.admitGuest('gus');
   ann.commit([ann.put('Staff/dismissal'), ann.put('Staff/rota')]);
   const { revision } = project;
   ann.commit([ann.move('Staff/rota', 'Shared/rota'), ann.put('new')]);
   project.purge('Staff');
-  project.admitGuest('gus');
 
   const rewind = { ...G, path: null, revision, until: project.revision, by: null, after: null };
   const { differences } = listDifferences(world.state, world.actor('gus'), rewind);
