@@ -4,66 +4,23 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { resolveAppPassword, scopeOf } from '../../../../cluster/state/queries/app-queries.ts';
 import { listLinkDirectory } from '../../../../cluster/state/queries/link-queries.ts';
-import { locateFile } from '../../../../cluster/state/queries/locating.ts';
 import { listSeeders } from '../../../../cluster/state/queries/queries.ts';
-import { listDifferences, resolveMoment } from '../../../../cluster/state/queries/timeline-queries.ts';
-import { checkPast } from '../../../../cluster/state/queries/tree-queries.ts';
-import { history, listVersions } from '../../../../cluster/state/queries/version-queries.ts';
-import { stateOfPath } from '../../../../cluster/state/tree/path-history.ts';
+import { listDifferences } from '../../../../cluster/state/queries/timeline-queries.ts';
+import { history } from '../../../../cluster/state/queries/version-queries.ts';
 import { isBelow, join, leafName } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
-import { orNull } from '../../../../codec/or-null.ts';
-import type { Moment } from '../../../../codec/tracker/rewind-rpc.ts';
 import type { CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
 import { safety } from '../../../harness/safety.ts';
 import { SEED } from '../../../harness/seed.ts';
 import { Prng } from '../../../sim/cluster/prng.ts';
-import { hashOf, TestFolder } from '../folder.ts';
-import { ALL, closeState, fingerprintOf, ok, refused, StateWorld, secretHashOf } from '../world.ts';
+import { TestFolder } from '../folder.ts';
+import { ALL, closeState, ok } from '../world.ts';
+import { Project } from './guest-project.ts';
 import { readEverything } from './guest-reads.ts';
 
 const test = suite("a guest's view");
 const G = { group_id: 'g' };
 const HISTORY_COUNT = Number(process.env.HISTORIES ?? 25);
-
-class Project {
-  readonly world: StateWorld;
-  readonly ann: TestFolder;
-
-  constructor(rules?: number) {
-    this.world = StateWorld.ofToday(rules).people('ann').group('g', 'ann');
-    this.ann = new TestFolder(this.world, 'ann');
-  }
-
-  get revision(): number {
-    return this.world.state.groups.get('g')!.tree!.revision;
-  }
-
-  admitGuest(user_id: string): void {
-    ok(this.world.run('ann', 'allow_edits', { ...G, everyone: true }));
-    ok(this.world.people(user_id).runCluster('set_guest', { user_id, on: true }));
-    ok(this.world.runCluster('grant_membership', { ...G, user_id, role: 'member' }));
-
-    ok(this.world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
-    const key = { secret_hash: secretHashOf(user_id), fingerprint: fingerprintOf(`job of ${user_id}`) };
-    const terms = { path: '', write: false, snapshots: true, name: 'job', life_ms: null } as const;
-    ok(this.world.run(user_id, 'create_app_password', { ...G, ...key, ...terms }));
-  }
-
-  remove(path: string): void {
-    if (this.ann.at(path)!.kind !== 'directory') this.ann.commit([this.ann.remove(path)]);
-    while (this.ann.at(path)) ok(this.world.run('ann', 'remove_directory', { ...G, path }));
-  }
-
-  purge(path: string): void {
-    this.remove(path);
-    let from: string | null = null;
-    do {
-      const { reply } = ok(this.world.run('ann', 'purge', { ...G, path, from }));
-      from = (reply as { result: { next: string | null } }).result.next;
-    } while (from !== null);
-  }
-}
 
 class RandomProject extends Project {
   /** Every name that a purged entry has had. */
@@ -186,102 +143,6 @@ test('in random histories, no read names to a guest what was purged or retired b
     safety.equal(project.secretsIn(JSON.stringify(events)), [], `seed ${seed}: a later purge`);
     closeState(world.state);
   }
-});
-
-/** A guest joins a group with a deleted file, a replaced version and a snapshot's file, of which Ann keeps copies. */
-function withRetiredFiles(rules?: number) {
-  const project = new Project(rules);
-  const { world, ann } = project;
-  ann.commit([ann.put('report', 'pinned')]);
-  ok(world.run('ann', 'create_snapshot', { ...G, name: 'audit' }));
-  ann.commit([ann.put('margins', 'deleted'), ann.put('plan', 'replaced'), ann.put('copy', 'current')]);
-  const before = { revision: project.revision, at: world.at, id: ann.at('margins')!.id };
-  world.at += 1_000;
-  ann.commit([ann.remove('margins'), ann.remove('report'), ann.remove('copy'), ann.put('plan', 'current')]);
-  ann.commit([], { hold: ['pinned', 'deleted', 'replaced'] });
-  project.admitGuest('gus');
-  return { project, world, ann, before };
-}
-
-test('a guest locates no content that was retired before it joined, unless a snapshot or a later version has it', () => {
-  const { world, ann } = withRetiredFiles();
-  ann.commit([ann.put('plan', 'later')]);
-  const wanted = [
-    { file_name: 'margins', version: 1 },
-    { file_name: 'margins', manifest_hash: hashOf('deleted') },
-    { file_name: 'plan', version: 1 },
-    { file_name: 'plan', manifest_hash: hashOf('replaced') },
-    { file_name: 'report', manifest_hash: hashOf('pinned') },
-    { file_name: 'copy', manifest_hash: hashOf('current') },
-    { file_name: 'plan', version: 2 },
-  ];
-  const locatedBy = (user: string) =>
-    wanted.map((params) => orNull(() => locateFile(world.state, world.actor(user), { ...G, ...params })) !== null);
-  safety.equal(locatedBy('gus'), [false, false, false, false, true, true, true]);
-  assert.ok(locatedBy('ann').every(Boolean));
-
-  const versionsOf = (file_name: string) =>
-    orNull(() =>
-      listVersions(world.state, world.actor('gus'), { ...G, file_name }).versions.map(({ version }) => version),
-    );
-  safety.equal(['margins', 'plan', 'report'].map(versionsOf), [null, [3, 2], [1]]);
-});
-
-test("a guest's folder still recognises its copies from before it joined", () => {
-  const { world } = withRetiredFiles();
-  const items = [
-    { path: 'margins', hash: hashOf('deleted') },
-    { path: 'plan', hash: hashOf('replaced') },
-  ];
-  safety.equal(checkPast(world.state, world.actor('gus'), { ...G, items }).past, [true, true]);
-});
-
-test('a guest restores and rewinds to a snapshot and to the time since it joined, and to nothing earlier', () => {
-  const { project, world, ann, before } = withRetiredFiles();
-  const joined = project.revision;
-  for (const [file_name, version] of [
-    ['margins', null],
-    ['margins', 1],
-    ['plan', null],
-    ['plan', 1],
-  ] as const)
-    refused(world.run('gus', 'restore_file', { ...G, file_name, version }), 'NO_SUCH_FILE');
-  for (const entry of [{}, { entry: before.id }]) {
-    const revert = { path: 'margins', expect: 0, revision: before.revision, from: null, ...entry };
-    refused(world.run('gus', 'revert', { ...G, reverts: [revert] }), 'INVALID_ARGUMENT');
-  }
-  const resolve = (moment: Moment) =>
-    orNull(() => resolveMoment(world.state, world.actor('gus'), { ...G, moment }).revision);
-  safety.equal([{ revision: before.revision }, { at: before.at }, { at: world.at }].map(resolve), [null, null, joined]);
-
-  ann.commit([ann.put('plan', 'later')]);
-  ann.commit([], { hold: ['current'] });
-  const reverts = [
-    { path: 'plan', expect: ann.at('plan')!.revision, revision: joined, from: null },
-    { path: 'report', expect: 0, revision: resolve({ snapshot: 'audit' })!, from: null },
-  ];
-  assert.equal(world.run('gus', 'revert', { ...G, reverts }).reply, { ok: true, result: { refused: [] } });
-});
-
-test('a guest cannot restore an old content for which thinning lets a later revision stand', () => {
-  const project = new Project();
-  const { world, ann } = project;
-  ann.commit([ann.put('plan', 'secret')]);
-  ann.commit([ann.put('plan', 'public')], { hold: ['secret'] });
-  project.admitGuest('gus');
-  const { revision } = project;
-  const contentThen = () => stateOfPath(world.state, world.state.groups.get('g')!, 'plan', revision)!.content;
-  const shown = contentThen();
-  while (contentThen() === shown) ann.commit([ann.put('plan', `edit ${world.index}`)]);
-
-  const revert = { path: 'plan', expect: ann.at('plan')!.revision, revision, from: null };
-  const { reply } = world.run('gus', 'revert', { ...G, reverts: [revert] });
-  safety.equal(reply, { ok: true, result: { refused: [{ index: 0, reason: 'unavailable' }] } });
-});
-
-test('under rules 11, a guest restores a file from before it joined, as in release 0.11.0', () => {
-  const { world } = withRetiredFiles(11);
-  ok(world.run('gus', 'restore_file', { ...G, file_name: 'margins', version: null }));
 });
 
 test('when a purged directory fills whole pages, no cursor names a part of it', () => {
