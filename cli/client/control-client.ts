@@ -97,12 +97,10 @@ export class ControlClient {
     }
   }
 
+  readonly protocolVersion = 13;
+
   get isOpen(): boolean {
     return this.#connection.isOpen;
-  }
-
-  get protocolVersion(): number {
-    return 13;
   }
 
   /**

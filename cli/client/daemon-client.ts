@@ -47,11 +47,6 @@ export class DaemonClient {
     return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
   }
 
-  /** Returns the connection's protocol version. @throws MtError DAEMON_UNREACHABLE, INTERRUPTED */
-  async protocolVersion(signal: AbortSignal): Promise<number> {
-    return (await this.#client(signal)).protocolVersion;
-  }
-
   /** Stops the daemon, and resolves when its process has exited. */
   async stopDaemon(signal: AbortSignal): Promise<void> {
     const client = await this.#client(signal);

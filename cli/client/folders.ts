@@ -1,9 +1,8 @@
-// The folders of a daemon, for commands that must also work with a daemon of an earlier release.
+// The folders of a daemon, and the optional lookups about them that several commands share.
 import { sep } from 'node:path';
 import type { ControlApi, ShareRow } from '../../codec/control/control-api.ts';
 import type { FolderRoot, FolderRow } from '../../codec/control/folder-api.ts';
 import type { IgnoredUpload } from '../../codec/control/link-control.ts';
-import { nullOn } from '../../codec/errors.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
@@ -19,28 +18,14 @@ export type DaemonRpc = <M extends ControlMethod>(
   options?: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void },
 ) => Promise<Result<ControlApi, M>>;
 
-/** Lists the daemon's folders. @returns null if the daemon is too old to report them. */
-export async function foldersIfKnown(rpc: DaemonRpc): Promise<FolderRow[] | null> {
-  return (await unlessTooOld(rpc('list_folders', { or_none: true })))?.folders ?? null;
+/** Lists the daemon's folders with their status. It returns none if nobody is logged in. */
+export async function listFolders(rpc: DaemonRpc): Promise<FolderRow[]> {
+  return (await rpc('list_folders', { or_none: true })).folders;
 }
 
 /** Lists the folders' paths. It needs no tracker, and returns none if nobody is logged in. */
 export async function folderRoots(rpc: DaemonRpc): Promise<FolderRoot[]> {
-  const known = await unlessTooOld(rpc('list_folder_roots', {}));
-  const folders = known?.folders ?? (await foldersIfKnown(rpc));
-  if (folders !== null) return folders;
-  const [receiving, sending] = await Promise.all([
-    unlessTooOld(rpc('show_kept', {})),
-    unlessTooOld(rpc('list_watches', {})),
-  ]);
-  return [
-    ...(receiving?.kept ?? []).map(({ group_id, directory }) => ({
-      group_id,
-      path: directory,
-      mode: 'receive' as const,
-    })),
-    ...(sending?.watches ?? []).map(({ group_id, path }) => ({ group_id, path, mode: 'send' as const })),
-  ];
+  return (await rpc('list_folder_roots', {})).folders;
 }
 
 /**
@@ -54,18 +39,13 @@ export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonl
   return shares.filter((share) => share.state === 'damaged' || !isSynced(share));
 }
 
-/**
- * Returns the copy counts of a folder's group; null if no tracker responds in time, or a program is too old to count.
- */
+/** Returns the copy counts of a folder's group; null if no tracker responds in time. */
 export async function copiesOf(rpc: DaemonRpc, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
   if (status === 'offline') return null;
   return await rpc('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(nullOnFailure);
 }
 
-/**
- * Lists the gateway's uploads that the rules ignore; none if no tracker responds in time, or a program is too old to
- * list them.
- */
+/** Lists the gateway's uploads that the rules ignore; none if no tracker responds in time. */
 export async function ignoredUploadsOf(rpc: DaemonRpc, group_id: string): Promise<IgnoredUpload[]> {
   return (
     (await rpc('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(nullOnFailure))?.uploads ?? []
@@ -87,7 +67,5 @@ export async function outerGitignoreWarning(
   return `${found.file} is above the folder's top and is not applied, so ${found.path} syncs. To ignore it, copy its line into a .gitignore in the folder.`;
 }
 
-/** Returns a call's result, or null if the daemon or the trackers are too old to have the method. */
-export function unlessTooOld<T>(response: Promise<T>): Promise<T | null> {
-  return response.catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION'));
-}
+export const foldersIfKnown = listFolders;
+export const unlessTooOld = <T>(response: Promise<T>): Promise<T> => response;

@@ -33,7 +33,7 @@ export function connect({ socket }: { readonly socket?: string } = {}): Client {
   const daemon = new DaemonClient(socketPath(socket, process.env), CONNECT_MS);
   const pending = new Set<PendingCall>();
   // A follower may be between two calls at `close`, and its next wait would keep the process alive for ever. Every
-  // other call connects again, as in release 0.9.0.
+  // other call connects again.
   let isFollower = false;
   let isFollowerClosed = false;
 

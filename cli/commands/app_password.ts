@@ -4,7 +4,6 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { APP_NAME_LENGTH_MAX, APP_PASSWORD_TTL_MS_MAX } from '../../codec/limits.ts';
 import { parseDays } from '../../codec/text/typed-size.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
@@ -64,10 +63,6 @@ It opens one group, or one directory of it, through the gateway (mt gateway), an
     const life_ms = flags.days === undefined ? null : parseDays('--days', flags.days, APP_PASSWORD_TTL_MS_MAX);
     const { path } = flags.path ? await this.readPath(group_id, flags.path, { allowTop: true }) : { path: '' };
 
-    if (snapshots && (await this.client()).protocolVersion < PROTOCOL_SINCE.snapshotPasswords) {
-      const advice = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --snapshots', advice);
-    }
     const made = await this.rpc('create_app_password', {
       group_id,
       path,

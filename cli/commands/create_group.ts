@@ -4,7 +4,6 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { idSchema, requireId } from '../../codec/ids.ts';
 import { displayNameProblem, normalizeDisplayName } from '../../codec/text/display-name.ts';
 import { proposedId } from '../../codec/text/proposed-id.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
@@ -30,10 +29,6 @@ With --team, the group is set up for a shared folder: every member may edit ever
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(CreateGroup);
     const group_id = requireNewId(args.group_id);
-    if (flags.team && (await this.client()).protocolVersion < PROTOCOL_SINCE.teams) {
-      const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
-    }
     await this.rpc('create_group', {
       group_id,
       ...(flags.team && { team: true }),

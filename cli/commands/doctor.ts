@@ -135,7 +135,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
   }
 }
 
-/** Returns the `updates` finding under its name of release 0.1.0, `waiting`, since scripts look for either. */
+/** Returns the `updates` finding under its former name, `waiting`, since scripts look for either. */
 function underFormerNames(findings: readonly checks.Finding[]): checks.Finding[] {
   return findings.filter(({ check }) => check === 'updates').map((finding) => ({ ...finding, check: 'waiting' }));
 }

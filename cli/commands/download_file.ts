@@ -5,20 +5,10 @@ import type { PlannedStep } from '../../codec/control/download-fields.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
-import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { downloadInPlace } from '../common/download-in-place.ts';
-import {
-  callerFieldsFor,
-  DownloadEvents,
-  isUrgent,
-  refuseStdout,
-  requireProtocol,
-  savedOf,
-  warningsOf,
-} from '../common/downloads.ts';
+import { callerFields, DownloadEvents, isUrgent, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { pathBelow } from '../input/group-paths.ts';
@@ -152,24 +142,16 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       force,
       detach,
       peer,
-      ...callerFieldsFor(await this.client(), isExact ? '-T' : null),
+      ...callerFields(),
     };
     if (update) common.update = true;
     if (isExact) common.no_target_directory = true;
-    if (flags.delete) {
-      requireProtocol(await this.client(), PROTOCOL_SINCE.leftovers, '--delete');
-      common.delete = true;
-    }
-    if (flags['dry-run']) {
-      requireProtocol(await this.client(), PROTOCOL_SINCE.downloadPreviews, '--dry-run');
-      common.dry_run = true;
-    }
+    if (flags.delete) common.delete = true;
+    if (flags['dry-run']) common.dry_run = true;
 
     // Try the path as a subdirectory first. If there is none, it may be a directory that was shared as one item.
-    const request = { ...common, path };
-    const outcome =
-      typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, events) : 'none';
-    if (outcome === 'fetched') return;
+    if (typed.isDirectory && version === null && (await this.#fetchSubdirectory({ ...common, path }, bar, events)))
+      return;
 
     try {
       const params = version === null ? { ...common, file_name } : { ...common, file_name, version };
@@ -183,7 +165,6 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       this.done(events.withWarning(result), text + events.describeSources(result));
     } catch (error) {
       bar.stop();
-      if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) throw oldDaemonError();
       if (!isMtError(error, 'INTERRUPTED')) throw error;
       if (flags['dry-run']) throw error;
       throw events.endsWithCommand ? stoppedError() : stillRunningError(group_id, path);
@@ -192,16 +173,16 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
 
   /**
    * Fetches a subdirectory of a synced folder, and prints the result.
-   * @returns `none` if the group has no such directory.
+   * @returns false if the group has no such directory.
    */
   async #fetchSubdirectory(
     request: Params<ControlApi, 'download_subdirectory'>,
     bar: ProgressBar,
     events: DownloadEvents,
-  ): Promise<'fetched' | 'none' | 'old daemon'> {
+  ): Promise<boolean> {
     const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent: events.onEvent });
-    const answer = await unlessTooOld(fetching).finally(() => bar.stop());
-    if (!answer?.fetched) return answer ? 'none' : 'old daemon';
+    const answer = await fetching.finally(() => bar.stop());
+    if (!answer.fetched) return false;
 
     const { state, destination, files, size, up_to_date } = answer.fetched;
     for (const warning of warningsOf(answer.fetched)) this.warning(warning, { isUrgent: isUrgent(answer.fetched) });
@@ -216,7 +197,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       describeSteps(answer.fetched) ??
         sentence + describeDeleted(answer.fetched) + events.describeSources(answer.fetched),
     );
-    return 'fetched';
+    return true;
   }
 }
 
@@ -250,11 +231,6 @@ function describeSteps({
 
 function describeDeleted({ deleted }: { deleted?: number | undefined }): string {
   return deleted ? ` Deleted ${plural(deleted, 'file')} that the group no longer has there.` : '';
-}
-
-function oldDaemonError(): MtError {
-  const advice = 'Restart the daemon: mt daemon stop, then mt daemon start';
-  return new MtError('DAEMON_VERSION', 'The running daemon is too old to fetch a subdirectory', advice);
 }
 
 function stoppedError(): MtError {

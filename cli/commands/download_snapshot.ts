@@ -5,7 +5,7 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
-import { callerFieldsFor, DownloadEvents, isUrgent, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
+import { callerFields, DownloadEvents, isUrgent, refuseStdout, savedOf, warningsOf } from '../common/downloads.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { requireSnapshotName } from '../input/moment.ts';
@@ -77,7 +77,7 @@ With --update, a directory that holds a snapshot of the group becomes equal to t
       directory,
       check,
       timeout_ms: this.timeoutMs,
-      ...callerFieldsFor(await this.client(), exclude ? '--exclude' : null),
+      ...callerFields(),
     };
     if (update) Object.assign(params, { update, force });
     if (exclude) params.exclude = exclude;

@@ -5,7 +5,6 @@ import { fileNameOfPath, parentOf, pathOfFileName } from '../../codec/group-path
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { HISTORY_START } from '../../codec/tracker/file-reads.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
@@ -49,10 +48,9 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     const typed = args.file_name === undefined ? null : await this.readPath(group_id, args.file_name, options);
     const path = typed?.path ?? '';
 
-    const { protocolVersion } = await this.client();
-    const wantsRevisions = !this.globals.json && protocolVersion >= PROTOCOL_SINCE.teams;
+    const wantsRevisions = !this.globals.json;
     // The note about fetches without names needs the events outside the directory.
-    const isNarrow = path !== '' && !flags.fetches && protocolVersion >= PROTOCOL_SINCE.narrowReads;
+    const isNarrow = path !== '' && !flags.fetches;
     let hasUnnamed = false;
     const read = async (file_name: string | null, after: string | null): Promise<Page> => {
       const pages: Page['events'][] = [];
@@ -90,9 +88,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
         `Some fetches of large batches were counted without their names. They show in: mt history ${group_id} --fetches`,
       );
     if (flags.fetches)
-      this.note(
-        'Downloads through a link, or of the whole group as one archive, are only in the audit trail. A gateway of release 0.6.0 reports no download.',
-      );
+      this.note('Downloads through a link, or of the whole group as one archive, are only in the audit trail. ');
     if (!flags.follow)
       return this.printResult({ events: first.map(jsonRowOf), history_since }, () => linesOf(first).join('\n'));
 

@@ -9,7 +9,7 @@ import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { stripBom } from '../../codec/text/typed-text.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
-import { outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
+import { outerGitignoreWarning } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
@@ -121,7 +121,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     const { rules } = await this.rpc('use_gitignore', { group_id, on });
     const effect = on
       ? 'count as rules now, for every member. What is in the group already stays there'
-      : 'no longer count as rules. What they covered is published from this computer. On the others it waits for confirmation, unless they run 0.5.0 or older';
+      : 'no longer count as rules. What they covered is published from this computer. On the others it waits for confirmation';
     this.done({ rules, gitignore: on }, `The .gitignore files of ${group_id} ${effect}.`);
     if (on) await this.#warnOfOuterGitignore(group_id);
   }
@@ -172,8 +172,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
   async #withMeantBackslashes(group_id: string, rule: string): Promise<string> {
     if (!rule.includes('\\')) return rule;
     const patterns = [rule, rule.replaceAll('\\', '/')];
-    const counted = await unlessTooOld(this.rpc('count_matches', { group_id, patterns }, { unbounded: true }));
-    const [escaped, separated] = counted?.counts ?? [];
+    const [escaped, separated] = (await this.rpc('count_matches', { group_id, patterns }, { unbounded: true })).counts;
     return !escaped && separated ? patterns[1]! : rule;
   }
 

@@ -15,7 +15,6 @@ import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { idSchema, requireId, similarUserError } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
-import { unlessTooOld } from '../client/folders.ts';
 import {
   type Cluster,
   canCreate,
@@ -286,9 +285,9 @@ It starts the daemon, creates your account and makes you a member of the invitat
     isLogin: boolean,
   ) {
     const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
-    const found = await unlessTooOld(this.rpc('find_user', { user_id }));
-    if (found?.user_id === null && found.similar !== null) throw similarUserError(user_id, found.similar);
-    const isNew = !found?.user_id;
+    const found = await this.rpc('find_user', { user_id });
+    if (found.user_id === null && found.similar !== null) throw similarUserError(user_id, found.similar);
+    const isNew = !found.user_id;
     if (isLogin && isNew)
       throw new MtError(
         'INVALID_INVITATION',

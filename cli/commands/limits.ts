@@ -1,5 +1,4 @@
 import * as Flags from '@oclif/core/flags';
-import { MtError } from '../../codec/errors.ts';
 import { LIMIT_SCOPES } from '../../codec/limits.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -38,11 +37,6 @@ Without an upload limit, uploads over the internet yield: they slow down when th
     const up = flags.up === undefined ? null : parseRate('--up', flags.up, warn);
     const down = flags.down === undefined ? null : parseRate('--down', flags.down, warn);
     const { scope } = flags;
-    for (const name of ['scope', 'yield'] as const) {
-      if (!flags[name] || name in (await this.rpc('limits', { up: null, down: null }))) continue;
-      const advice = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', `The running daemon is too old for --${name}`, advice);
-    }
 
     const limits = await this.rpc('limits', {
       up,

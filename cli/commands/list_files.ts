@@ -2,7 +2,6 @@ import * as Flags from '@oclif/core/flags';
 import { type FilesPage, fromFilesPage, toFilesPage } from '../../codec/control/control-versions.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
@@ -70,13 +69,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
     isBrief: boolean,
     take: (page: FilesPage) => void,
   ): Promise<void> {
-    const client = await this.client();
-    const { protocolVersion } = client;
-    const pages = {
-      ...(protocolVersion >= PROTOCOL_SINCE.pagedFiles && { in_pages: true }),
-      ...(protocolVersion >= PROTOCOL_SINCE.packedColumns && { brief: isBrief }),
-    };
-    const params = { ...which, ...pages };
+    const params = { ...which, in_pages: true, brief: isBrief };
     const { files } = await this.rpc('list_files', params, { onEvent: take });
     take(toFilesPage(files));
   }

@@ -4,7 +4,6 @@ import type { SizeRow } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { pagesOf } from '../../codec/pages.ts';
-import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { optionalPathArg } from '../input/arguments.ts';
 import { withPathSuggestion } from '../input/near-paths.ts';
@@ -46,10 +45,8 @@ Without a group it is short for mt list_groups. A group without a path shows its
       return await this.#listDirectory(requireId('group', args.group_id!), args.path);
     }
     // Only a terminal gets the directory view: scripts rely on the released listing of all files.
-    if (args.group_id !== undefined && process.stdout.isTTY && !flags.json && !flags.removed) {
-      // A daemon or trackers before 0.4.0 support only that listing.
-      if ((await unlessTooOld(this.#listDirectory(requireId('group', args.group_id), '/'))) !== null) return;
-    }
+    if (args.group_id !== undefined && process.stdout.isTTY && !flags.json && !flags.removed)
+      return await this.#listDirectory(requireId('group', args.group_id), '/');
     const command = args.group_id === undefined ? ListGroups : ListFiles;
     const meant = new command(this.argv, this.config);
     meant.signal = this.signal;

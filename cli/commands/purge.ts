@@ -98,9 +98,8 @@ function amountOf({ files, versions }: PurgeResult): string {
   return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
 }
 
-function remainsOf({ kept, bundles, waiting, older }: PurgeResult, rule: string | null): string[] {
-  const names = (computers: PurgeResult['older']) =>
-    computers.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
+function remainsOf({ kept, bundles, waiting }: PurgeResult, rule: string | null): string[] {
+  const names = waiting.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
   return [
     ...section(
       "This rule ignores it, so its files stay in the members' folders. Have them deleted there:",
@@ -117,11 +116,7 @@ function remainsOf({ kept, bundles, waiting, older }: PurgeResult, rule: string 
       'These directories were once shared as one item. Those versions may contain it, and stay until the directory is purged:',
       bundles,
     ),
-    ...section('These computers are offline or paused, and delete their copies when they sync again:', names(waiting)),
-    ...section(
-      'These computers run a release before 0.4.0, which does not purge its archive. Upgrade them:',
-      names(older),
-    ),
+    ...section('These computers are offline or paused, and delete their copies when they sync again:', names),
   ];
 }
 

@@ -1,9 +1,7 @@
 import * as Args from '@oclif/core/args';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
-import { requireProtocol } from '../common/downloads.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -46,7 +44,6 @@ You rarely need this command: the daemon finds files by itself that were moved n
     const group_id = requireId('group', args.group_id);
     const named = args.new_path === undefined ? null : await this.readPath(group_id, args.file_name);
     const path = this.absolutePath(args.new_path ?? args.file_name);
-    if (!named) requireProtocol(await this.client(), PROTOCOL_SINCE.relocateAll, 'a search of a directory');
     const request = named ? { group_id, file_name: named.fileName, path } : { group_id, path };
     const found = await this.rpcWithProgress(`Reading ${named?.path ?? path}`, 'relocate', request);
 

@@ -1,7 +1,6 @@
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
-import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
@@ -58,7 +57,7 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
 
   async #isDirectory(group_id: string, path: string): Promise<boolean> {
     const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-    const listed = await unlessTooOld(this.rpc('list_entries', { group_id, ...query }));
-    return listed?.entries[0]?.kind === 'directory';
+    const listed = await this.rpc('list_entries', { group_id, ...query });
+    return listed.entries[0]?.kind === 'directory';
   }
 }

@@ -34,15 +34,11 @@ For a lost or stolen computer, run mt computers --forget NAME --stolen instead. 
       );
     }
     const result = await this.rpc('revoke_session', { session: args.session });
-    const lines = result.only_copies
-      ? ['Logged out of that computer, and retired it.', ...onlyCopiesLines(result)]
-      : [
-          'Logged out of that computer. Retiring it, so that nobody waits for it, needs a daemon and trackers of 0.4.0.',
-        ];
     this.done(
       { session: args.session, ...result },
       [
-        ...lines,
+        'Logged out of that computer, and retired it.',
+        ...onlyCopiesLines(result),
         ...revokedAppPasswordLines(result.ended_app_passwords),
         ...retiredLinkLines(result.suspended_links),
         'If it is lost or stolen, the invitations on it still work. End them with: mt computers --stolen',

@@ -1,7 +1,7 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import type { DriveStatus } from '../answers/computer-answers.ts';
-import { foldersIfKnown } from '../client/folders.ts';
+import { listFolders } from '../client/folders.ts';
 import { largeDeletions } from '../client/large-deletions.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { VERSION } from '../client/version.ts';
@@ -37,7 +37,7 @@ export default class Status extends BaseCommand<'status'> {
     // In parallel, since each may wait for an unresponsive tracker.
     const [status, folders, gateway, deletions] = await Promise.all([
       this.rpc('status', {}),
-      foldersIfKnown(this.rpc.bind(this)),
+      listFolders(this.rpc.bind(this)),
       this.rpc('gateway_address', { timeout_ms: GATEWAY_MS_MAX }).catch(nullOnFailure),
       largeDeletions(this.rpc.bind(this)),
     ]);
@@ -51,11 +51,11 @@ export default class Status extends BaseCommand<'status'> {
       {
         ...status,
         ...(gateway && { gateway_url: gateway.url }),
-        ...(folders && { folders }),
+        folders,
         drive,
         ...(deletions.length > 0 && { large_deletions: deletions }),
       },
-      () => keyValueTable([...rows(status, gateway?.url ?? null), ...driveRows(drive), ...folderFacts(folders ?? [])]),
+      () => keyValueTable([...rows(status, gateway?.url ?? null), ...driveRows(drive), ...folderFacts(folders)]),
     );
     for (const line of deletions.flatMap(deletionLines)) this.note(line);
   }

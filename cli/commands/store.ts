@@ -1,6 +1,5 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { storeFilesSentence } from '../../codec/tracker/loss-text.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
@@ -43,11 +42,7 @@ Turning it off is refused while only the server has a current file, a file of a 
     const changed =
       args.choice && (await this.rpc('store_group', { group_id, on: args.choice === 'on', force: flags.yes }));
 
-    const { stored, store_problem, was_stored, is_team } = await this.rpc('list_members', { group_id });
-    if (is_team === undefined) {
-      const advice = withCommand('Update them, and restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
-      throw new MtError('PROTOCOL_VERSION', 'The trackers or the daemon are too old for a store', advice);
-    }
+    const { stored, store_problem, was_stored } = await this.rpc('list_members', { group_id });
     if (stored === undefined)
       return this.printResult(
         { group_id, stored: 'off' },

@@ -13,7 +13,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { intentOf, noActionSentence } from '../../codec/text/action-words.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
-import { copiesOf, folderRoots, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
+import { copiesOf, folderRoots, ignoredUploadsOf, outerGitignoreWarning } from '../client/folders.ts';
 import { largeDeletions } from '../client/large-deletions.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { offerAtLogin } from '../common/at-login.ts';
@@ -200,8 +200,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
    * @returns the parameters that limit the confirmation to that list.
    */
   async #askToPublish(group_id: string): Promise<{ only_held?: true; only_waiting?: WaitingEntry[] }> {
-    const preview = await unlessTooOld(this.rpc('preview_confirm', { group_id }, { unbounded: true }));
-    if (!preview) return {};
+    const preview = await this.rpc('preview_confirm', { group_id }, { unbounded: true });
     await this.confirm(confirmWarnings(group_id, preview), 'Publish?');
     return { ...(preview.held && { only_held: true }), only_waiting: preview.waiting };
   }
@@ -218,13 +217,13 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const { group_id, path } = request;
     const mayAsk = this.canAsk && !isConfirmed;
     if (this.globals.quiet && !mayAsk) return null;
-    const preview = await unlessTooOld(this.rpc('preview_sync', { group_id, path }, { unbounded: true }));
-    if (!preview?.first) return null;
+    const preview = await this.rpc('preview_sync', { group_id, path }, { unbounded: true });
+    if (!preview.first) return null;
 
     // What this computer will fetch.
-    const fetch = await unlessTooOld(this.rpc('preview_fetch', request, { unbounded: true }));
-    const selection = fetch && !fetch.fits ? await this.#offerSelection(group_id, path, fetch, mayAsk) : null;
-    const sizes = fetch?.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
+    const fetch = await this.rpc('preview_fetch', request, { unbounded: true });
+    const selection = !fetch.fits ? await this.#offerSelection(group_id, path, fetch, mayAsk) : null;
+    const sizes = fetch.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
     if (sizes && mayAsk) this.note(sizes);
 
     // What it will publish.
@@ -235,8 +234,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
     if (!isConfirmed && first && first.files > 0) {
       // A script that fills an empty group need not wait for a second walk.
-      const isAllNew = !mayAsk && request.selection === null && fetch?.files === 0;
-      const comparison = isAllNew ? null : await unlessTooOld(this.#compare({ group_id, path }));
+      const isAllNew = !mayAsk && request.selection === null && fetch.files === 0;
+      const comparison = isAllNew ? null : await this.#compare({ group_id, path });
       const details = !comparison ? [] : mayAsk ? comparisonLines(group_id, comparison) : purgeWarnings(comparison);
       const warnings = firstSyncWarnings(group_id, path, first, comparison);
       await this.confirm([...details, ...warnings].map(escapeForTerminal), 'Sync it?');
@@ -311,7 +310,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const isUnlimited = meansNoLimit(typed);
     const bytes = isUnlimited || /^default$/i.test(typed.trim()) ? null : parseSize('--archive-limit', typed);
     if (!isUnlimited && !isConfirmed) {
-      const archive = await unlessTooOld(this.rpc('preview_archive', { group_id }));
+      const archive = await this.rpc('preview_archive', { group_id });
       await this.confirm(archiveLimitWarnings(group_id, { typed, bytes }, archive), 'Set this limit?');
     }
     await this.rpc('limit_archive', { group_id, bytes: isUnlimited ? Number.MAX_SAFE_INTEGER : bytes });

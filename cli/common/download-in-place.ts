@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Answer } from '../answers/answer-types.ts';
-import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 
 /** How long to wait for a source: the same as for a single download. */
@@ -23,7 +23,7 @@ export interface InPlaceRequest {
 
 /**
  * Pins an entry, so that the folder fetches it.
- * @returns the result as JSON and text; null if the group has no such entry, or the trackers are too old to look it up.
+ * @returns the result as JSON and text; null if the group has no such entry.
  */
 export async function downloadInPlace(
   rpc: DaemonRpc,
@@ -31,7 +31,7 @@ export async function downloadInPlace(
 ): Promise<{ json: Answer<'download_file'>; text: string } | null> {
   const { group_id, path, detach } = request;
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-  const [entry] = (await unlessTooOld(rpc('list_entries', { group_id, ...query })))?.entries ?? [];
+  const [entry] = (await rpc('list_entries', { group_id, ...query })).entries;
   if (entry === undefined) return null;
 
   const destination = entry.local_path ?? join(request.root, path);

@@ -2,7 +2,6 @@
 
 import type { PublicationEvent, SourceRow } from '../../codec/control/download-fields.ts';
 import { MtError } from '../../codec/errors.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import type { PieceMap } from '../render/piece-row.ts';
 import { type ProgressBar, ProgressLog, type TransferProgress } from '../render/progress.ts';
@@ -35,28 +34,9 @@ export function refuseStdout(destination: string | undefined, catArguments: stri
   throw new MtError('USAGE', 'A download cannot be written to standard output', advice);
 }
 
-/**
- * Returns the request's fields about the caller, such as its umask, if the daemon knows them.
- * @param newFlag a given flag that an older daemon does not know. @throws MtError DAEMON_VERSION
- */
-export function callerFieldsFor(
-  { protocolVersion }: { protocolVersion: number },
-  newFlag: string | null,
-): { umask?: number; warns_early?: boolean } {
-  if (protocolVersion >= PROTOCOL_SINCE.downloadRecords) return { umask: process.umask(), warns_early: true };
-  if (newFlag !== null) requireProtocol({ protocolVersion }, PROTOCOL_SINCE.downloadRecords, newFlag);
-  return {};
-}
-
-/** Refuses a feature that the running daemon does not know. @throws MtError DAEMON_VERSION */
-export function requireProtocol(
-  { protocolVersion }: { protocolVersion: number },
-  since: number,
-  feature: string,
-): void {
-  if (protocolVersion >= since) return;
-  const advice = 'Restart it: mt daemon stop, then mt daemon start';
-  throw new MtError('DAEMON_VERSION', `The running daemon is too old for ${feature}`, advice);
+/** Returns the request's fields about the caller. */
+export function callerFields(): { umask: number; warns_early: boolean } {
+  return { umask: process.umask(), warns_early: true };
 }
 
 /** Shows a download's events. */
@@ -90,7 +70,7 @@ export class DownloadEvents {
     if (bar.isShown && row.sources && row.file_name !== undefined) void this.#readPieces(row.file_name);
   };
 
-  /** Returns the lines about a finished download's sources, each after a line break. Older daemons report none. */
+  /** Returns the lines about a finished download's sources, each after a line break. */
   describeSources({ sources = [] }: { sources?: readonly SourceRow[] | undefined }): string {
     const lines = receivedLines(sources, performance.now() - this.#beganMs, columnsOf(process.stdout));
     return lines.map((line) => `\n${line}`).join('');

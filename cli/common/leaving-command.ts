@@ -4,7 +4,6 @@
 import * as Flags from '@oclif/core/flags';
 import type { LossPreview } from '../../codec/tracker/losses.ts';
 import type { Answer, CommandName, Declared } from '../answers/answer-types.ts';
-import { unlessTooOld } from '../client/folders.ts';
 import { lastCopiesSentence } from '../render/computers.ts';
 import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
@@ -38,11 +37,11 @@ export abstract class LeavingCommand<N extends CommandName> extends BaseCommand<
     if (!this.canAsk) return;
     // Other computers may evict copies while the prompt is open.
     for (let named = new Set<string>(), count = 0; count < QUESTIONS_MAX; count++) {
-      const preview = await unlessTooOld(this.rpc('list_last_copies', departure, { unbounded: true }));
-      const copies = preview?.only_copies ?? [];
+      const preview = await this.rpc('list_last_copies', departure, { unbounded: true });
+      const copies = preview.only_copies ?? [];
       if (count > 0 && copies.every(({ path }) => named.has(path))) return;
       named = new Set(copies.map(({ path }) => path));
-      this.#previewed = linesOf(preview ?? {}, departure.user_id !== null, this.aboutLastCopies);
+      this.#previewed = linesOf(preview, departure.user_id !== null, this.aboutLastCopies);
       const losses = [...otherLosses, ...this.#previewed];
       if (losses.length === 0) return;
       await this.confirm(losses, question);

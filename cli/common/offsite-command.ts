@@ -1,11 +1,9 @@
 import { MtError } from '../../codec/errors.ts';
 import type { CommandName } from '../answers/answer-types.ts';
-import { VERSION } from '../client/version.ts';
 import { readDocument } from '../server/files.ts';
 import type { OffsiteContext } from '../server/offsite/lock.ts';
 import { ownSeries } from '../server/offsite/record.ts';
 import { querySupervisor } from '../server/socket.ts';
-import { RESTART_COMMANDS } from '../server/status.ts';
 import { BaseCommand, type MtCommandClass, type ParsedLine } from './base-command.ts';
 
 /** The base class of the actions of `mt offsite`. */
@@ -21,10 +19,7 @@ export abstract class OffsiteCommand<N extends CommandName> extends BaseCommand<
     return { signal: this.signal, note: (sentence) => this.note(sentence) };
   }
 
-  /**
-   * Checks that a supervisor which makes copies is running. That of 0.5.0, which reports no version, makes none.
-   * @throws MtError
-   */
+  /** Checks that a supervisor is running. @throws MtError DAEMON_UNREACHABLE */
   protected async requireServer(): Promise<void> {
     ownSeries();
     const status = await querySupervisor();
@@ -33,12 +28,6 @@ export abstract class OffsiteCommand<N extends CommandName> extends BaseCommand<
         'DAEMON_UNREACHABLE',
         'No server is running, so no copies are made',
         'Start it with: mt server start',
-      );
-    if (!status.version)
-      throw new MtError(
-        'DAEMON_VERSION',
-        `mt has version ${VERSION}, but the server still runs an older one`,
-        `Run ${RESTART_COMMANDS}`,
       );
   }
 }

@@ -14,12 +14,10 @@ type Listing = Result<ControlApi, 'list_invitations'>;
 export function openInvitationsWarning(groupId: string, userId: string, listing: Listing | null): string | null {
   if (listing === null)
     return `The codes that still work could not be listed. See them with: mt invitations ${groupId}`;
-  const { invitations, removals_hold } = listing;
+  const { invitations } = listing;
   if (invitations.length === 0) return null;
   const codes = `${plural(invitations.length, 'invitation')} into ${groupId} can still be used`;
-  const risk = removals_hold
-    ? `not by the account ${userId}, but by anybody else who has the code, also under a new name`
-    : `perhaps by ${userId} too, because this daemon or a tracker is older than 0.4.0`;
+  const risk = `not by the account ${userId}, but by anybody else who has the code, also under a new name`;
   const lines = invitations.map(
     ({ invitation_id, uses_left, expires_at }) =>
       `  mt revoke_invitation ${invitation_id}  # ${plural(uses_left, 'use')}, until ${formatTime(expires_at)}`,

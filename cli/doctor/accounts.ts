@@ -9,7 +9,7 @@ const LISTED_MAX = 20;
 
 /**
  * Warns if the user's authenticator app is blocked.
- * @param status null if the daemon or the trackers are too old to know.
+ * @param status null if it could not be read.
  */
 export function checkAuthenticator(status: FactorStatus | null): Finding[] {
   if (!status?.blocked) return [];

@@ -202,7 +202,7 @@ export function checkRouter(router: NonNullable<DaemonStatus['router']>): Findin
 
 /**
  * Compares this computer's clock with the trackers'. Tickets expire by the trackers' clocks, so a wrong local clock
- * only affects displayed times, and daemons of release 0.1.0.
+ * only affects displayed times.
  */
 export function checkClocks({ trackers, within_ms }: Clocks): Finding {
   const worst = trackers.reduce((a, b) => (Math.abs(b.ahead_ms) > Math.abs(a.ahead_ms) ? b : a));
@@ -239,8 +239,7 @@ export function checkInboundReach(port: PortCheck): Finding {
 
 export function howToStartRelay({ is_server }: PortCheck): string {
   if (is_server) return 'On the server, run: mt server stop && mt server start --relay';
-  const alone = 'Stop a tracker, and start it with its usual arguments and --relay, as in: mt trackerd --relay';
-  return is_server === false ? alone : `${alone}. With mt server, upgrade the server to 0.6.0 instead.`;
+  return 'Stop a tracker, and start it with its usual arguments and --relay, as in: mt trackerd --relay';
 }
 
 /** Checks the free space on the disk of the daemon's data directory. */

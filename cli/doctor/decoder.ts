@@ -6,8 +6,8 @@ import { type Finding, good, warn } from './checks.ts';
 const CHECK = 'HEIC decoder';
 
 /**
- * Reports an unconfined HEIC decoder. Returns no finding if there is no decoder, if it is confined, or for null, which
- * an older daemon causes.
+ * Reports an unconfined HEIC decoder. Returns no finding if there is no decoder, if it is confined, or if the check has
+ * failed.
  */
 export function checkDecoder(answer: Result<ControlApi, 'check_decoder'> | null): Finding[] {
   if (!answer?.unconfined) return [];

@@ -1,14 +1,14 @@
 // The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { holdAdvice } from '../../codec/control/hold-text.ts';
-import { copiesOf, type DaemonRpc, foldersIfKnown } from '../client/folders.ts';
+import { copiesOf, type DaemonRpc, listFolders } from '../client/folders.ts';
 import { copyAdvice, copyWarnings } from '../render/copies.ts';
 import { detailsCommand, folderProblemText, statusSummary } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
 /** Returns the findings on each folder's sync status and on each group's copies. */
 export async function checkFolders(rpc: DaemonRpc): Promise<Finding[]> {
-  const folders = (await foldersIfKnown(rpc)) ?? [];
+  const folders = await listFolders(rpc);
   const groups = new Map(folders.map((folder) => [folder.group_id, folder]));
   const copies = await Promise.all([...groups.values()].map((folder) => checkCopies(rpc, folder)));
   return [...folders.map((folder) => ({ ...checkFolder(folder), folder_status: folder.status })), ...copies.flat()];

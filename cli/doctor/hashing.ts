@@ -3,7 +3,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { type Finding, good } from './checks.ts';
 
-/** Names the hashing code in use. Returns no finding for null, which an older daemon causes. */
+/** Names the hashing code in use. Returns no finding if the check has failed. */
 export function checkHashing(answer: Result<ControlApi, 'check_hashing'> | null): Finding[] {
   if (!answer) return [];
   const { fallback_reason } = answer;

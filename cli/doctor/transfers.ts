@@ -3,7 +3,7 @@
 
 import { hasCause } from '../../codec/causes/causes.ts';
 import { MTU_ADVICE, MTU_DIAGNOSIS } from '../../codec/causes/unreached.ts';
-import { type DaemonRpc, foldersIfKnown } from '../client/folders.ts';
+import { type DaemonRpc, listFolders } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { bad, type Finding, good, howToStartRelay, type PortCheck, warn } from './checks.ts';
 
@@ -44,7 +44,7 @@ async function checkHolders(rpc: DaemonRpc, port: PortCheck | null): Promise<Fin
 }
 
 async function waitingFiles(rpc: DaemonRpc): Promise<Waiting[]> {
-  const folders = (await foldersIfKnown(rpc).catch(nullOnFailure)) ?? [];
+  const folders = (await listFolders(rpc).catch(nullOnFailure)) ?? [];
   const downloads = (await rpc('show_downloads', {}).catch(nullOnFailure))?.downloads ?? [];
   return [
     ...folders.flatMap(({ group_id, troubles }) =>
@@ -59,6 +59,6 @@ function diagnose(waiting: Waiting, port: PortCheck | null): [cause: string, adv
   if (port?.relays === 0) return ['no direct connection succeeds, and there is no relay', howToStartRelay(port)];
   return [
     'neither a direct connection nor a relay has worked',
-    "It may just have gone to sleep. Otherwise run mt doctor there. Before release 0.6.0, it must also reach the relay's own port (usually 5453).",
+    'It may just have gone to sleep. Otherwise run mt doctor there.',
   ];
 }

@@ -9,7 +9,7 @@ import { printable } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { expandPath, resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { unescapeBidi } from '../../codec/text/bidi.ts';
-import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { quoteForShell } from '../render/quoted.ts';
 import { driveRootsOf } from './drive-paths.ts';
 
@@ -128,14 +128,12 @@ export async function entryExists(path: string, context: PathContext): Promise<b
   if (pathProblem(path) !== null) return false;
   if (roots.some((root) => isOnDisk(join(root, path)))) return true;
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-  const listed = await unlessTooOld(rpc('list_entries', { group_id, ...query }));
-  if (listed !== null && listed.entries.length > 0) return true;
-  const hasPath = (rows: readonly { file_name: string | null }[] = []): boolean =>
+  if ((await rpc('list_entries', { group_id, ...query })).entries.length > 0) return true;
+  const hasPath = (rows: readonly { file_name: string | null }[]): boolean =>
     rows.some(({ file_name }) => file_name !== null && isAtOrBelow(pathOfFileName(file_name), path));
-  if (listed === null && hasPath((await rpc('list_files', { group_id })).files)) return true;
   if (!context.includeRemoved) return false;
-  if (hasPath((await unlessTooOld(rpc('history', { group_id, file_name: null, after: null })))?.events)) return true;
-  return hasPath((await unlessTooOld(rpc('list_files', { group_id, removed: true })))?.files);
+  if (hasPath((await rpc('history', { group_id, file_name: null, after: null })).events)) return true;
+  return hasPath((await rpc('list_files', { group_id, removed: true })).files);
 }
 
 export function isAtOrBelow(path: string, directory: string): boolean {
@@ -213,9 +211,7 @@ export function withPath<R extends { file_name: string | null }>(row: R): R & { 
   return { ...row, path: row.file_name === null ? row.file_name : pathOfFileName(row.file_name) };
 }
 
-/**
- * Adds `group_path` to a row of list_files or show_shares, whose `path` has meant the local file since release 0.2.0.
- */
+/** Adds `group_path` to a row of list_files or show_shares, whose `path` is the local file. */
 export function withGroupPath<R extends { file_name: string }>(row: R): R & { group_path: string } {
   return { ...row, group_path: pathOfFileName(row.file_name) };
 }

@@ -6,7 +6,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
-import { type DaemonRpc, folderRoots, unlessTooOld } from '../client/folders.ts';
+import { type DaemonRpc, folderRoots } from '../client/folders.ts';
 import { DRIVE_PATH_COMMANDS, driveRootsOf, groupInDriveAt } from './drive-paths.ts';
 import { entryExists, foldersContaining, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
 
@@ -71,7 +71,7 @@ export async function groupForPathLine(
 
 /** Returns the implied group if the first word names one of its single shares, else null. */
 async function groupSharing(line: GrouplessLine, rpc: DaemonRpc): Promise<string | null> {
-  const shares = (await unlessTooOld(rpc('show_shares', { singles: true })))?.shares ?? [];
+  const { shares } = await rpc('show_shares', { singles: true });
   const named = shares.filter(({ file_name }) => pathOfFileName(file_name) === line.first);
   if (named.length === 0) return null;
   const groups = await candidates(line, rpc);

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { idSchema, printable } from '../../codec/ids.ts';
 import type { Moment } from '../../codec/tracker/rewind-rpc.ts';
-import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { didYouMean } from './did-you-mean.ts';
 
 const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
@@ -30,23 +30,19 @@ const FORMS =
  */
 export async function readMoment(rpc: DaemonRpc, groupId: string, typed: string): Promise<Moment> {
   const text = typed.trim();
-  const names = v.is(idSchema, text) && !REVISION_OR_AGE.test(text) ? await snapshotNames(rpc, groupId) : [];
+  const names =
+    v.is(idSchema, text) && !REVISION_OR_AGE.test(text)
+      ? (await rpc('list_snapshot_names', { group_id: groupId })).names
+      : [];
   if (names.includes(text)) return { snapshot: text };
   if (/^r\d{1,15}$/i.test(text)) return { revision: Number(text.slice(1)) };
-  const at = parseTime(text, (await unlessTooOld(rpc('tracker_time', {})))?.now ?? Date.now());
+  const at = parseTime(text, (await rpc('tracker_time', {})).now);
   if (at !== null) return { at };
   if (!v.is(idSchema, text))
     throw new MtError('INVALID_ARGUMENT', `"${printable(text)}" does not name a moment`, FORMS);
   const near = didYouMean(text, names);
   const message = `${groupId} has no snapshot named ${text}, and that is not a time either`;
   throw new MtError('NO_SUCH_SNAPSHOT', message, near === undefined ? FORMS : `Did you mean: ${near}`);
-}
-
-async function snapshotNames(rpc: DaemonRpc, group_id: string): Promise<string[]> {
-  const known = await unlessTooOld(rpc('list_snapshot_names', { group_id }));
-  return (
-    known?.names ?? (await rpc('list_snapshots', { group_id }, { unbounded: true })).snapshots.map(({ name }) => name)
-  );
 }
 
 /**

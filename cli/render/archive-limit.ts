@@ -12,16 +12,15 @@ const USEFUL_BYTES_MIN = 2 ** 20;
 /**
  * Returns the warnings for a new limit; none if it deletes nothing.
  * @param limit `bytes` null is the default limit.
- * @param archive null if the daemon is too old to report it.
  */
 export function archiveLimitWarnings(
   groupId: string,
   limit: { readonly typed: string; readonly bytes: number | null },
-  archive: Result<ControlApi, 'preview_archive'> | null,
+  archive: Result<ControlApi, 'preview_archive'>,
 ): string[] {
-  const bytes = limit.bytes ?? archive?.default_limit ?? Number.POSITIVE_INFINITY;
+  const bytes = limit.bytes ?? archive.default_limit ?? Number.POSITIVE_INFINITY;
   const warnings: string[] = [];
-  if (archive !== null && archive.size > bytes) {
+  if (archive.size > bytes) {
     const has = `${plural(archive.files, 'earlier version or deleted file', 'earlier versions and deleted files')} (${formatSize(archive.size)})`;
     const lost = bytes === 0 ? 'them all' : `at least ${formatSize(archive.size - bytes)} of them`;
     warnings.push(

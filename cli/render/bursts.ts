@@ -20,7 +20,7 @@ export interface HistoryRow {
   readonly by?: string | undefined;
   readonly authority?: 'operator' | 'cluster_key' | undefined;
   readonly visitor_name?: string | undefined;
-  /** The revision of the log entry. Daemons of release 0.2.0 do not report it. */
+  /** The revision of the log entry. */
   readonly revision?: number | undefined;
   /**
    * The previous path. It is set only in the page's rows, where the trackers have joined the two events of a rename.

@@ -1,7 +1,7 @@
 // The server's status as commands show it: the supervisor's response, plus warnings that the command computes itself.
-// The supervisor may be of an older release, and must not block on a hung backup disk at every query.
+// The supervisor must not block on a hung backup disk at every query.
 
-import { nullOn } from '../../codec/errors.ts';
+import { MtError, nullOn } from '../../codec/errors.ts';
 import { silentDiskAt } from '../../codec/system/files/silent-mounts.ts';
 import { VERSION } from '../client/version.ts';
 import { markerError } from './backup-marker.ts';
@@ -17,8 +17,6 @@ import {
 } from './status.ts';
 import { lacksLingering } from './systemd.ts';
 
-/** The only release whose supervisor reports neither versions nor warnings. */
-const FIRST_RELEASE = '0.5.0';
 const NO_LINGERING = {
   code: 'NO_LINGERING',
   message:
@@ -29,6 +27,8 @@ const NO_LINGERING = {
 export async function currentStatus(): Promise<ServerStatus | null> {
   const answer = await querySupervisor();
   if (answer === null) return null;
+  if (!answer.version)
+    throw new MtError('DAEMON_VERSION', 'The server runs an older version than mt', `Run ${RESTART_COMMANDS}`);
   const [ofStore, ofBackups] = await Promise.all(
     [answer.store?.bucket === undefined && answer.store?.path, answer.backup_dir].map((path) =>
       path ? silentDiskAt(path) : null,
@@ -48,8 +48,7 @@ function withSilentStore(status: ServerStatus, mountPath: string): ServerStatus 
  * Adds to the supervisor's status the warnings that the calling command computes itself.
  * @param silentBackupDisk the backup directory's mount point, if it does not answer.
  */
-export function withLocalWarnings(answer: ServerStatus, silentBackupDisk: string | null = null): ServerStatus {
-  const status = Object.hasOwn(answer, 'version') ? answer : ofFirstRelease(answer);
+export function withLocalWarnings(status: ServerStatus, silentBackupDisk: string | null = null): ServerStatus {
   const unmarked = silentBackupDisk
     ? { message: `The server makes no backups while the disk at ${silentBackupDisk} does not answer` }
     : status.backup_dir && markerError(status.backup_dir);
@@ -95,18 +94,6 @@ function programWarnings({ name, state, message }: ProgramStatus): ServerWarning
       ? `has failed. Repair it, and run ${RESTART_COMMANDS}`
       : 'does not run, and the server keeps trying';
   return [{ code: 'NOT_RUNNING', message: `The ${name} ${what}. ${message}` }];
-}
-
-/**
- * Completes the status from a supervisor of 0.5.0. A restarted program's version is unknown, because it may come from a
- * newer package.
- */
-function ofFirstRelease(answer: ServerStatus): ServerStatus {
-  const programs = answer.programs.map((program) => ({
-    ...program,
-    version: program.restarts === 0 ? FIRST_RELEASE : null,
-  }));
-  return { ...answer, version: FIRST_RELEASE, programs, warnings: [] };
 }
 
 /** Returns a warning if the server runs another version than `mt`. Upgrading the package restarts nothing. */

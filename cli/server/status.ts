@@ -55,13 +55,13 @@ export interface ServerWarning {
 
 export interface ServerStatus extends Pick<Health, 'undo_days' | 'undo_since'> {
   readonly url: string | null;
-  /** The addresses that `--url` could name instead. Releases up to 0.10.0 do not report them. */
+  /** The addresses that `--url` could name instead. */
   readonly other_addresses?: readonly string[];
   /** With --domain: the port on this computer to which port 443 must lead. */
   readonly gateway_port: number | null;
-  /** With --cert: when the served certificate expires, in Unix ms. Releases up to 0.7.0 do not report it. */
+  /** With --cert: when the served certificate expires, in Unix ms. */
   readonly certificate_until?: number | null;
-  /** The self-signed certificate: its file without the key, and its SHA-256. Releases up to 0.9.0 do not report it. */
+  /** The self-signed certificate: its file without the key, and its SHA-256. */
   readonly self_signed?: { readonly file: string | null; readonly fingerprint: string } | null;
   /** The supervisor's process id. */
   readonly pid: number | null;

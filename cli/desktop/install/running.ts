@@ -84,7 +84,7 @@ export async function restartPrograms(
 }
 
 /**
- * Starts the daemon, or waits for one that is starting already. On Windows, a page of 0.9.0 or earlier can take the
+ * Starts the daemon, or waits for one that is starting already. On Windows, the page that is being replaced can take the
  * stop for a crash, and start it first.
  */
 async function ensureDaemon(program: readonly string[], socket: string): Promise<void> {

@@ -8,7 +8,6 @@ import { controlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { revealFile } from '../../../codec/system/desktop/open-file.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { ControlMethod } from '../../client/control-client.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { startDaemon } from '../../client/daemon-process.ts';
@@ -181,10 +180,7 @@ async function forwardToDaemon(
   response: ServerResponse,
   { daemon, signal }: RouteContext,
 ): Promise<void> {
-  const params: { partial_total?: unknown } = await readJson(request);
-  // An older daemon refuses this parameter, which only saves work.
-  if (method === 'list_trash' && (await daemon.protocolVersion(signal)) < PROTOCOL_SINCE.narrowReads)
-    delete params.partial_total;
+  const params = await readJson(request);
   // A listing that is not paged has the ordinary deadline.
   const streams = 'event' in controlApi[method] && method !== 'list_files';
   const unbounded = ['create_link', 'preview_link', 'snapshot', 'set_top_folder'].includes(method);

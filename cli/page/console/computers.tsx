@@ -49,7 +49,7 @@ function detailsOf(computer: ComputerRow): (string | false)[] {
     this_computer ? 'you are here' : presenceOf(computer),
     describeAppPassword(computer),
     !online && last_seen > 0 && `last seen ${formatWhen(last_seen)}`,
-    runsProgram && `version ${version ?? '0.6.0 or older'}`,
+    runsProgram && `version ${version ?? 'unknown'}`,
   ];
 }
 

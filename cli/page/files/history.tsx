@@ -132,7 +132,7 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
 
   return (
     <>
-      {shown === null && <NoActivity problem={problem} />}
+      {shown === null && <Loading problem={problem} />}
       {shown?.lines.length === 0 && (
         <p class="empty">{shown.hasOlder ? 'None of the latest changes match.' : 'There are no changes to show.'}</p>
       )}
@@ -156,12 +156,6 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
       {dialog}
     </>
   );
-}
-
-/** The placeholder while changes are loading or have failed to load. */
-export function NoActivity({ problem }: { problem: RequestError | null }): JSX.Element {
-  if (problem?.code !== 'PROTOCOL_VERSION') return <Loading problem={problem} />;
-  return <p class="problem">The server is too old to list changes on this page. Ask whoever runs it to update it.</p>;
 }
 
 interface FolderFilterProps {

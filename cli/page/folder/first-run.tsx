@@ -93,7 +93,7 @@ export function FirstRunStep() {
  * about to name a directory.
  */
 function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
-  /** `top` null: the server is too old for a top folder, or none of the user's groups would appear in one. */
+  /** `top` null: no proposal could be read, or none of the user's groups would appear in one. */
   const [offer, setOffer] = useState<{ top: string | null } | null>(null);
   const [isNaming, setIsNaming] = useState(false);
   /** The directories that the user has named, by group. */

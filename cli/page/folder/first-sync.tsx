@@ -63,7 +63,7 @@ export function useFirstSync(): FirstSyncFlow {
     if (first && first.files > 0 && !(await confirm({ groupId, path, first, remarks: [], isDoubtful, title })))
       return false;
     const preview = () => rpc('preview_fetch', { group_id: groupId, path, selection: null });
-    // Trackers of an earlier release have no totals.
+    // A whole folder can start without the totals.
     const whole = isPart ? await preview() : first && (await preview().catch(() => null));
     const mustChoose = whole !== null && (isPart || !whole.fits);
     const selection = mustChoose ? await choosePart({ groupId, path, whole }) : null;

@@ -65,13 +65,7 @@ async function isConfirmed(
   const place = shortPath(path);
   const name = groupName(group_id);
   const arrival = `The files of ${name} will be downloaded into ${place}. Changes that the missing folder had not synced yet will not be there.`;
-  const { first } = await rpc('preview_sync', { group_id, path, ...(path === before && { anyway: true }) }).catch(
-    (error) => {
-      // An older daemon does not know `anyway`.
-      if (path === before) return { first: null };
-      throw error;
-    },
-  );
+  const { first } = await rpc('preview_sync', { group_id, path, ...(path === before && { anyway: true }) });
   if (first !== null && (path !== before || first.files > 0)) {
     const title = 'This is not the missing folder';
     return confirm({ groupId: group_id, path, first, title, remarks: [arrival], isDoubtful: true });

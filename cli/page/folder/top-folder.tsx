@@ -31,10 +31,7 @@ export function inHome(name: string): string {
   return joinLocalPath(computer.value?.home ?? '', name);
 }
 
-/**
- * Returns the default path of the top folder.
- * @throws RequestError; PROTOCOL_VERSION if the server is too old for a top folder.
- */
+/** Returns the default path of the top folder. @throws RequestError */
 export async function proposeTopFolder(): Promise<string> {
   const { display_name } = await rpc('find_display_name', { of: { kind: 'server' } });
   return inHome(safeDirectoryName(display_name ?? DEFAULT_NAME, []));

@@ -29,7 +29,6 @@ const HIDDEN_IN_DIRECTORY = /\/(\.|~\$)/;
 
 const form = document.querySelector('form')!;
 const endpoint = form.dataset.endpoint!;
-/** Absent while the trackers are of an earlier release. */
 const nameField = form.querySelector<HTMLInputElement>('[name=visitor_name]');
 const NAME_KEY = 'visitor name';
 

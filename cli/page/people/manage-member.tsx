@@ -89,7 +89,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       <p>
         If you remove {name}, the group loses the files that only they have. Their links in this group stop working.
         {codes > 0 &&
-          ` ${plural(codes, 'invitation')} can still be used afterwards, ${data?.removals_hold ? 'under another name' : `also by ${name}`}, unless the removal ends ${codes === 1 ? 'it' : 'them'} because ${name} joined that way. Revoke any that ${name} may have seen.`}
+          ` ${plural(codes, 'invitation')} can still be used afterwards, under another name, unless the removal ends ${codes === 1 ? 'it' : 'them'} because ${name} joined that way. Revoke any that ${name} may have seen.`}
       </p>
       <LastCopies groupId={groupId} userId={user_id}>
         <footer>

@@ -1,9 +1,8 @@
 // Creates a team group. The dialog asks for a name, and proposes the id from it.
 import { useState } from 'preact/hooks';
-import type { Id } from '../../../codec/ids.ts';
 import { normalizeDisplayName } from '../../../codec/text/display-name.ts';
 import { proposedId } from '../../../codec/text/proposed-id.ts';
-import { RequestError, rpc } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { isGuest } from '../state/operator.ts';
 import { groups, navigate, refreshGroups } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
@@ -40,7 +39,8 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
   const id = typedId ?? (groups.value?.some(({ group_id }) => group_id === name) ? name : proposedId(name, taken));
 
   const create = async () => {
-    if (!(await attempt(() => createGroup(id, name), `Created ${name}.`))) return;
+    const group = { group_id: id, team: true, ...(name !== id && { display_name: name }) };
+    if (!(await attempt(() => rpc('create_group', group), `Created ${name}.`))) return;
     onClose();
     await refreshGroups();
     navigate('group', id);
@@ -56,15 +56,4 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
       </p>
     </FormDialog>
   );
-}
-
-/** Creates a team group. While the trackers are too old for display names, it omits the name. */
-async function createGroup(group_id: Id, name: string): Promise<void> {
-  const group = { group_id, team: true };
-  try {
-    await rpc('create_group', { ...group, ...(name !== group_id && { display_name: name }) });
-  } catch (error) {
-    if (!(error instanceof RequestError) || error.code !== 'PROTOCOL_VERSION') throw error;
-    await rpc('create_group', group);
-  }
 }

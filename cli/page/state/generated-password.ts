@@ -26,7 +26,7 @@ export function setGeneratedPassword(generated: GeneratedPassword | null): void 
   else localStorage.setItem(STORAGE_KEY, generated.userId);
 }
 
-/** Checks after a login whether the password must be replaced. An unresponsive or older server requires no change. */
+/** Checks after a login whether the password must be replaced. An unresponsive server requires no change. */
 export async function checkGeneratedPassword(login: GeneratedPassword): Promise<void> {
   try {
     setGeneratedPassword((await rpc('password_status', {})).is_drawn ? login : null);

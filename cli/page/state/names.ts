@@ -66,10 +66,7 @@ export function groupLabel(id: Id): DisplayName {
   return nameWithId(id, displayNameOfGroup(id));
 }
 
-/**
- * Reloads the names of the server and the colleagues. The old values stay while no tracker responds. Older daemons and
- * trackers have no names.
- */
+/** Reloads the names of the server and the colleagues. The old values stay while no tracker responds. */
 export async function refreshNames(): Promise<void> {
   const requester = userId.value;
   const [server, people] = await Promise.allSettled([

@@ -12,7 +12,6 @@ import { RequestError, rpc } from '../api/server.ts';
 import { actionLabelOf } from '../files/change-text.ts';
 import { EntryAnchor, OpenedFile } from '../files/entry-anchor.tsx';
 import { EntryLabel } from '../files/entry-label.tsx';
-import { NoActivity } from '../files/history.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { currentRoute, hrefTo, isInBanner, isNonMember } from '../state/page-state.ts';
@@ -49,7 +48,7 @@ export function HomeView(): JSX.Element {
 
 function Recent(): JSX.Element {
   const { data, problem } = useQuery('list_recent', {}, RECENT_MS);
-  if (data === null || (problem && !isInBanner(problem))) return <NoActivity problem={problem} />;
+  if (data === null || (problem && !isInBanner(problem))) return <Loading problem={problem} />;
   if (data.rows.length === 0) return <p class="empty">There are no recent changes to show.</p>;
   return (
     <>

@@ -114,7 +114,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
 }
 
 async function refuseSimilarName(name: string): Promise<void> {
-  const found = await rpc('find_user', { user_id: name }).catch(() => null); // older releases lack this method
+  const found = await rpc('find_user', { user_id: name }).catch(() => null); // the next call reports an outage
   if (!found?.similar || found.user_id !== null) return;
   const message = `There is already an account "${found.similar}"`;
   throw new RequestError({

@@ -7,7 +7,7 @@ import type { FolderRoot } from '../../../codec/control/folder-api.ts';
 import type { InventoryGroup } from '../../../codec/control/inventory.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { type DaemonRpc, folderRoots, unlessTooOld } from '../../client/folders.ts';
+import { type DaemonRpc, folderRoots } from '../../client/folders.ts';
 import { formatDuration } from '../../render/units.ts';
 import { writeServerBackup } from '../backup.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
@@ -140,10 +140,7 @@ async function catchUp({ rpc, waitMsMax }: Job, folder: Folder): Promise<void> {
   if (folder.reached === null) return;
   const atMs = Date.now();
   const params = { group_id: folder.group_id, user_id: null, everyone: false, timeout_ms: waitMsMax };
-  const wait = (more: { leave_open?: true }) => rpc('wait_for_folder', { ...params, ...more }, { unbounded: true });
-  const answer = await unlessTooOld(wait({ leave_open: true }))
-    .then((waited) => waited ?? wait({}))
-    .catch(nullOn());
+  const answer = await rpc('wait_for_folder', { ...params, leave_open: true }, { unbounded: true }).catch(nullOn());
   // An open file was changed before the wait and is not the group's version, so the time of the wait proves nothing.
   folder.reached = answer && { revision: answer.revision, atMs: answer.has_open ? 0 : atMs };
 }

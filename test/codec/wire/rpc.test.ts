@@ -13,7 +13,6 @@ import {
 import { decodeCbor, encodeCbor } from '../../../codec/wire/cbor.ts';
 import { encodeFrame, encodeFrameHeader, FrameParser } from '../../../codec/wire/frames.ts';
 import { type Api, type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
-import { encodeRpcError } from '../../../codec/wire/rpc-wire.ts';
 import { until } from '../../harness/until.ts';
 
 const api = {
@@ -504,15 +503,6 @@ test('unknown parameters are ignored, or refused with strictParams', async () =>
     assert.equal(await client.call('add', { a: 1, b: 1 }), { sum: 2 });
     client.close();
   }
-});
-
-test('release 0.1.0, which speaks version 1, is sent no error code that it does not know', () => {
-  const newer = new MtError('MOON_IN_THE_WAY' as ErrorCode, 'Wait for the moon');
-  const codeTold = (version: number) =>
-    (decodeCbor(encodeRpcError(1, newer, version), v.any(), 'error') as [number, { code: string }])[1].code;
-  assert.equal([1, 2, 3].map(codeTold), ['FORBIDDEN', newer.code, newer.code]);
-  const known = new MtError('FILE_EXISTS', 'x');
-  assert.is(known.toWire(1).code, 'FILE_EXISTS');
 });
 
 test('a deadline far beyond any timer does not fire at once', async () => {
