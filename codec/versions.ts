@@ -171,6 +171,8 @@ export const RULES_SINCE = {
   guestHistory: 12,
   /** An account records the end of its suspension, so that its folders publish nothing from that time. */
   resumptions: 12,
+  /** A receiving folder's commit ends the records of its daemon's other receiving folders of the group. */
+  soleReceiver: 12,
 } as const;
 
 /**

@@ -85,11 +85,20 @@ export const commitRules = {
 
     const reported = known === undefined || !isSameReport(folder, report);
     recordReport(tx, group, folder, commit, kept);
+    if (isReceivingMode(report.mode) && state.version >= RULES_SINCE.soleReceiver) endReceivers(tx, others);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
     return { outcome: 'applied', revision: folder.revision, is_new: known === undefined, kept };
   },
 } satisfies Partial<Rules>;
+
+/** A daemon has one receiving folder for a group. Another has ended, although a restored backup may not know it. */
+function endReceivers({ state }: Transaction, folders: readonly Folder[]): void {
+  for (const folder of folders.filter(({ mode }) => isReceivingMode(mode))) {
+    state.records.update(folder);
+    folder.mode = 'off';
+  }
+}
 
 function applyReplacements(tx: Transaction, group: Group, { user }: Daemon, entryIds: readonly number[]): void {
   // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
