@@ -1,9 +1,9 @@
 // Chooses among the spare copies of a shared content. A fallback only changes the path of a share or an earlier copy
 // that exists, and announces nothing.
-import { existsSync } from 'node:fs';
-import { networkDiskAt } from '../../base/system/network-disks.ts';
+import type { EarlierCopy } from '../../storage/database/earlier-copy-table.ts';
 import type { SharedContent, SpareCopy, SpareCopyTable } from '../../storage/database/spare-copy-table.ts';
 import { compareUnlessSilent } from '../../storage/disk/tree/tree-index.ts';
+import { copyStateOf } from './copy-state.ts';
 import type { FolderPort } from './folder-port.ts';
 
 export interface SpareSource {
@@ -23,12 +23,9 @@ export async function findIntactSpare(source: SpareSource, content: SharedConten
   return null;
 }
 
-/**
- * Returns a spare copy that probably exists, for a caller that cannot wait. One on a network mount comes last and is
- * not checked, because a synchronous call there could stop the daemon.
- */
-export function findLikelySpare(source: SpareSource, content: SharedContent): SpareCopy | undefined {
-  const spares = sparesOf(source, content).filter(({ corrupt }) => !corrupt);
-  const remote = spares.filter(({ path }) => networkDiskAt(path));
-  return spares.find((spare) => !remote.includes(spare) && existsSync(spare.path)) ?? remote[0];
+/** Returns the first spare copy that may come back, as on an unplugged disk. */
+export async function findAwaySpare(source: SpareSource, copy: EarlierCopy): Promise<SpareCopy | null> {
+  for (const spare of sparesOf(source, copy))
+    if (!spare.corrupt && (await copyStateOf({ ...copy, ...spare })) === 'away') return spare;
+  return null;
 }

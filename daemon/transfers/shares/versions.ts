@@ -13,7 +13,7 @@ import type { StoredSession } from '../../storage/database/settings-table.ts';
 import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
 import type { CopyReporter } from './reports/reporter.ts';
-import { findIntactSpare, findLikelySpare, type SpareSource } from './spares.ts';
+import { findAwaySpare, findIntactSpare, type SpareSource, sparesOf } from './spares.ts';
 
 /** The part of the share registry that this file uses. */
 export interface VersionsOwner extends SpareSource {
@@ -114,12 +114,13 @@ export class ShareVersions {
 
   /**
    * Keeps the current share as an earlier copy before another content takes its name, unless the content is the same.
-   * If its path was overwritten, a spare copy stands in.
+   * If its path was overwritten, a spare copy stands in. The check before its report finds out which one is intact.
    */
   keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): void {
     const record = this.#owner.record(file);
     if (!record?.published || (next && sameBytes(record.manifestHash, next.manifestHash))) return;
-    const place = record.path === next?.path ? findLikelySpare(this.#owner, record) : record;
+    const isOverwritten = record.path === next?.path;
+    const place = isOverwritten ? sparesOf(this.#owner, record).find(({ corrupt }) => !corrupt) : record;
     const before = place && this.#owner.copyOf(file);
     if (before) this.add({ ...before, ...place });
   }
@@ -227,10 +228,17 @@ export class ShareVersions {
     const { reports } = this.#owner;
     const state = await copyStateOf(copy);
     const spare = state === 'intact' ? null : await findIntactSpare(this.#owner, copy);
+    const away = state === 'changed' || state === 'absent' ? await findAwaySpare(this.#owner, copy) : null;
     // Moved during the check.
     if (this.#record(copy, copy.manifestHash) !== copy) return null;
     if (spare && !spare.corrupt) {
       this.#change(copy, spare);
+      return null;
+    }
+
+    if (away) {
+      this.#unreadable.add(this.#change(copy, away));
+      reports.mark([copy]);
       return null;
     }
 
@@ -288,13 +296,14 @@ export class ShareVersions {
     this.#change(copy, { path, inode, sizeBytes, mtimeNs });
   }
 
-  #change(copy: EarlierCopy, change: Partial<EarlierCopy>): void {
+  #change(copy: EarlierCopy, change: Partial<EarlierCopy>): EarlierCopy {
     const manifest = this.#table.manifest(copy);
-    if (!manifest) return;
+    if (!manifest) return copy;
     const next = { ...copy, ...change };
     this.#table.put(next, manifest);
     this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), next);
     this.#unreadable.delete(copy);
+    return next;
   }
 
   /** Forgets a copy whose loss the trackers already know. */
