@@ -69,7 +69,9 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
     const readOnly = visibleEntries(computer).find(([, { isReadOnly }]) => isReadOnly);
     if (readOnly) throw new Violation(`${computer.name}'s ${readOnly[0]} stays read-only without a lock`);
     if (problems > 0 || computer.record.mode === 'send') continue;
-    requireSame(`${computer.name} and the group`, pictureOf(computer, new Set(tree.map(({ path }) => path))), group);
+    const own = pictureOf(computer, new Set(tree.map(({ path }) => path)));
+    const known = own.filter((line) => group.includes(line) || !isUnknownDirectory(sim, computer, line));
+    requireSame(`${computer.name} and the group`, known, group);
     for (const { path, hash } of tree) {
       const isCounted =
         !hash || sim.trackers.holdersOf(fileNameOfPath(path), Buffer.from(hash).toString('hex')).includes(computer);
@@ -156,6 +158,11 @@ function shareableOn({ ledger }: Sim, computer: Computer): string[] {
   return visibleEntries(computer).flatMap(([path, { text }]) =>
     ledger.wasPurged(hashOf(text)) && isUnshared(path) ? [] : hashOf(text),
   );
+}
+
+/** A store that has lost its database leaves a directory alone that the restored trackers have never had. */
+function isUnknownDirectory({ trackers, ledger }: Sim, { name }: Computer, line: string): boolean {
+  return trackers.restoreCount > 0 && ledger.restored.has(`${name} /${line.split(' directory ')[0]}`);
 }
 
 function isUnknownBackup({ trackers, ledger }: Sim, { name }: Computer, path: string, hash: string): boolean {

@@ -56,7 +56,7 @@ export class Ledger {
   readonly misnamed = new Map<string, string>();
   /** Texts that a user has confirmed to the guard. */
   readonly confirmed = new Set<string>();
-  /** `<computer> <hash>`: a backup of its folder has brought that text back. */
+  /** `<computer> <hash>`: a backup of its folder has brought that text back. With `/<path>`: that directory. */
   readonly restored = new Set<string>();
   /**
    * `<hash> <entry id>`: a user destroyed a copy of that entry. With `/<path>` for the id: of one whose commit was

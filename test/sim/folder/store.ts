@@ -52,7 +52,8 @@ export const STORE_FAULTS = {
   loseSystemDisk: (sim: Sim, store: Computer): boolean => {
     if (!hasAccess(sim, store)) return false;
     store.reinstall();
-    for (const [, { text }] of visibleEntries(store)) sim.ledger.restored.add(`${store.name} ${hashOf(text)}`);
+    for (const [path, { kind, text }] of visibleEntries(store))
+      sim.ledger.restored.add(`${store.name} ${kind === 'directory' ? `/${path.normalize()}` : hashOf(text)}`);
     return true;
   },
 };

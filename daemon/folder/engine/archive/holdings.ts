@@ -69,11 +69,13 @@ export class Holdings {
   /**
    * Returns the files that have a content of the group under a name which cannot be published. No base may be left for
    * such a file, as when the group has moved its entry too, and it may be the last copy. It only keeps a claim alive,
-   * so it never discloses a new content.
+   * so it never discloses a new content. Nobody edits in the store, whose files need no claim: after a restore, the
+   * group may list one under an earlier name.
    */
   #renamed(hash: string): Row[] {
-    const rows = this.#workspace.trees.stalledWith(hash).filter(isOfferedChange);
-    return rows.length > 0 && this.#workspace.contents.isClaimed(hash) ? rows : [];
+    const { trees, contents, settings } = this.#workspace;
+    const rows = trees.stalledWith(hash).filter(isOfferedChange);
+    return rows.length > 0 && (settings.isStore || contents.isClaimed(hash)) ? rows : [];
   }
 
   /** Returns the files that have a missing file's content under its new name. */

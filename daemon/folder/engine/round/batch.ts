@@ -348,6 +348,15 @@ class Batch {
     if (state === 'synced' || state === 'lingering') this.#deps.workspace.waitingEntries.release(row);
     if (state === 'waiting') this.#deps.holdings.onWaiting(row);
     if (state === 'lingering') this.#deps.workspace.exclusions.reviewGitignores(row.path);
+    if (isAgreed) this.#wakeRedundant(row);
+  }
+
+  /** Has a keeper's files that are in the way reconciled again, once their content is synced under another name. */
+  #wakeRedundant({ local }: Row): void {
+    const { trees, policy } = this.#deps.workspace;
+    if (policy.mode !== 'receive' || local?.kind !== 'file' || !trees.has('problem')) return;
+    for (const { path, state } of trees.stalledWith(local.content))
+      if (state === 'problem') trees.setState(path, 'dirty');
   }
 
   /**

@@ -100,6 +100,7 @@ function decide(entries: Record<string, Entry>, policy: Partial<Policy> = {}): s
     children: (path) => rows.filter((row) => parentOf(row.path) === path),
     withInode: (inode) => rows.filter(({ base, local }) => (base?.local ?? local)?.inode === inode),
     withBaseId: (id) => rows.filter(({ base }) => base?.remote.id === id),
+    holding: (hash) => rows.filter(({ base }) => base?.local.content === hash),
   };
   return inWords(reconcile(rows[0]!, view, { ...TWO_WAY, ...policy }));
 }
