@@ -17,12 +17,8 @@ export interface Node {
   isUnreadable?: boolean;
   /** Its next flush fails with EIO. */
   failsFlush?: boolean;
-  /** A flush that included it has failed. */
-  hasFailedFlush?: boolean;
   /** When the daemon took it out of the folder. */
   archivedAtMs?: number | undefined;
-  /** It was in the staging area at a restart. */
-  isLeftover?: boolean;
   readonly children: Map<string, Node>;
 }
 

@@ -12,6 +12,7 @@ import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { readTreeIndex } from '../../../daemon/storage/disk/tree/tree-index.ts';
 import { sha256 } from '../../cluster/state/world.ts';
 import { errno, type FileSystem, type Node } from './file-system.ts';
+import { hashOf } from './ledger.ts';
 
 export interface Process {
   /** Throws if the process has died, or dies now. */
@@ -23,7 +24,7 @@ export interface Process {
    * @param whole what it has unlinked: that file, or a directory.
    */
   onDestroyed(node: Node, whole: Node): void;
-  /** The daemon has deleted a whole download that it had staged since its last restart. */
+  /** The daemon has deleted a whole download that it had staged. */
   onDiscarded(node: Node): void;
   /** The daemon has made or removed the directory at this path, or has moved one from or to there. */
   onDirectoryChanged(path: string): void;
@@ -35,7 +36,10 @@ export const BLOCK_BYTES = 4096;
  */
 const FLUSHES_MAX = 6;
 const isArchived = (path: string) => /^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path);
-const isStaged = (path: string) => /^\.mt-kept\/g\/\.staging-[^/]+\/[1-9]\d*$/.test(path);
+const isStaged = (path: string) => /^\.mt-kept\/g\/\.staging-[^/]+\/(\d+-|archive\/)[0-9a-f]{64}$/.test(path);
+/** A download that a power cut has left incomplete is no content. */
+const isTorn = (path: string, { text }: Node, whole: Node) =>
+  (isStaged(path) || path.endsWith('-00000000')) && whole.kind === 'file' && !path.includes(hashOf(text));
 const isPrivate = (path: string) => path.startsWith('.mt-kept');
 export const ns = (ms: number) => `${Math.floor(ms)}000001`;
 
@@ -92,8 +96,6 @@ export class SimDisk implements Disk {
   list(path: string) {
     const { children, isUnreadable } = this.#require(path, 'directory');
     if (isUnreadable) throw errno('EACCES', path);
-    // A restart forgets what the staged files are, and lists them to delete them.
-    if (isStaged(`${path}/1`)) for (const node of children.values()) node.isLeftover = true;
     return [...children.keys()];
   }
 
@@ -270,7 +272,6 @@ export class SimDisk implements Disk {
     const failing = paths.find((path) => this.#fs.find(path)?.failsFlush);
     if (failing) {
       this.#fs.find(failing)!.failsFlush = false;
-      for (const node of paths.flatMap((path) => this.#fs.find(path) ?? [])) node.hasFailedFlush = true;
       listener?.onFailed(this.stat(failing)!);
       throw errno('EIO', failing);
     }
@@ -318,7 +319,8 @@ export class SimDisk implements Disk {
 
   #onUnlinked(path: string, node: Node, whole = node): void {
     if (node.kind !== 'file') return;
-    if (isStaged(path) && !whole.isLeftover && !node.hasFailedFlush) this.#process.onDiscarded(node);
+    if (isTorn(path, node, whole)) return;
+    if (isStaged(path)) this.#process.onDiscarded(node);
     if (isPrivate(path) && !isArchived(path)) return;
     const names = this.#fs.entries().flatMap(([name, other]) => (other === node ? name : []));
     if (names.length === 0) this.#process.onDestroyed(node, whole);

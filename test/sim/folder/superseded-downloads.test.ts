@@ -36,6 +36,59 @@ play('a staged version that its author overwrites moves to the archive, and coun
   assert.equal(new TestFolder(sim.trackers.world, 'ann').copies('plan.dwg'), ['v3:1', 'v2:1', 'v1:1']);
 });
 
+const INTERRUPTIONS = {
+  'a restart': ({ computer }) => computer.kill(),
+  'a pause': (bob) => bob.configure({ isPaused: true }),
+  'a failed round': async ({ computer }, sim) => {
+    let count = 0;
+    computer.fails = (call) => call === 'open' && ++count === 1;
+    void computer.engine.rescan().catch(() => {});
+    await sim.drain();
+    assert.ok(count > 0);
+  },
+};
+
+for (const [name, interrupt] of Object.entries(INTERRUPTIONS)) {
+  play(`a staged version survives ${name} and another save, and counts`, async ({ sim, ann, bob }) => {
+    ann.write({ 'plan.dwg': 'three' });
+    await interrupt(bob, sim);
+    await sim.rest();
+    if (!bob.computer.running) bob.computer.start();
+    await bob.configure({ isPaused: false });
+    await sim.pass(120_000);
+    safety.equal(hiddenCopies(bob, 'two'), ['archived']);
+    assert.ok(new TestFolder(sim.trackers.world, 'ann').copies('plan.dwg').includes('v2:1'));
+  });
+}
+
+play('a staged version is installed after a restart while its author is off', async ({ sim, ann, bob }) => {
+  for (const { computer } of [ann, bob]) computer.kill();
+  sh(bob, 'rm plan.dwl');
+  bob.computer.start();
+  await sim.rest();
+  safety.equal(bob.content(), { 'plan.dwg': 'two' });
+});
+
+play('a staged version that a power cut has torn is neither kept nor published', async ({ sim, ann, bob }) => {
+  bob.computer.kill();
+  bob.computer.fs.entries().find(([, { text }]) => text === 'two')[1].text = 'tw';
+  bob.computer.start();
+  await sim.rest();
+  safety.equal([hiddenCopies(bob, 'tw'), ann.content()], [[], { 'plan.dwg': 'two' }]);
+});
+
+test(
+  'a download whose flush fails is written again, and survives another save',
+  scripted({}, async ({ sim, ann, bob }) => {
+    bob.computer.fails = (call, place) => call === 'flush' && place === 'staged';
+    ann.write({ notes: 'one' });
+    await sim.pass(10_000);
+    ann.write({ notes: 'two' });
+    await sim.pass(10_000);
+    safety.equal(hiddenCopies(bob, 'one'), ['archived']);
+  }),
+);
+
 play('a staged version that its author deletes moves to the archive', async ({ sim, ann, bob }) => {
   sh(ann, 'rm plan.dwg');
   await sim.rest();

@@ -27,7 +27,7 @@ export type Fails = (call: keyof Disk, place: Place, path: string) => boolean;
 
 function placeOf(path: string): Place {
   if (/^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path)) return 'archived';
-  if (/^\.mt-kept\/g\/\.staging-[^/]+\/(\d+|[0-9a-f]{64}[^/]*)(\/|$)/.test(path)) return 'staged';
+  if (/^\.mt-kept\/g\/\.staging-[^/]+\/(\d+|(\d+-)?[0-9a-f]{64}[^/]*)(\/|$)/.test(path)) return 'staged';
   return path === '' || path.startsWith('.mt-kept') ? 'folder' : 'entry';
 }
 

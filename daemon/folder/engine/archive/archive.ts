@@ -27,6 +27,8 @@ import type { Workspace } from '../workspace/workspace.ts';
 const NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
 /** The path recorded for a file that a crash or an earlier installation left without a row. */
 const UNKNOWN_PATH = 'recovered file';
+/** Ends the name of a download that was found in the staging area. No user has written into such a file. */
+const DOWNLOAD_SUFFIX = '-00000000';
 const VERIFIED_AT_ONCE = 1_000;
 /** Returned files that are still polled, because events of a writer's old handle name the old place. */
 const POLLED_MAX = 100;
@@ -187,6 +189,32 @@ export class Archive {
     if (tree) this.adopt(staged, path, { ...bundle, mtime: bundleStamp(disk, staged) });
     else this.adoptHashed(staged, path, hash);
     contents.claim(hash);
+  }
+
+  /**
+   * Takes a download that no fetch will install out of the staging area. It may be the last copy, and a later fetch
+   * reuses it. It is claimed once it has been hashed.
+   * @param hasFailed its flush may have failed. A second flush would succeed without writing, so the file is copied.
+   * @throws NodeJS.ErrnoException
+   */
+  recoverDownload(staged: string, hash: string, { hasFailed = false } = {}): void {
+    const { disk, stagingDirectory } = this.#workspace;
+    const name = hash + DOWNLOAD_SUFFIX;
+    const archived = this.diskPathOf({ name });
+    const stat = disk.stat(staged);
+    // A file with a second name was installed just before a crash.
+    if (!stat || hasOtherHardLinks(stat) || disk.stat(archived)) return disk.removeTree(staged);
+
+    const source = hasFailed && stat.kind === 'file' ? join(stagingDirectory, '0') : staged;
+    if (source !== staged) {
+      disk.removeTree(source);
+      disk.copy(staged, source);
+    }
+    disk.rename(source, archived);
+    this.#workspace.relyOn(archived, stat.kind === 'file');
+    if (stat.kind === 'directory') this.#sweepBundle(name, hash, stat);
+    else this.#add(name, { path: UNKNOWN_PATH, local: fileEntry(stat, hash), marks: {} }, 'unreceived');
+    if (source !== staged) disk.removeTree(staged);
   }
 
   /** Adds a staged file that has been hashed and that no other program knows. @returns its name in the archive. */
@@ -392,7 +420,7 @@ export class Archive {
         local = copy ?? local;
       } else if (stat.kind === 'file' && !local) {
         const hashed = this.#hasher.hash(this.diskPathOf(file), stat, () => {});
-        if (hashed === 'pending') return false;
+        if (hashed === 'pending' || (hashed === 'changed' && file.name.endsWith(DOWNLOAD_SUFFIX))) return false;
         const found = typeof hashed === 'string' ? null : this.#hasher.identify(hashed, [file.local.content]);
         if (found?.hash === file.local.content) {
           local = fileEntry(stat, found.hash);
@@ -405,8 +433,9 @@ export class Archive {
         }
       }
 
-      if (!local) this.#returnToFolder(file);
-      else archived.setVerified(file, local);
+      if (local) archived.setVerified(file, local);
+      else if (file.name.endsWith(DOWNLOAD_SUFFIX)) this.#deleteTorn(file);
+      else this.#returnToFolder(file);
       if (local && file.disposition === 'evicted') this.#onEvictedVerified(local.content);
       if (local && isRecovered(file)) this.recoveredCount++;
       return true;
@@ -424,6 +453,12 @@ export class Archive {
   #onEvictedVerified(hash: string): void {
     this.#workspace.contents.claim(hash);
     this.evictedCount++;
+  }
+
+  /** Deletes a download that a power cut has left incomplete. */
+  #deleteTorn(file: ArchivedFile): void {
+    this.#workspace.disk.removeTree(this.diskPathOf(file));
+    this.#workspace.archived.delete(file);
   }
 
   #returnToFolder(file: ArchivedFile): void {
@@ -471,5 +506,6 @@ export function freeConflictName(workspace: Workspace, path: string, userId?: st
 /** Returns a name for a file in the archive: its content hash and a random suffix. */
 export function newArchiveName({ content }: Local): string {
   // Unlike `randomBytes`, this uses buffered entropy.
-  return `${content}-${randomUUID().slice(0, 8)}`;
+  const name = `${content}-${randomUUID().slice(0, 8)}`;
+  return name.replace(DOWNLOAD_SUFFIX, '-00000001');
 }

@@ -62,8 +62,9 @@ export class ArchiveFetcher {
     const stopCount = this.#stopCount;
     if (items.length > 0) makeDirectoryOnce(disk, this.#directory);
     if (!disk.stat(this.#directory)) return;
-    // Whole files that a crash left.
-    if (!this.isBusy) for (const name of disk.list(this.#directory)) if (!name.includes('.')) this.#remove(name);
+    // Whole files that a crash, a pause or an error left.
+    if (!this.isBusy)
+      for (const name of disk.list(this.#directory)) if (/^[0-9a-f]{64}$/.test(name)) this.#recover(name);
     const directory = `${disk.root}/${this.#directory}`;
     await ports.transfers.discardStaging(directory, new Set(items.map(({ hash }) => `${directory}/${hash}`)));
     if (stopCount !== this.#stopCount) return;
@@ -120,15 +121,16 @@ export class ArchiveFetcher {
     const { signal, record } = this.#workspace;
     const adopt = (): void => {
       signal.throwIfAborted();
-      for (const fetch of fetches.filter(({ staged, isCancelled }) => staged && !isCancelled))
-        this.#archive.adoptDownload(join(this.#directory, fetch.hash), fetch.item.path, fetch, fetch.staged!);
+      // A cancelled one may be the last copy. The next plan or purge decides about it.
+      for (const fetch of fetches.filter(({ staged }) => staged)) {
+        if (failure) this.#recover(fetch.hash);
+        else this.#archive.adoptDownload(join(this.#directory, fetch.hash), fetch.item.path, fetch, fetch.staged!);
+      }
     };
-    failure ||= await this.#tasks.change(adopt).catch((error: unknown) => error);
+    const refusal = await this.#tasks.change(adopt).catch((error: unknown) => error);
+    failure ||= refusal;
 
-    for (const { hash, staged, isCancelled } of fetches) {
-      if (staged && (failure || isCancelled)) this.#remove(hash);
-      this.#fetches.delete(hash);
-    }
+    for (const { hash } of fetches) this.#fetches.delete(hash);
     if (signal.aborted) return;
     for (const fetch of fetches) {
       if (fetch.isCancelled) this.#onEnd(fetch.item, new MtError('CANCELLED', 'Cancelled'));
@@ -137,8 +139,8 @@ export class ArchiveFetcher {
     }
   }
 
-  /** Deletes a staged content. After a failure, the next call of `set` does. */
-  #remove(name: string): void {
-    orNull(() => this.#workspace.disk.removeTree(join(this.#directory, name)));
+  /** Moves a whole file whose flush is in doubt to the archive. After a failure, the next call of `set` does. */
+  #recover(hash: string): void {
+    orNull(() => this.#archive.recoverDownload(join(this.#directory, hash), hash, { hasFailed: true }));
   }
 }

@@ -13,7 +13,7 @@ import type { BundleMember } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Deps } from './deps.ts';
 
-const STAGED_NAME = /^[0-9a-f]{64}/;
+const STAGED_HASH = /[0-9a-f]{64}/;
 
 /** Deletes the purged contents that the backlog names. @throws MtError */
 export async function deletePurged(deps: Deps): Promise<void> {
@@ -101,13 +101,13 @@ function keepMembers({ workspace, archive }: Deps, bundle: ArchivedFile, members
 }
 
 /**
- * Deletes purged contents from the staging area. Unfinished transfers are named by their hash. A keeper has those for
+ * Deletes purged contents from the staging area. A download's name contains its hash. A keeper has those for
  * its archive in a subdirectory.
  */
 async function purgeStaged({ disk, trackers, stagingDirectory }: Workspace): Promise<void> {
   const staged = [stagingDirectory, join(stagingDirectory, 'archive')].flatMap((directory) =>
     (disk.stat(directory) ? disk.list(directory) : []).flatMap((name) => {
-      const hash = STAGED_NAME.exec(name)?.[0];
+      const hash = STAGED_HASH.exec(name)?.[0];
       return hash ? { diskPath: join(directory, name), item: { path: null, hash: hashBytesOf(hash) } } : [];
     }),
   );
