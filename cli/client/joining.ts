@@ -56,7 +56,8 @@ export function canCreate(path: string): boolean {
 /** Returns the cluster of the tracker that runs on this computer without arguments; null if none is running. */
 export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null> {
   try {
-    const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(defaultTrackerInfoPath(env))));
+    const path = defaultTrackerInfoPath(env);
+    const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(path), path));
     // The last address is on loopback (cluster/process/own-cluster.ts).
     const socket = connect({ ...addresses.at(-1)!, timeout: OWN_TRACKER_MS_MAX });
     socket.once('timeout', () => socket.destroy(new Error('no answer')));
@@ -118,5 +119,5 @@ function writeTrackerInfo(
 }
 
 function isIn(path: string, fingerprint: string): boolean {
-  return orNull(() => decodeText(readFileSync(path)))?.includes(fingerprint) ?? false;
+  return orNull(() => decodeText(readFileSync(path), path))?.includes(fingerprint) ?? false;
 }

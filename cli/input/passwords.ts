@@ -181,8 +181,8 @@ export function requireTerminal(what: string, noInput: boolean, instead: string)
 }
 
 /**
- * Reads stdin without its trailing blank lines, and also as earlier releases did (`former`). Stops reading soon after
- * `lengthMax` characters.
+ * Reads stdin without its trailing blank lines, and also as earlier releases did (`former`).
+ * @throws MtError INVALID_ARGUMENT soon after `lengthMax` characters.
  */
 export async function readStdin(lengthMax: number): Promise<Password> {
   const chunks: Buffer[] = [];
@@ -190,8 +190,8 @@ export async function readStdin(lengthMax: number): Promise<Password> {
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
     chunks.push(chunk);
     sizeBytes += chunk.length;
-    // In UTF-32, with a byte order mark and line ends.
-    if (sizeBytes > 4 * (lengthMax + 8)) break;
+    // A character has up to four bytes. A byte order mark and line ends come on top.
+    if (sizeBytes > 4 * (lengthMax + 8)) throw new MtError('INVALID_ARGUMENT', 'The text on stdin is too long');
   }
   const bytes = Buffer.concat(chunks);
   const decoded = decodePassword(bytes);

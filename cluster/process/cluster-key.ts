@@ -159,7 +159,7 @@ export function writeClusterKey(path: string, pem: string): boolean {
 export function readKeyFile(path: string): string | null {
   try {
     requireProtectedKey(path);
-    return decodeText(readFileSync(path));
+    return decodeText(readFileSync(path), `The cluster key ${path}`);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw fileError(cause, `The cluster key ${path} cannot be read`);

@@ -5,7 +5,7 @@ import type { NumberedTracker } from '../../codec/cluster/tracker-channel.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
-import { decodeText } from '../../codec/text/typed-text.ts';
+import { decodeText, encodingOf } from '../../codec/text/typed-text.ts';
 
 /**
  * Reads and parses a tracker file.
@@ -15,7 +15,7 @@ import { decodeText } from '../../codec/text/typed-text.ts';
 export function readTrackerInfo(path: string, shown: string): TrackerInfo {
   let text: string;
   try {
-    text = decodeText(readFileSync(path));
+    text = decodeText(readFileSync(path), `The tracker info file ${shown}`);
   } catch (cause) {
     throw fileError(cause, `The tracker info file ${shown} cannot be read`);
   }
@@ -53,7 +53,7 @@ export function findMismatch(start: Start, roster: readonly NumberedTracker[], f
 export function extendTrackerInfo(path: string, roster: readonly NumberedTracker[]): boolean | string {
   try {
     const bytes = readFileSync(path);
-    const text = decodeText(bytes);
+    const text = decodeText(bytes, 'it');
     const count = parseTrackerInfo(text, path).addresses.length;
     const missing = roster.filter(({ number }) => number > count);
     if (missing.length === 0) return false;
@@ -62,11 +62,9 @@ export function extendTrackerInfo(path: string, roster: readonly NumberedTracker
     const tail =
       (/[\r\n]$/.test(text) ? '' : newline) + missing.map((tracker) => formatAddress(tracker) + newline).join('');
     parseTrackerInfo(text + tail, path);
-    const utf16 = Buffer.from(tail, 'utf16le');
-    const encodings = [Buffer.from(tail), utf16, Buffer.from(utf16).swap16()];
-    const encoded = encodings.find((more) => decodeText(Buffer.concat([bytes, more])) === text + tail);
-    if (!encoded) throw new Error('its encoding is not known');
-    writeAt(path, encoded, bytes.length);
+    const encoding = encodingOf(bytes);
+    const encoded = Buffer.from(tail, encoding === 'utf-8' ? 'utf8' : 'utf16le');
+    writeAt(path, encoding === 'utf-16be' ? encoded.swap16() : encoded, bytes.length);
     return true;
   } catch (error) {
     const all = roster.map((tracker) => `${tracker.number}: ${formatAddress(tracker)}`).join(', ');

@@ -27,7 +27,7 @@ export interface XmlElement extends XmlName {
  * @throws MtError INVALID_ARGUMENT
  */
 export function parseXml(body: Buffer, root: string): XmlElement | null {
-  const text = decodeText(body).trim();
+  const text = decodeText(body, "The request's body").trim();
   if (text === '') return null;
   const xml = parser(true, { xmlns: true, strictEntities: true, maxTagDepth: TAG_DEPTH_MAX });
   const open: XmlElement[] = [{ uri: '', local: '', children: [], text: '' }];

@@ -61,7 +61,7 @@ function readText(path: string): string | null {
   try {
     const { size } = statSync(path);
     if (size > FILE_BYTES_MAX) throw new MtError('INVALID_ARGUMENT', `The configuration file ${path} is too large`);
-    return decodeText(readFileSync(path));
+    return decodeText(readFileSync(path), `The configuration file ${path}`);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return null;

@@ -225,9 +225,10 @@ function readText(path: string): string {
   let why: string;
   try {
     const stat = statSync(path);
-    if (stat.isFIFO() || (stat.isFile() && stat.size <= FILE_SIZE_MAX)) return decodeText(readFileSync(path));
+    if (stat.isFIFO() || (stat.isFile() && stat.size <= FILE_SIZE_MAX)) return decodeText(readFileSync(path), path);
     why = stat.isFile() ? 'is too large for a file of variables' : 'is not a file';
   } catch (error) {
+    if (error instanceof MtError) throw error;
     why = errnoOf(error) === 'ENOENT' ? 'does not exist' : `cannot be read (${errnoOf(error)})`;
   }
   throw new MtError('INVALID_ARGUMENT', `${path} ${why}`, 'Name a text file with lines of the form NAME=value.');

@@ -10,9 +10,9 @@ import { decodeText } from '../../../codec/text/typed-text.ts';
 
 /** Reads and parses the file. @throws MtError INVALID_TRACKER_INFO */
 export function readTrackerInfo(path: string): TrackerInfo {
-  let text: string;
+  let bytes: Buffer;
   try {
-    text = decodeText(readFileSync(path));
+    bytes = readFileSync(path);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     throw new MtError(
@@ -22,7 +22,7 @@ export function readTrackerInfo(path: string): TrackerInfo {
       { cause },
     );
   }
-  return parseTrackerInfo(text, path);
+  return parseTrackerInfo(decodeText(bytes, `The tracker info file ${path}`), path);
 }
 
 /** Reports whether the tracker of `mt server` writes this file. It puts its local address last. */
@@ -41,7 +41,7 @@ export function followAddresses(path: string, atStart: TrackerInfo): () => reado
   const reread = async (): Promise<void> => {
     isReading = true;
     try {
-      const info = parseTrackerInfo(decodeText(await readFile(path)), path);
+      const info = parseTrackerInfo(decodeText(await readFile(path), path), path);
       const known = atStart.keyFingerprints;
       if (known.length === 0 || info.keyFingerprints.some((key) => known.includes(key))) addresses = info.addresses;
     } catch {

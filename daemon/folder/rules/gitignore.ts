@@ -3,7 +3,7 @@
 
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { join, parentOf } from '../../../codec/group-path.ts';
-import { decodeText, LINE_BREAK, stripBom } from '../../../codec/text/typed-text.ts';
+import { encodingOf, LINE_BREAK, stripBom } from '../../../codec/text/typed-text.ts';
 import { Matcher } from './matcher.ts';
 
 export const GITIGNORE = '.gitignore';
@@ -22,7 +22,7 @@ const matchers = new WeakMap<readonly string[], Matcher>();
 const FLAWS = {
   unreadable: 'it cannot be read',
   long: `it is longer than ${GITIGNORE_BYTES_MAX / 1024} KiB`,
-  mixed: "it has NUL bytes or mixes two encodings, as after PowerShell's >>",
+  mixed: "it is not UTF-8 or mixes two encodings, as after PowerShell's >>",
 } as const;
 type Flaw = keyof typeof FLAWS;
 
@@ -49,14 +49,18 @@ const NARROW_LINE = /\r\n|\n\0?[ -~]{3,}$/;
  */
 export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[] {
   const isLong = bytes.length > GITIGNORE_BYTES_MAX;
-  const text = decodeText(Buffer.from(bytes.subarray(0, GITIGNORE_BYTES_MAX)));
+  // Undecodable bytes do no harm in a comment, and the other lines must apply in any case.
+  const text = new TextDecoder(encodingOf(bytes)).decode(bytes.subarray(0, GITIGNORE_BYTES_MAX));
   const lines = text.normalize().split(LINE_BREAK).map(stripBom);
   // A line that was cut short may match more than the whole one.
   if (isLong) lines.pop();
   const patterns = lines.filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'));
   if (ignoresCase && patterns.length > 0) patterns.push(IGNORE_CASE_LINE);
   const isMixed =
-    text.includes('\0') || hasNarrowText(bytes, text) || (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
+    text.includes('\0') ||
+    patterns.some((line) => line.includes('\ufffd')) ||
+    hasNarrowText(bytes, text) ||
+    (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
   return isLong ? withFlaw(patterns, 'long') : isMixed ? withFlaw(patterns, 'mixed') : patterns;
 }
 

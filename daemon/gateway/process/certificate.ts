@@ -32,7 +32,7 @@ export async function certificateFor(
 export function readCertificate({ certFile, keyFile }: { certFile: string; keyFile: string }): Certificate {
   const [cert, key] = [certFile, keyFile].map((path) => {
     try {
-      return decodeText(readFileSync(path));
+      return decodeText(readFileSync(path), path);
     } catch (cause) {
       throw fileError(cause, `${path} cannot be read`);
     }

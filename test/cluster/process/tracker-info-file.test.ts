@@ -20,7 +20,7 @@ test('it keeps what people saved, in their encoding, and appends each tracker on
     Buffer.from('192.0.2.1:5353\n'),
     Buffer.from(`192.0.2.1\n5353\nkey ${'ab'.repeat(32)} # ours`),
     Buffer.from('\ufeffTracker 1: 192.0.2.1:5353\r\n'),
-    Buffer.from('# B\u00fcro\r\n192.0.2.1 5353', 'latin1'),
+    Buffer.from('# B\u00fcro\r\n192.0.2.1 5353'),
     utf16('192.0.2.1:5353\r\n'),
     utf16('192.0.2.1:5353').swap16(),
   ]) {

@@ -63,7 +63,7 @@ test(
 );
 
 test(
-  'a password is read in any encoding, and an invitation code is found in a pasted mail',
+  'a password is read in UTF-8 or marked UTF-16, and an invitation code is found in a pasted mail',
   inLab(['ann'], async ({ ann }, world) => {
     const bob = await world.daemon('bob').start();
     const { code } = await ann.ok<{ code: string }>('invite', 'lab');
@@ -76,9 +76,9 @@ test(
     await succeeds(piped(world, bob, ['join', '-', 'bob', '--password-stdin'], asPowerShell(`${mail}grün\n`)));
     await bob.ok('logout');
     await bob.ok('login', 'bob', 'grün'.normalize('NFD'));
-    await succeeds(
-      piped(world, bob, ['change_password', '--password-stdin'], Buffer.from('grün\r\nblaß\r\n', 'latin1')),
-    );
+    const change = (input: Buffer) => piped(world, bob, ['change_password', '--password-stdin'], input);
+    assert.match((await change(Buffer.from('grün\r\nblaß\r\n', 'latin1'))).stderr, 'is neither UTF-8');
+    await succeeds(change(Buffer.from('grün\r\nblaß\r\n')));
     await bob.ok('logout');
     await bob.ok('login', 'bob', 'blaß');
     await bob.ok('logout');
