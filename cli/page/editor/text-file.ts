@@ -1,7 +1,7 @@
 // A text file as lines that remember their bytes. A text field knows neither encodings nor line ends, so a save
 // compares the lines and encodes only those that are new.
 
-import { bomEncodingOf } from '../viewer/formats/byte-order-mark.ts';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { changedLines } from '../viewer/formats/line-diff.ts';
 import { type Encoder, encoderOf } from './encoder.ts';
 
@@ -38,7 +38,7 @@ export interface Unencodable {
 export function parseTextFile(bytes: Uint8Array, encoding: string): TextFile | null {
   // This encoding's shift states span lines.
   if (encoding === 'iso-2022-jp') return null;
-  if ((bomEncodingOf(bytes) ?? encoding) !== encoding) return null;
+  if ((getBOMEncoding(bytes) ?? encoding) !== encoding) return null;
   try {
     const lines = linesOf(bytes.subarray(bomOf(bytes).length), encoding);
     const text = lines.map((line) => line.text).join('\n');
@@ -112,7 +112,7 @@ function originsOf(lines: readonly Line[], texts: readonly string[]): (Line | un
 }
 
 function bomOf(bytes: Uint8Array): Uint8Array {
-  const marked = bomEncodingOf(bytes);
+  const marked = getBOMEncoding(bytes);
   return bytes.subarray(0, marked === null ? 0 : marked === 'utf-8' ? 3 : 2);
 }
 

@@ -106,8 +106,18 @@ export async function textViewOf(
   kind: PreviewKind,
   label: string,
 ): Promise<ComponentChildren> {
-  if (kind === 'csv') return <Table rows={parseCsv(text, isCut)} label={label} />;
-  if (kind !== 'markdown') return <textarea readOnly aria-label={label} value={text} />;
+  const plain = <textarea readOnly aria-label={label} value={text} />;
+  if (kind === 'csv') {
+    const csv = parseCsv(text, isCut);
+    if ('rows' in csv) return <Table rows={csv.rows} label={label} />;
+    return (
+      <>
+        {plain}
+        <p class="remarks quiet">This table is shown as text, because row {csv.badRow} has a stray quotation mark.</p>
+      </>
+    );
+  }
+  if (kind !== 'markdown') return plain;
   const { Markdown } = await import('./markdown.tsx').catch(throwNotLoaded);
   return <Markdown file={file} text={text} label={label} />;
 }

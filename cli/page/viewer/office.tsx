@@ -1,10 +1,10 @@
 // Shows a docx or xlsx file. The libraries turn content into markup, so they run in a frame that has no origin and may
-// request nothing (frame/main.tsx). They get the file only after it was unpacked within limits.
+// request nothing (frame/main.tsx).
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { closeViewer } from './address.ts';
-import { type FrameMessage, type OfficeFile, OfficeRefusal, REFUSALS, unpackOffice } from './formats/office-zip.ts';
+import { type FrameMessage, type OfficeFile, REFUSALS } from './formats/office-zip.ts';
 import { noPreview, readBytes, useLoaded, type ViewedFile, ViewerMessage } from './source.tsx';
 
 /** The largest office file that is shown, because the whole file is held in memory. */
@@ -24,11 +24,7 @@ async function load(file: ViewedFile, signal: AbortSignal): Promise<OfficeFile> 
   const kind = previewKindOf(file.path) as OfficeFile['kind'];
   const bytes = await readBytes(await file.locate(), OFFICE_BYTES_MAX, signal);
   if (bytes.length === 0) throw noPreview('This file is empty');
-  try {
-    return { kind, parts: await unpackOffice(bytes, kind) };
-  } catch (error) {
-    throw error instanceof OfficeRefusal ? noPreview(error.message) : error;
-  }
+  return { kind, bytes };
 }
 
 function Frame({ office, title }: { office: OfficeFile; title: string }) {

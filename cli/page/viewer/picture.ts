@@ -2,17 +2,12 @@
 // before it is decoded.
 import { isHeic, THUMBNAIL_SOURCE_BYTES_MAX, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { formatSize } from '../../render/numbers.ts';
-import { type JpegEnd, jpegEndOf, mayEndInScan } from './formats/jpeg.ts';
 import { isTooLarge } from './formats/pixels.ts';
-import { hasSecondPage, isTiff, type ReadRange } from './formats/tiff.ts';
+import { hasSecondPage, isTiff } from './formats/tiff.ts';
 import { noPreview, readBytes, type ViewedFile } from './source.tsx';
 
 /** How often a loading picture's size is polled, because no event reports that the header has arrived. */
 const HEADER_POLL_MS = 100;
-const TAIL_BYTES = 4 * 1024;
-/** A JPEG up to this size is always checked in full, because its last bytes may belong to its headers. */
-const SMALL_JPEG_BYTES_MAX = 256 * 1024;
-const CHECKED_JPEG_BYTES_MAX = 64 * 2 ** 20;
 /** The length of a file's start that includes a PNG's width and height. */
 const HEAD_BYTES = 24;
 
@@ -27,16 +22,11 @@ export async function loadPicture(file: ViewedFile, signal: AbortSignal): Promis
   if (file.size === 0) throw noPreview('This file is empty');
   const url = await file.locate();
   const read = (first: number, length: number) => readBytes(url, length, signal, first);
-  const [own, jpeg, hasPages] = await Promise.all([
+  const [image, hasPages] = await Promise.all([
     loadImage(file, url, signal),
-    checkJpeg(file, read).catch(() => null),
     /\.tiff?$/i.test(file.path) && hasSecondPage(read).catch(() => false),
   ]);
-  if (jpeg?.end === 'truncated') throw noPreview('This picture is damaged: its file ends too early');
-  // Without the marker, a browser may leave out the last rows.
-  const image = jpeg && jpeg.end !== 'whole' ? await loadImage(file, await withEndMarker(jpeg.bytes), signal) : own;
   const remarks = [
-    jpeg?.end === 'unsure' && 'This file has no end marker, so some detail may be missing.',
     hasPages && 'Only the first page is shown.',
     !image && 'This is a converted copy. Download the file for full quality.',
   ];
@@ -101,29 +91,6 @@ function unreadable(head: Uint8Array): Error {
 function tooLarge({ naturalWidth, naturalHeight }: Parameters<typeof isTooLarge>[0]): Error {
   const size = [naturalWidth, naturalHeight].map((side) => side.toLocaleString('en')).join(' × ');
   return noPreview(`This picture is too large to show: ${size} pixels`);
-}
-
-/**
- * Checks whether a JPEG is complete. A large file is read a second time only if its last bytes suggest truncation.
- * @returns null if the file was not read.
- */
-async function checkJpeg(
-  { path, size }: ViewedFile,
-  read: ReadRange,
-): Promise<{ end: JpegEnd; bytes: Uint8Array } | null> {
-  if (!/\.(jpe?g|jfif)$/i.test(path) || size > CHECKED_JPEG_BYTES_MAX) return null;
-  if (size > SMALL_JPEG_BYTES_MAX && !mayEndInScan(await read(size - TAIL_BYTES, TAIL_BYTES))) return null;
-  const bytes = await read(0, CHECKED_JPEG_BYTES_MAX);
-  return { end: jpegEndOf(bytes), bytes };
-}
-
-/** Returns the JPEG with an end marker appended, as a data URL: the page's policy allows no blob URLs. */
-function withEndMarker(jpeg: Uint8Array): Promise<string> {
-  const reader = new FileReader();
-  reader.readAsDataURL(new Blob([jpeg as Uint8Array<ArrayBuffer>, Uint8Array.of(0xff, 0xd9)], { type: 'image/jpeg' }));
-  return new Promise((resolve, onerror) =>
-    Object.assign(reader, { onload: () => resolve(reader.result as string), onerror }),
-  );
 }
 
 /** Reports whether the file is a vector image, which has no pixel size and scales freely. */

@@ -2,6 +2,7 @@
 // shown.
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThumbnailResult } from '../../../codec/control/read-api.ts';
+import { attachmentMediaTypeOf } from '../../../codec/http/file-types.ts';
 import { RequestError, UNREACHABLE } from '../api/server.ts';
 import { type DecodedText, decodeText } from './formats/text.ts';
 import { NOT_LOADED } from './load.ts';
@@ -77,6 +78,8 @@ export async function readText(
   const bytes = await readBytes(await file.locate(), bytesMax + 1, signal);
   const isCut = bytes.length > bytesMax;
   const decoded = decodeText(bytes.subarray(0, bytesMax), isCut, encoding);
+  if (decoded === null && attachmentMediaTypeOf(file.path).startsWith('text/'))
+    throw noPreview('This file has no preview: it is not text, or is UTF-16 without a byte order mark');
   if (decoded === null) throw noPreview();
   return { ...decoded, isCut };
 }

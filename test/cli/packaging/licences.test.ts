@@ -7,7 +7,17 @@ const lists = (name) => new RegExp(`^${name} \\d.*\\n=+$`, 'm').test(text);
 
 test("the page's bundled devDependencies are listed, with what they depend on", () => {
   const bundled = ['preact', '@preact/signals', 'pdfjs-dist', 'photoswipe', 'markdown-it', 'tus-js-client'];
-  for (const name of [...bundled, 'docx-preview', 'jszip', 'numfmt', 'chardet', 'dingbat-to-unicode'])
+  for (const name of [
+    ...bundled,
+    'docx-preview',
+    'jszip',
+    'numfmt',
+    'chardet',
+    'fflate',
+    'papaparse',
+    'diff',
+    'dingbat-to-unicode',
+  ])
     assert.ok(lists(name), name);
   assert.not(lists('uvu'));
 });

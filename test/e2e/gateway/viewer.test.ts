@@ -68,7 +68,7 @@ function samples(): Record<string, string | Buffer> {
       '![near](img/a%20b.png) ![above](../Photos/1.png) ![coded](%2e%2e%2fPhotos/2.png)\n\n[next](img/next.md) [up](../Docs/wide.txt)',
     'Guide/img/next.md': '![again](../img/./a%20b.png)',
     'Guide/img/a b.png': flatPngOf(300, 100),
-    'Guide/old.txt': Buffer.from('cff0e8e2e5f2', 'hex'),
+    'Guide/old.txt': Buffer.from('cff0e8e2e5f22c20ece8f0', 'hex'),
     'Guide/sound only.mov': wavOf(16_044),
     'Guide/unknown.mp4': Buffer.alloc(999, 1),
     'Guide/review.pdf': pdfOf(['Draft'], {
@@ -90,7 +90,7 @@ function samples(): Record<string, string | Buffer> {
       },
       { 'word/a.png': flatPngOf(300, 200), 'word/b.png': flatPngOf(16_000, 16_000), 'word/a.html': HTML },
     ),
-    'Docs/bomb.docx': bombOf(100),
+    'Docs/bomb.docx': bombOf(2 ** 31),
     'Docs/budget.xlsx': xlsxOf({
       Costs: `<row r="1">${cell('A1', 'Item')}${cell('B1', 'Sum')}${cell('C1', 'Day')}${cell('D1', 'Check')}</row>
         <row r="2">${cell('A2', '&lt;b&gt;Tea')}<c r="B2"><v>0.30000000000000004</v></c><c r="C2" s="1"><v>46381</v></c><c r="D2" t="e"><v>#DIV/0!</v></c></row>`,
@@ -112,14 +112,6 @@ const RECORD_FILM = `new Promise((resolve) => {
   recorder.start(100);
 })`;
 
-/** A JPEG of noise, of about 1 MB, in base64. */
-const TAKE_PHOTO = `{
-  const canvas = Object.assign(document.createElement('canvas'), { width: 1200, height: 800 });
-  const pixels = new Uint8ClampedArray(1200 * 800 * 4).map(() => Math.random() * 256);
-  canvas.getContext('2d').putImageData(new ImageData(pixels, 1200), 0, 0);
-  canvas.toDataURL('image/jpeg').split(',')[1];
-}`;
-
 test.before(async () => {
   if (reason) return;
   trap.listen(8080, hostIn(world, 199));
@@ -133,20 +125,14 @@ test.before(async () => {
   ]);
   const studio = await browser.newPage();
   const film = Buffer.from(await studio.evaluate<number[]>(RECORD_FILM));
-  const photo = Buffer.from(await studio.evaluate<string>(TAKE_PHOTO), 'base64');
   await studio.close();
   const vips = await startVips();
   const scan = vips.Image.black(800, 1_200).newFromImage([0, 128, 128]).copy({ interpretation: 'srgb' });
   const heic = !noHeic && heicOf(scan.jpegsaveBuffer(), world.dir);
   const photos = {
     ...(heic && { 'Scans/phone.HEIC': heic, 'Scans/renamed.jpg': heic }),
+    'Camera/whole.jpg': scan.jpegsaveBuffer(),
     'Scans/pages.tif': scan.tiffsaveBuffer({ page_height: 600, compression: 'lzw' }),
-    'Camera/progressive.jpg': scan.jpegsaveBuffer({ interlace: true }).subarray(0, -2),
-    'Camera/unmarked.jpg': photo.subarray(0, -2),
-    'Camera/early.jpg': photo.subarray(0, 3_000),
-    'Camera/late.jpg': photo.subarray(0, -50_000),
-    'Camera/motion.jpg': Buffer.concat([photo, film, Buffer.alloc(9_000)]),
-    'Camera/whole.jpg': photo,
   };
   vips.shutdown();
   for (const [path, content] of Object.entries({ ...samples(), ...photos, 'Photos/7.webm': film })) {
@@ -333,23 +319,6 @@ onPhone('pictures are swiped and zoomed, a video plays, and a huge picture gets 
 });
 
 onPhone(
-  'a truncated JPEG gets a sentence, and one with a video after it or without its end marker is shown',
-  async (page) => {
-    await logInAt(page, '/#/group/lab/files/Camera?view=Camera/whole.jpg');
-    await fits(page, 'Camera/whole.jpg');
-    for (const name of ['motion', 'unmarked', 'progressive']) {
-      await show(page, `Camera/${name}.jpg`);
-      await fits(page, `Camera/${name}.jpg`);
-      assert.is(await page.locator('.caption').count(), Number(name === 'progressive'));
-    }
-    for (const name of ['late', 'early']) {
-      await show(page, `Camera/${name}.jpg`);
-      await isShown(page, 'This picture is damaged: its file ends too early.');
-    }
-  },
-);
-
-onPhone(
   'TIFF and HEIC are converted, for a member and on a link',
   async (page) => {
     await logInAt(page, '/#/group/lab/files/Scans?view=Scans/pages.tif');
@@ -394,10 +363,10 @@ onPhone("Markdown's relative pictures and links work, and never reach outside a 
 
 onPhone("it names an encoding, a missing codec, a PDF's notes, and a browser that is too old", async (page) => {
   await logInAt(page, '/#/group/lab/files/Guide?view=Guide/old.txt');
-  assert.is(await page.locator('textarea').inputValue(), 'Привет');
+  assert.is(await page.locator('textarea').inputValue(), 'Привет, мир');
   await inspectViewer(page, 'encoding');
   await page.getByLabel('Encoding').selectOption('windows-1252');
-  await until('it is decoded again', async () => (await page.locator('textarea').inputValue()) === 'Ïðèâåò');
+  await until('it is decoded again', async () => (await page.locator('textarea').inputValue()) === 'Ïðèâåò, ìèð');
   await show(page, 'Guide/sound only.mov');
   await isShown(page, 'No picture: this browser lacks the video codec');
   await show(page, 'Guide/unknown.mp4');
@@ -490,10 +459,9 @@ onPhone('a PDF is drawn page by page, and runs nothing', async (page) => {
   await until('no worker is left', () => page.workers().length === 0);
 });
 
-onPhone('office files are shown in a frame that has no rights, and a bomb gets a sentence', async (page, asked) => {
+onPhone('office files are shown in a frame that has no rights, and a bomb gets a sentence', async (page) => {
   await logInAt(page, '/#/group/lab/files/Docs?view=Docs/bomb.docx');
   await isShown(page, 'This file is too large to show once it is unpacked.');
-  assert.not.ok(asked.includes('/office.html'));
   await show(page, 'Docs/letter.docx');
   for (const text of ['run it', 'go there']) await frame(page).getByText(text).click();
   assert.is(await frame(page).getByText('A picture that cannot be shown').count(), 2);

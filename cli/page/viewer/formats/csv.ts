@@ -1,81 +1,46 @@
-// Reads CSV as spreadsheets save it: RFC 4180 with any common delimiter and line end. Values stay text, so no number or
-// date is misread.
+// Reads CSV as spreadsheets save it. Values stay text, so no number or date is misread.
+import Papa from 'papaparse';
 
 /** Where two fit equally well, the earlier one wins: between semicolons, a comma is a decimal sign. */
 const DELIMITERS = ['\t', ';', ',', '|'];
-const SAMPLE_CHARACTERS = 64 * 1024;
+const SAMPLE_ROWS = 1_000;
 
-/** Parses CSV, detecting the delimiter. @param isCut the text may end within a row, which is then left out. */
-export function parseCsv(text: string, isCut: boolean): string[][] {
+/** A table's rows, or the number of the first row whose quotes are unbalanced, and would swallow the rows after it. */
+export type Csv = { readonly rows: string[][] } | { readonly badRow: number };
+
+/** Parses CSV. @param isCut the text may end within a row, which is then left out. */
+export function parseCsv(text: string, isCut: boolean): Csv {
   // Excel's own way to name the delimiter.
   const named = /^"?sep=(.)"?(?:\r\n?|\n)/i.exec(text);
-  const body = text.slice(named?.[0].length ?? 0);
-  const delimiter =
-    named?.[1] ?? delimiterOf(body.slice(0, SAMPLE_CHARACTERS), isCut || body.length > SAMPLE_CHARACTERS);
-  const { rows } = rowsOf(body, delimiter, isCut);
+  const whole = text.slice(named?.[0].length ?? 0).replaceAll(/\r{0,2}\n|\r/g, '\n');
+  const body = isCut ? whole.slice(0, whole.lastIndexOf('\n') + 1) || whole : whole;
+  const { data: rows, errors } = Papa.parse<string[]>(body, { delimiter: named?.[1] ?? delimiterOf(body) });
+
+  const error = errors.find(({ code }) => !isCut || code !== 'MissingQuotes');
+  if (error) return { badRow: (error.row ?? 0) + 1 };
   if (isCut && rows.length > 1) rows.pop();
   while (rows.at(-1)?.every((value) => value === '')) rows.pop();
-  return rows;
+  return { rows };
 }
 
 /**
- * Guesses the delimiter: that with the fewest stray quotes, and then the most rows of equal width. So titles and notes
- * around the table do no harm.
+ * Returns the delimiter that leaves the fewest quotes in the values, and then gives the most rows of equal width.
+ * Papa's own guess splits decimal commas, and finds none below a title.
  */
-function delimiterOf(sample: string, isCut: boolean): string {
+function delimiterOf(text: string): string {
   // One column of numbers with decimal commas, below its heading.
-  const [heading = '', ...lines] = sample.split(/[\r\n]+/);
+  const [heading = '', ...lines] = text.split('\n', SAMPLE_ROWS);
   if (!/[\t;,|]/.test(heading) && lines.every((line) => /^-?[\d.]*(,\d*)?$/.test(line))) return ';';
+
   const fits = DELIMITERS.map((delimiter) => {
-    const { rows, quotesLeft } = rowsOf(sample, delimiter, isCut);
+    const { data, errors } = Papa.parse<string[]>(text, { delimiter, preview: SAMPLE_ROWS });
+    if (errors.some(({ code }) => code === 'MissingQuotes')) data.pop();
     const counts = new Map<number, number>();
-    for (const { length } of rows) if (length > 1) counts.set(length, (counts.get(length) ?? 0) + 1);
-    const rowCount = Math.max(0, ...counts.values());
-    return { delimiter, rowCount, quotesLeft };
+    for (const { length } of data) if (length > 1) counts.set(length, (counts.get(length) ?? 0) + 1);
+    const hasBadQuote = errors.some(({ code }) => code === 'InvalidQuotes');
+    const quoteCount = hasBadQuote ? text.length : data.join().split('"').length - 1;
+    return { delimiter, rowCount: Math.max(0, ...counts.values()), quoteCount };
   });
   const splitting = fits.filter(({ rowCount }) => rowCount > 0);
-  return splitting.sort((a, b) => a.quotesLeft - b.quotesLeft || b.rowCount - a.rowCount)[0]?.delimiter ?? ',';
-}
-
-/** Splits text into rows. `quotesLeft` counts the stray quotes in unquoted values. */
-function rowsOf(text: string, delimiter: string, isCut: boolean): { rows: string[][]; quotesLeft: number } {
-  const rows: string[][] = [];
-  let quotesLeft = 0;
-  const endsValue = (at: number) => at >= text.length || text[at] === delimiter || '\r\n'.includes(text[at]!);
-  const afterSpaces = (from: number) => {
-    let at = from;
-    while (text[at] === ' ' && delimiter !== ' ') at++;
-    return at;
-  };
-
-  let row: string[] = [];
-  for (let at = 0; at <= text.length; at++) {
-    const opening = afterSpaces(at);
-    const closing = text[opening] === '"' ? closingQuoteOf(text, opening) : null;
-    if (closing === -1 && isCut) return { rows: [...rows, [...row, text.slice(opening + 1)]], quotesLeft };
-    // A quote that is never closed, or is followed by more text, is a character of the value.
-    if (closing !== null && closing >= 0 && endsValue(afterSpaces(closing + 1))) {
-      row.push(text.slice(opening + 1, closing).replaceAll('""', '"'));
-      at = afterSpaces(closing + 1);
-    } else {
-      const first = at;
-      for (; !endsValue(at); at++) if (text[at] === '"') quotesLeft++;
-      row.push(text.slice(first, at));
-    }
-    if (text[at] === delimiter) continue;
-
-    rows.push(row);
-    row = [];
-    // A program that adds its own \r to Windows' line ends writes \r\r\n.
-    if (text.startsWith('\r\r\n', at)) at++;
-    if (text.startsWith('\r\n', at)) at++;
-  }
-  return { rows, quotesLeft };
-}
-
-/** Returns the index of a value's closing quote, or -1. */
-function closingQuoteOf(text: string, opening: number): number {
-  let at = text.indexOf('"', opening + 1);
-  while (at >= 0 && text[at + 1] === '"') at = text.indexOf('"', at + 2);
-  return at;
+  return splitting.sort((a, b) => a.quoteCount - b.quoteCount || b.rowCount - a.rowCount)[0]?.delimiter ?? ',';
 }

@@ -1,7 +1,8 @@
 // Finds the parts of an office file by their relationships, and reads their XML (ECMA-376 part 2). Exporters choose
 // their own part names and namespace prefixes, so neither is relied on.
+
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { parser } from 'sax';
-import { bomEncodingOf } from './byte-order-mark.ts';
 import { isXml, OfficeRefusal, type Parts } from './office-zip.ts';
 import { resolveRelative } from './relative-path.ts';
 
@@ -70,7 +71,7 @@ export class OfficePackage {
     const declared = /^<\?xml[^>]*encoding=["']((?:iso-8859|windows)-\d+)/i.exec(
       String.fromCharCode(...bytes.subarray(0, 99)),
     );
-    const xml = new TextDecoder(bomEncodingOf(bytes) ?? declared?.[1] ?? 'utf-8').decode(bytes).trim();
+    const xml = new TextDecoder(getBOMEncoding(bytes) ?? declared?.[1] ?? 'utf-8').decode(bytes).trim();
     if (xml.includes('<!ENTITY')) throw new OfficeRefusal('damaged');
     return xml;
   }

@@ -1,7 +1,7 @@
-// Decodes text in the encodings that editors and spreadsheets save: UTF-8 and UTF-16, with or without a byte order
-// mark, and older ones, which it guesses.
-import { bomEncodingOf } from './byte-order-mark.ts';
-import { countOf, guessEncoding } from './guess-encoding.ts';
+// Decodes a file's text: by its byte order mark, as UTF-8, or in the legacy encoding that chardet finds.
+import { getBOMEncoding, normalizeEncoding } from '@exodus/bytes/encoding-lite.js';
+import { analyse } from 'chardet';
+import { orNull } from '../../../../codec/or-null.ts';
 
 export interface DecodedText {
   readonly text: string;
@@ -14,16 +14,21 @@ export const ENCODINGS: Readonly<Record<string, string>> = {
   'utf-16le': 'Unicode (UTF-16 LE)',
   'utf-16be': 'Unicode (UTF-16 BE)',
   'windows-1256': 'Arabic (Windows-1256)',
+  'iso-8859-6': 'Arabic (ISO 8859-6)',
   'windows-1257': 'Baltic (Windows-1257)',
   'windows-1250': 'Central European (Windows-1250)',
   'iso-8859-2': 'Central European (ISO 8859-2)',
   gb18030: 'Chinese (GBK)',
   big5: 'Chinese (Big5)',
   'windows-1251': 'Cyrillic (Windows-1251)',
-  'koi8-u': 'Cyrillic (KOI8)',
+  'iso-8859-5': 'Cyrillic (ISO 8859-5)',
+  'koi8-r': 'Cyrillic (KOI8-R)',
+  'koi8-u': 'Cyrillic (KOI8-U)',
   ibm866: 'Cyrillic (DOS 866)',
   'windows-1253': 'Greek (Windows-1253)',
+  'iso-8859-7': 'Greek (ISO 8859-7)',
   'windows-1255': 'Hebrew (Windows-1255)',
+  'iso-8859-8': 'Hebrew (ISO 8859-8)',
   shift_jis: 'Japanese (Shift JIS)',
   'euc-jp': 'Japanese (EUC-JP)',
   'iso-2022-jp': 'Japanese (ISO-2022-JP)',
@@ -43,6 +48,8 @@ export const ENCODINGS: Readonly<Record<string, string>> = {
 const CONTROL = /[\x01-\x06\x0e-\x19\x1c-\x1f]/g;
 /** Compressed data has twice this share of such characters. */
 const CONTROL_SHARE_MAX = 0.04;
+/** The confidence that chardet gives a multi-byte encoding merely for being able to decode the bytes. */
+const MERELY_VALID = 10;
 
 /**
  * Decodes bytes, detecting the encoding.
@@ -51,37 +58,15 @@ const CONTROL_SHARE_MAX = 0.04;
  * @returns null if the bytes are not text.
  */
 export function decodeText(bytes: Uint8Array, isCut: boolean, chosen?: string): DecodedText | null {
-  const decode = (encoding: string): DecodedText => ({
-    encoding,
-    text: new TextDecoder(encoding).decode(bytes, { stream: isCut }),
-  });
-  if (chosen) return decode(chosen);
-  // C programs may write a string's final NUL, which would pass for UTF-16.
-  const padded = bytes.at(-1) === 0 && /^[\t\n\r -~]+(?=\0+$)/.exec(decode('utf-8').text);
-  if (padded) return { encoding: 'utf-8', text: padded[0] };
-  const marked = bomEncodingOf(bytes);
-  let decoded = decode(marked ?? wideEncodingOf(bytes) ?? 'utf-8');
-  // A few broken bytes do not turn a UTF-8 text into another encoding.
-  const brokenCount = countOf(decoded.text, /\ufffd/g);
-  if (!marked && brokenCount > 0 && decoded.encoding !== 'utf-8') return null;
-  if (!marked && brokenCount > countOf(decoded.text, /[\x80-\ufffc]/g))
-    decoded = decode(guessEncoding(bytes, navigator.languages));
-  else if (!marked && decoded.text.includes('\x1b$B')) decoded = decode('iso-2022-jp');
-  const { text } = decoded;
-  return text.includes('\0') || countOf(text, CONTROL) > text.length * CONTROL_SHARE_MAX ? null : decoded;
+  const encoding = chosen ?? getBOMEncoding(bytes) ?? unmarkedEncodingOf(bytes, isCut);
+  const text = new TextDecoder(encoding).decode(bytes, { stream: isCut });
+  const isBinary = text.includes('\0') || (text.match(CONTROL)?.length ?? 0) > text.length * CONTROL_SHARE_MAX;
+  return isBinary && !chosen ? null : { encoding, text };
 }
 
-/**
- * Detects UTF-16 without a byte order mark. In any script it has spaces, digits or line ends, whose zero bytes are all
- * on one side.
- */
-function wideEncodingOf(bytes: Uint8Array): string | null {
-  let even = 0;
-  let odd = 0;
-  for (let at = bytes.indexOf(0); at >= 0; at = bytes.indexOf(0, at + 1)) {
-    if (at % 2 === 0) even++;
-    else odd++;
-  }
-  if (Math.max(even, odd) < bytes.length / 100) return null;
-  return odd > 2 * even ? 'utf-16le' : even > 2 * odd ? 'utf-16be' : null;
+function unmarkedEncodingOf(bytes: Uint8Array, isCut: boolean): string {
+  if (orNull(() => new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: isCut })) !== null) return 'utf-8';
+  const match = analyse(bytes).find(({ confidence }) => confidence > MERELY_VALID);
+  const encoding = normalizeEncoding(match?.name ?? '') ?? '';
+  return Object.hasOwn(ENCODINGS, encoding) ? encoding : 'windows-1252';
 }

@@ -3,7 +3,7 @@
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
 import { plural } from '../../../render/numbers.ts';
-import { type FrameMessage, type OfficeFile, OfficeRefusal } from '../formats/office-zip.ts';
+import { type FrameMessage, type OfficeFile, OfficeRefusal, unpackOffice } from '../formats/office-zip.ts';
 import { Table } from '../formats/table.tsx';
 import { readWorkbook, type Sheet } from '../formats/workbook.ts';
 import { showDocument } from './docx.ts';
@@ -20,10 +20,11 @@ addEventListener('message', ({ source, data }: MessageEvent<OfficeFile>) => {
 addEventListener('keydown', ({ key }) => key === 'Escape' && postToPage('escape'));
 postToPage('ready');
 
-async function show({ kind, parts }: OfficeFile): Promise<void> {
+async function show(file: OfficeFile): Promise<void> {
+  const parts = unpackOffice(file);
   const top = document.body.appendChild(document.createElement('div'));
   render(
-    kind === 'docx' ? <Remarks {...(await showDocument(parts))} /> : <Workbook sheets={readWorkbook(parts)} />,
+    file.kind === 'docx' ? <Remarks {...(await showDocument(parts))} /> : <Workbook sheets={readWorkbook(parts)} />,
     top,
   );
 }

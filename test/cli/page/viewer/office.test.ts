@@ -8,7 +8,6 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unpackOffice } from '../../../../cli/page/viewer/formats/office-zip.ts';
 import { findTool } from '../../../../codec/system/base/tools.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { findBrowser, openBrowser } from '../browser.ts';
@@ -44,10 +43,9 @@ test.after(() => browser?.close());
 
 /** @returns the frame's answer. */
 async function show(file: Buffer, kind: 'docx' | 'xlsx'): Promise<string> {
-  const parts = [...(await unpackOffice(file, kind))].map(([name, bytes]) => [name, [...bytes]]);
   return await page.evaluate(`new Promise((resolve) => {
-    const parts = new Map(${JSON.stringify(parts)}.map(([name, bytes]) => [name, new Uint8Array(bytes)]));
-    onmessage = ({ source, data }) => data === 'ready' ? source.postMessage({ kind: '${kind}', parts }, '*') : resolve(data);
+    const bytes = new Uint8Array(${JSON.stringify([...file])});
+    onmessage = ({ source, data }) => data === 'ready' ? source.postMessage({ kind: '${kind}', bytes }, '*') : resolve(data);
     document.body.replaceChildren(Object.assign(document.createElement('iframe'), { sandbox: 'allow-scripts', srcdoc, width: 370, height: 400 }));
   })`);
 }
