@@ -182,7 +182,6 @@ const RELEASE = files(
   'e2e/programs/store-in-bucket',
   'e2e/programs/store-counting-in-bucket',
   'e2e/programs/store-losses-in-bucket',
-  'e2e/programs/store-moosefs',
   'e2e/programs/windows-journey',
   'e2e/programs/windows',
   'e2e/programs/windows-icon',

@@ -24,7 +24,6 @@ export const SUBJECTS: Record<string, Record<string, Subject>> = {
     keeper: ['keeper.ts', 'a keeper of many files'],
     large: ['large-folder.ts', 'a folder of a million files'],
     members: ['members.ts', 'thousands of daemons', '--max-semi-space-size=64'],
-    moosefs: ['distributed-store.ts', 'the store on MooseFS, beside a local disk'],
     offsite: ['offsite.ts', 'off-site copies, beside bare restic'],
     operator: ['operator.ts', "an operator's queries"],
     rates: ['rate-limits.ts', 'the accuracy of rate limits'],

@@ -53,7 +53,7 @@ test('mt help finds the topics of the manual, and each command that it lists pri
 
   const contents = (await mt(['help', 'manual'])).stdout;
   assert.match(contents, /^ {2}emergencies +a stolen laptop/m);
-  assert.match(contents, /^ {2}distributed-store {2,}MooseFS/m);
+  assert.match(contents, /^ {2}distributed-store {2,}choosing one/m);
   assert.match((await mt(['help', 'limits'])).stdout, /^USAGE/);
   assert.match((await mt(['help', 'manual', 'limits'])).stdout, /^# Limits/);
   assert.match((await mt(['help', 'upload'])).stdout, 'A related command: mt help upload_file');
