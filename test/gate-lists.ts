@@ -3,10 +3,15 @@
 const files = (...names: string[]): ReadonlySet<string> => new Set(names.map((name) => `${name}.test.ts`));
 
 /**
- * End-to-end tests that run every day: one path through the classic commands, a folder and the gateway. All others are
- * long or release tests.
+ * End-to-end tests that run every day: one path through the classic commands, a folder, the gateway and a server.
+ * All others are long or release tests.
  */
-const DAILY = files('e2e/shares/classic-commands', 'e2e/folders/folder-sync', 'e2e/gateway/gateway-flow');
+const DAILY = files(
+  'e2e/shares/classic-commands',
+  'e2e/folders/folder-sync',
+  'e2e/gateway/gateway-flow',
+  'e2e/programs/new-server',
+);
 /**
  * Files whose cost outweighs their risk. Cost alone is no reason: each promise of SECURITY.md and each mutant of
  * sim/guards/mutants.ts must keep an everyday test, which docs/security.test.ts and sim/mutants.test.ts check.

@@ -1,14 +1,19 @@
 import * as Flags from '@oclif/core/flags';
+import { isMtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { ownCluster } from '../client/joining.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
 import { readPassword } from '../input/passwords.ts';
+import { addAccount } from '../server/registration.ts';
 
 export default class CreateUser extends BaseCommand<'create_user'> {
   static override description = `Creates an account. Afterwards, log in with mt login.
 
-You are asked for a password of at least 8 characters, twice. A common one is refused. The terminal does not show what you type.`;
+You are asked for a password of at least 8 characters, twice. A common one is refused. The terminal does not show what you type.
+
+On the server itself, it needs no invitation.`;
   static override examples = [
     'mt create_user alice',
     { description: 'From a script:', command: `printf %s "$PASSWORD" | mt create_user alice --password-stdin` },
@@ -32,8 +37,20 @@ You are asked for a password of at least 8 characters, twice. A common one is re
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { similar } = await this.rpc('create_user', { user_id, password: password.text });
+    const { similar } = await this.#create({ user_id, password: password.text });
     if (similar) this.warning(`There is also an account ${similar}. If that is yours, use it: mt login ${similar}`);
     this.done({ user_id }, `Created user ${user_id}. Log in with: mt login ${user_id}`);
+  }
+
+  /** Creates the account, with the cluster key if the trackers refuse and this computer runs one of them. */
+  async #create(user: { user_id: string; password: string }): Promise<{ similar?: string | null | undefined }> {
+    try {
+      return await this.rpc('create_user', user);
+    } catch (error) {
+      const own = isMtError(error, 'FORBIDDEN') ? await ownCluster(process.env) : null;
+      if (own === null || !(await this.rpc('status', {})).cluster_keys?.includes(own.fingerprint)) throw error;
+      await addAccount(user, this.signal);
+      return {};
+    }
   }
 }

@@ -1,16 +1,18 @@
 // The registration policy and accounts of this computer's server. The policy is in the tracker's log, and is changed
 // with the cluster key.
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { defaultTrackerInfoPath, ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import type { NameSubject } from '../../codec/tracker/people-api.ts';
 import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
-/** Reports whether the next start founds a cluster. */
+/** Reports whether the next start founds a cluster. A script or a volume may have made the empty directory. */
 export function isFounding(): boolean {
-  return !existsSync(ownTrackerDir(process.env));
+  const directory = ownTrackerDir(process.env);
+  return !existsSync(directory) || orNull(() => readdirSync(directory).length) === 0;
 }
 
 /**
@@ -23,7 +25,7 @@ export function requestRegistration(registration: Registration): boolean {
     writeDocument('registration-due', { registration });
     return true;
   } catch (error) {
-    if (isMtError(error, 'DISK_FULL') && hasDocument('last-start')) return false;
+    if (isMtError(error, 'DISK_FULL') && hasDocument('last-start') && !isFounding()) return false;
     throw error;
   }
 }
@@ -36,9 +38,12 @@ export function registrationFlags(): string[] {
 
 /**
  * Drops a pending `open` policy. After a failed start, the next start may still close registration, but never opens it.
+ * A cluster is founded open, so a server that has never started gets the default instead.
  */
 export function abandonRegistration(): void {
-  if (readDocument('registration-due')?.registration === 'open') removeDocument('registration-due');
+  if (readDocument('registration-due')?.registration !== 'open') return;
+  if (hasDocument('last-start')) removeDocument('registration-due');
+  else orNull(() => requestRegistration('invited'));
 }
 
 /** Sets the policy on a running server. @returns the message for the user. @throws MtError */

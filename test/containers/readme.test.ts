@@ -95,7 +95,7 @@ async function syncedFolder(machines: Machines): Promise<void> {
   machines.add(second);
   // For the local network, as its comment offers: a test must not reach a real certificate authority.
   const local = start!.replace(/#.*/, '').replace(/ --domain \S+/, '');
-  assert.is(local.trim(), 'mt server start --registration invited');
+  assert.is(local.trim(), 'mt server start');
   assert.match(await machines.answer(first, local), /ready on https:\/\/192\.0\.2\.11:[\s\S]*enable-linger/);
   assert.match(await machines.answer(first, join!, 'ann'), /You are in, as ann/);
   machines.type(first, group!);

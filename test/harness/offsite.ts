@@ -74,9 +74,10 @@ export class Site {
     return computer;
   }
 
-  /** Starts the server, on which ann owns the group lab. */
+  /** Starts the server, on which ann owns the group lab. Registration is open, so the store does not take it yet. */
   async found(): Promise<void> {
-    await this.server.ok('server', 'start', ...onLoopback(this.server, this.world).options, ...storeFlags(this.server));
+    const options = [...onLoopback(this.server, this.world).options, ...storeFlags(this.server)];
+    await this.server.ok('server', 'start', '--registration', 'open', ...options);
     await this.server.ok('create_user', 'ann', 'pw-ann');
     await this.server.ok('login', 'ann', 'pw-ann');
     await this.server.ok('create_group', 'lab', '--team');

@@ -1,6 +1,5 @@
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
-import type { Registration } from '../../../codec/cluster/admin-api.ts';
 import { termsQuestion } from '../../../codec/control/acme.ts';
 import { EXIT_OF, isMtError, MtError } from '../../../codec/errors.ts';
 import { homeDir } from '../../../codec/system/base/default-paths.ts';
@@ -59,7 +58,7 @@ It returns when they are ready. The store keeps every team group. The first star
     { description: 'For the local network:', command: 'mt server start' },
     {
       description: "With a certificate from Let's Encrypt, and backups:",
-      command: 'mt server start --domain files.example.org --registration invited --backup /mnt/backup',
+      command: 'mt server start --domain files.example.org --backup /mnt/backup',
     },
     {
       description: 'With the files in an S3 bucket:',
@@ -73,7 +72,8 @@ It returns when they are ready. The store keeps every team group. The first star
       allowNo: true,
     }),
     registration: Flags.option({
-      description: 'Who may create an account: anybody, or only the invited. The cluster remembers it',
+      description:
+        'Who may create an account: anybody, or only the invited, as on a new server. The cluster remembers it',
       options: ['open', 'invited'] as const,
     })(),
     ...OPTION_FLAGS,
@@ -141,9 +141,11 @@ It returns when they are ready. The store keeps every team group. The first star
       this.warning(
         'The options of mt gateway --at-login are not taken over. If it had any, give them to mt server start.',
       );
-    await this.#chooseRegistration(registration);
 
     const isNew = isFounding();
+    const policy = registration ?? (isNew ? 'invited' : null);
+    if (policy && !requestRegistration(policy)) this.warning('The disk is full, so --registration was not applied.');
+
     const launch = { options, ...(flags.yes && { is_confirmed: true }) };
     if (foreground) {
       logInheritedOptions(merged, typed);
@@ -251,17 +253,6 @@ It returns when they are ready. The store keeps every team group. The first star
     if (/^y(es)?$/i.test(await askLine(`${question} (y/n)`, undefined, this.signal)))
       return { ...options, 'agree-tos': true };
     throw new MtError('INTERRUPTED', 'The server was not started', 'Without --domain, it signs its own certificate.');
-  }
-
-  /**
-   * Applies --registration, or prompts for it on a new server. A container's first process never prompts, since nobody
-   * may be watching its terminal.
-   */
-  async #chooseRegistration(typed: Registration | undefined): Promise<void> {
-    let chosen = typed;
-    if (!chosen && isFounding() && this.canAsk && process.stdout.isTTY && process.pid !== 1)
-      chosen = (await askYesOrNo('Should new accounts need an invitation? [Y/n]', this.signal)) ? 'invited' : 'open';
-    if (chosen && !requestRegistration(chosen)) this.warning('The disk is full, so --registration was not applied.');
   }
 
   /**

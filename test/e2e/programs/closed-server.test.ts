@@ -53,13 +53,13 @@ test(
     // A store would take the uploads and the laptop's files.
     const options = [...onLoopback(server, world).options, '--spool', '8M', '--store', 'off'];
     const { url } = await server.ok<{ url: string }>(...start!, ...options);
-    await forSafety(server.fails('FORBIDDEN', 'create_user', 'eve', 'pw-eve'));
     safety.not.match(readFileSync(server.state('server', 'options.json'), 'utf8'), 'registration');
     await atTerminal(world, server, ['join', '--quiet'], newAccount('ann'));
     await server.ok('create_group', 'lab', '--team');
     await server.ok('sync', 'lab', 'Team', '--skip', 'big');
     let { code } = await server.ok<{ code: string }>(...invite!);
     await bob.ok('join', code, 'bob', '1');
+    await forSafety(bob.fails('FORBIDDEN', 'create_user', 'eve', 'pw-eve'));
     const joinInBrowser = (user_id: string, password: string) =>
       send(`${url}/api/login`, {
         method: 'POST',
@@ -129,7 +129,7 @@ test(
 
 testOrSkip(
   test,
-  'a first start proposes invitations, and a folder that outgrows the disk leaves room for uploads',
+  'a folder that outgrows the disk leaves room for uploads',
   mountRefusal(),
   withComputers(async (add, world) => {
     const server = add('server');
@@ -137,8 +137,7 @@ testOrSkip(
     bob.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
     await withMount(server.home, 'size=200m,mode=700', async () => {
       const words = ['server', 'start', '--no-at-login', '--store', 'off', ...onLoopback(server, world).options];
-      await atTerminal(world, server, words, { 'need an invitation? [Y/n]': '' });
-      await forSafety(server.fails('FORBIDDEN', 'create_user', 'eve', 'pw-eve'));
+      await server.ok(...words);
       const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'ann', '--json'));
       await server.ok('login', 'ann', password);
       await server.ok('create_group', 'lab', '--team');

@@ -142,7 +142,7 @@ test(
       return `(set -e\n${script}\n)`;
     };
 
-    await ann.type(`mt server start --registration invited ${options.join(' ')}`);
+    await ann.type(`mt server start ${options.join(' ')}`);
     await atTerminal(world, server, ['join', '--quiet'], newAccount('ann'));
     await ann.type('mkdir -p Team/images && echo one > Team/labels.csv && echo cat > Team/images/1.png');
     await ann.type('mt create_group lab --team && mt sync lab Team --yes');

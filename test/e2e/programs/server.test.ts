@@ -320,14 +320,13 @@ run('with --domain it asks first, runs without a certificate, and invites to tha
         'Files.Example.test',
         '--acme-directory',
         'https://127.0.0.1:1/dir',
+        '--registration=open',
       ];
       assert.match(await server.fails('USAGE', ...words), '--agree-tos');
       const env = { MT_SOCKET: '', ...world.env, ...server.env };
       const typing = new RunningMt(words, { env, cwd: server.home, terminal: true, netns });
       await typing.shows('terms of service');
       typing.type('y\r');
-      await typing.shows('need an invitation? [Y/n]');
-      typing.type('n\r');
       await typing.shows('second factor beside the password? [Y/n]');
       typing.type('y\r');
       await typing.shows('whenever you log in? [Y/n]');

@@ -14,7 +14,7 @@ const test = suite('groups outside the store');
 
 /** Where anybody can register, a new group waits until the operator has it stored. */
 async function startOpenServer(server, world) {
-  await server.ok('server', 'start', ...onLoopback(server, world).options);
+  await server.ok('server', 'start', '--registration', 'open', ...onLoopback(server, world).options);
   for (const command of ['create_user', 'login']) await server.ok(command, 'ann', 'pw-ann');
   await server.ok('create_group', 'lab', '--team');
 }
