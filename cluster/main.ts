@@ -92,7 +92,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     else if (outcome) log.warn(outcome);
   };
 
-  const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
+  const relay = args.relay && startTrackerRelay(args.relay, { key, log });
   const server = IS_SUPERVISED ? supervisedConfig(listen) : null;
   const reporter = server && new StateReporter(() => supervisor.tracker?.engine?.state);
   // Daemons are served only once --registration is in force.

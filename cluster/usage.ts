@@ -71,8 +71,7 @@ Options:
                          connections from one address (default: 2048)
   --relay                also run a relay on its port, for members whose routers
                          allow no direct connection
-  --relay-port PORT      the relay's port for daemons before 0.6.0 (default: the
-                         tracker's port + 100)
+  --relay-port PORT      has no effect: the relay uses the tracker's port
   --relay-rate BYTES_PER_S
                          its rate limit, such as 20M (default: no limit)
   --registration open|invited

@@ -6,7 +6,6 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
 import { GUEST_ACCESS_TEXT } from '../render/guests.ts';
-import { olderComputersWarning } from '../render/older-computers.ts';
 
 export default class AddMember extends BaseCommand<'add_member'> {
   static override description = `Adds somebody who has an account to a group. The owner and admins can do this.
@@ -41,10 +40,9 @@ If anybody can create an account on the server, only its operator adds people wh
     const user_id = requireId('user', args.user_id);
     const { role } = flags;
     const added = await this.rpc('add_member', { group_id, user_id, role });
-    const warning = olderComputersWarning(group_id, user_id, added.older_computers);
     this.done(
       { group_id, user_id, role, ...added },
-      `${withGuestMark(user_id, added.guest)} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.${warning}`,
+      `${withGuestMark(user_id, added.guest)} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`,
     );
     if (added.guest) this.note(GUEST_ACCESS_TEXT);
   }

@@ -9,7 +9,6 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX, INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params, Result } from '../../codec/wire/rpc-types.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { GUEST_ACCESS_TEXT, OPEN_REGISTRATION_TEXT } from '../render/guests.ts';
@@ -48,10 +47,6 @@ export abstract class InvitingCommand extends OperatorCommand<'invite' | 'operat
     const [group_id = null, ...further_groups] = new Set(args.group_id?.map((typed) => requireId('group', typed)));
     if (further_groups.length >= INVITATION_GROUPS_MAX)
       throw new MtError('INVALID_ARGUMENT', `An invitation is for at most ${INVITATION_GROUPS_MAX} groups`);
-    if (further_groups.length > 0 && (await this.client()).protocolVersion < PROTOCOL_SINCE.displayNames) {
-      const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', 'The running daemon is too old to invite to several groups', suggestion);
-    }
 
     const isForReader = flags.role === 'reader';
     if (isForReader && group_id === null)

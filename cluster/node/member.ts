@@ -9,7 +9,6 @@ import {
 } from '../../codec/cluster/tracker-channel.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
-import { RULES_SINCE } from '../../codec/versions.ts';
 import type { StateFile } from '../persistence/state-file.ts';
 import type { TrackerDatabase } from '../persistence/tracker-database.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
@@ -42,7 +41,6 @@ import { RaftEngine } from './replication/raft-engine.ts';
 import { currentMembers } from './replication/roster.ts';
 import { AddressBudgets } from './server/address-budgets.ts';
 import type { ServerContext } from './server/context.ts';
-import { KeeperNotifier } from './server/kept-groups.ts';
 import { Passwords } from './server/passwords.ts';
 import { PeerReports } from './server/peer-reports.ts';
 import { StreamGuard } from './server/stream-guard.ts';
@@ -179,7 +177,6 @@ export class Member {
       reaches: this.reaches,
       calls: this.calls,
       fetchHints: this.fetchHints,
-      keptGroups: new KeeperNotifier(this.engine, () => this.engine.state),
       relays: this.relays,
       server: options.server,
       passwords: new Passwords(() => this.engine.state),
@@ -287,7 +284,7 @@ export class Member {
   }
 
   #everySecond(): void {
-    if (this.engine.state.version >= RULES_SINCE.pacedHeartbeats) this.leases.count(onlineSessions(this.engine.state));
+    this.leases.count(onlineSessions(this.engine.state));
     this.#reportLeases();
     this.#reportReaches();
     this.context.streamGuard.poll();
@@ -319,7 +316,6 @@ export class Member {
       const report = {
         sessions: leases.map(([session, epoch]): [string, number] => [session, epoch]),
         downloads: progress.map(writable),
-        // Older trackers do not know these fields.
         ...(pace > 1 && { pace }),
         ...(shortfalls.length > 0 && { shortfalls: shortfalls.map(writable) }),
       };
@@ -329,10 +325,7 @@ export class Member {
     }
   }
 
-  /**
-   * Sends the daemons' reachability to the other trackers. Older trackers lack this call, and give peers only the
-   * logged address.
-   */
+  /** Sends the daemons' reachability to the other trackers. */
   #reportReaches(): void {
     for (const reaches of this.reaches.takeReports(REACHES_PER_REPORT_MAX)) {
       for (const { rpc } of this.#options.channels.all) {
@@ -349,7 +342,6 @@ export class Member {
     const { state } = this.engine;
     const nowMs = performance.now();
     const expired = this.leases.expired(onlineSessions(state), nowMs);
-    if (state.version < RULES_SINCE.lastSeen) return expired;
     return expired.map((lease) => {
       const silentMs = this.leases.silentMs(lease.session, nowMs);
       if (silentMs !== null) return { ...lease, seen_at: Math.max(0, Math.round(this.medianClock.nowMs() - silentMs)) };

@@ -30,6 +30,7 @@ const OPTIONS = {
   'max-connections': { kind: 'text' },
   'max-connections-per-address': { kind: 'text' },
   relay: { kind: 'switch' },
+  /** Has no effect. Stored start arguments and configuration files may have it. */
   'relay-port': { kind: 'text' },
   'relay-rate': { kind: 'text' },
 } as const;
@@ -134,7 +135,7 @@ function shownValues(args: Omit<TrackerArguments, 'config'>, listen: string | un
     'max-connections': args.connections.total,
     'max-connections-per-address': args.connections.perAddress,
     relay: args.relay !== null,
-    'relay-port': args.relay?.port ?? null,
+    'relay-port': null,
     'relay-rate': args.relay?.bytesPerS ?? null,
   };
 }
@@ -153,14 +154,12 @@ function restartArgs(settings: Settings<keyof typeof OPTIONS>, namesConfig: bool
 }
 
 function readRelay(settings: Settings<keyof typeof OPTIONS>): TrackerRelaySettings | null {
-  const port = settings.get('relay-port');
   if (!settings.isOn('relay')) {
     const idle = (['relay-port', 'relay-rate'] as const).find((name) => settings.from(name) === 'flag');
     if (idle) throw usage(`--${idle} needs --relay`);
     return null;
   }
   return {
-    port: port ? parsePort('--relay-port', port) : null,
     bytesPerS: parseRate('--relay-rate', settings.get('relay-rate') ?? '0'),
   };
 }

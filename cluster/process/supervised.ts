@@ -111,7 +111,7 @@ export function supervisedConfig(
       if (events.some(changesFiles)) reportFileChange();
     },
     health: new ServerHealth(() => requestFromSupervisor('health')),
-    // During an upgrade, an older supervisor may start this tracker. An unknown period counts as long.
+    // An unknown period counts as long.
     undoDays: Number(process.env[UNDO_DAYS_VARIABLE]) || UNDO_DAYS_MAX,
     // The health would tell too, but it may be stale, and a removal must not wait for it.
     hasOffsite: () => existsSync(join(ownServerDir(process.env), 'offsite.json')),

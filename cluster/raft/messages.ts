@@ -42,7 +42,7 @@ export interface Append extends Envelope {
   readonly entries: readonly Entry[];
   /** The leader's commit index; a follower commits no further than the last index this message proves equal. */
   readonly commit: Index;
-  /** The last index that is durable at the leader, for witness.ts. Older releases omit it. */
+  /** The last index that is durable at the leader, for witness.ts. */
   readonly durable?: Index | undefined;
 }
 

@@ -2,17 +2,12 @@
 // (`--relay`), where it also shares the tracker's port.
 import type { Logger } from 'pino';
 import { isWildcard } from '../../codec/auth/tracker-info.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { ClusterKey, OnRelayed } from '../node/transport/tls.ts';
 import { type OfferOptions, offerRelay } from './offers.ts';
 import { RelayRateLimiter } from './rates.ts';
 import { Relay } from './relay.ts';
-
-/** The offset from a tracker's port to its relay's. Not 1, since trackers on one computer have consecutive ports. */
-const PORT_OFFSET = 100;
-const PORT_MAX = 65_535;
 
 interface RelayDeps {
   readonly listen: Address;
@@ -63,8 +58,6 @@ function asOffered({ host, port }: Address): ReturnType<OfferOptions['at']> {
 
 /** The settings from `--relay` and its options. */
 export interface TrackerRelaySettings {
-  /** null: the tracker's port plus PORT_OFFSET. */
-  readonly port: number | null;
   /** 0: no limit. */
   readonly bytesPerS: number;
 }
@@ -86,29 +79,18 @@ export interface TrackerRelay {
   close(): void;
 }
 
-/**
- * Starts a relay that shares a tracker's port. It also listens on its own port, which daemons up to release 0.5.0 need.
- * @throws MtError ADDRESS_IN_USE or INVALID_ARGUMENT, only if the port was set explicitly.
- */
-export async function startTrackerRelay(
-  { port, bytesPerS }: TrackerRelaySettings,
-  { listen, key, log }: Omit<RelayDeps, 'rates'>,
-): Promise<TrackerRelay> {
+/** Starts a relay that shares a tracker's port. */
+export function startTrackerRelay(
+  { bytesPerS }: TrackerRelaySettings,
+  { key, log }: Pick<RelayDeps, 'key' | 'log'>,
+): TrackerRelay {
   const { server, offer, close } = makeRelay({ key, log, rates: new RelayRateLimiter({ all: bytesPerS, perUser: 0 }) });
-  const usual = listen.port > 0 && listen.port + PORT_OFFSET <= PORT_MAX ? listen.port + PORT_OFFSET : 0;
-  const own = await server.listen({ host: listen.host, port: port ?? usual }).catch((error: MtError) => {
-    if (port === null) return void log.warn({ why: error.message }, 'daemons before 0.6.0 cannot use the relay');
-    if (!isMtError(error, 'ADDRESS_IN_USE')) throw error;
-    throw new MtError('ADDRESS_IN_USE', error.message, 'Choose another port for the relay: --relay-port PORT');
-  });
-  if (own)
-    log.info({ port: own.port }, "the relay listens on the tracker's port, and on this one for daemons before 0.6.0");
   return {
     accept: (socket, remoteHost) => void server.accept(socket, remoteHost),
     offer: ({ number, bound, addresses, publicAddress }) => {
       // A router may not loop the tracker's public address back.
       const local = isWildcard(bound.host) ? { host: '127.0.0.1', port: bound.port } : bound;
-      const at = () => asOffered({ ...(publicAddress() ?? addresses[number - 1] ?? bound), port: (own ?? bound).port });
+      const at = () => asOffered({ ...(publicAddress() ?? addresses[number - 1] ?? bound), port: bound.port });
       return offer({ trackers: addressesByNumber(addresses).set(number, local), at, tracker: number });
     },
     close,

@@ -18,7 +18,7 @@ const computerSchema = v.strictObject({
    * After archiving, `offline` or `unpublished`: it may have changes that the group now refuses. After reopening,
    * `older`: its release publishes the edits that were made meanwhile.
    */
-  reason: v.picklist(['offline', 'unpublished', 'older']),
+  reason: v.picklist(['offline', 'unpublished']),
 });
 /** A computer that whoever archives or reopens a group should know about. */
 export type AffectedComputer = v.InferOutput<typeof computerSchema>;

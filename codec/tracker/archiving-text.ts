@@ -17,7 +17,6 @@ export function archivingWarnings({ lacking = [], unnamed = 0, computers = [] }:
     ...(count > 0 ? [`The server's store lacks ${files}`] : []),
     ...about('unpublished', 'These computers are not up to date, and may have unpublished changes'),
     ...about('offline', 'These computers are offline, and may have unpublished changes'),
-    ...about('older', 'These computers run a release before 0.8.0, and publish what was created or edited meanwhile'),
   ];
 }
 

@@ -2,7 +2,6 @@
 import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
-import { fileNamesSchema } from './file-reads.ts';
 import { emptySchema, fileFields } from './logged-commands.ts';
 import { callSchema, peerSchema } from './reach.ts';
 
@@ -53,14 +52,6 @@ export const eventMethods = {
       /** Files that have a newer version or were restored. This daemon's copies may be outdated. */
       changed_files: v.optional(
         v.array(v.strictObject({ ...fileFields, version: countSchema, manifest_hash: sha256Schema })),
-      ),
-      /**
-       * Kept groups in which files were added, changed or removed, or lost copies. `file_names` is null if any file may
-       * be affected; list_contents has the details. Sent at most four times a second, and only before protocol 6:
-       * folders follow `watch_tree`.
-       */
-      changed_groups: v.optional(
-        v.array(v.strictObject({ group_id: idSchema, file_names: v.nullable(fileNamesSchema) })),
       ),
       /** Groups in which something was purged: just now, or with `reset` ever. */
       purged_groups: v.optional(v.array(idSchema)),

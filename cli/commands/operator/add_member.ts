@@ -4,7 +4,6 @@ import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
 import { GUEST_ACCESS_TEXT } from '../../render/guests.ts';
-import { olderComputersWarning } from '../../render/older-computers.ts';
 
 export default class OperatorAddMember extends OperatorCommand<'operator add_member'> {
   static override description = `Adds an account to any group, or gives a member another role.
@@ -35,8 +34,7 @@ The group's history shows it, also when you add yourself.`;
     const added = await this.change(flags, (fields) =>
       this.rpc('operator_add_member', { group_id, user_id, ...(flags.role && { role: flags.role }), ...fields }),
     );
-    const warning = olderComputersWarning(group_id, user_id, added.older_computers);
-    this.done(added, `${withGuestMark(user_id, added.guest)} is in ${group_id} now, as ${added.role}.${warning}`);
+    this.done(added, `${withGuestMark(user_id, added.guest)} is in ${group_id} now, as ${added.role}.`);
     if (added.guest) this.note(GUEST_ACCESS_TEXT);
   }
 }

@@ -125,7 +125,6 @@ export class HistoryKeeper {
     let missing = history.unattached(from, to);
     let hasResponse = false;
     for (const { rpc } of this.#channels.all) {
-      // A tracker of an earlier release has no such call.
       const left = rpc && (await this.#fetchAttachments(rpc, missing).catch(() => null));
       hasResponse ||= left !== null;
       missing = left ?? missing;

@@ -175,7 +175,7 @@ export class RaftSnapshotReceiver {
 
   #begin(receiving: Receiving): Receiving {
     const running = this.#receiving;
-    // A leader of an earlier release stops waiting for a long conversion, and begins again.
+    // A leader may stop waiting for a long conversion, and begin again.
     const isConverting = running?.header !== undefined && running.received < 0;
     if (isConverting || this.#driver.hasSnapshot(receiving.index)) {
       throw new MtError('OVERLOADED', 'The receiving tracker is still installing a snapshot');

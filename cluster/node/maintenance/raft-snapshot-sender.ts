@@ -1,5 +1,5 @@
 // The leader's side of a Raft snapshot transfer. Under rules 4 it streams its state file, which has the manifests too.
-// Under rules 1 to 3 it streams the stored snapshot of an earlier release, which every member can read.
+// Under rules 1 to 3 it streams the stored snapshot of an earlier release. A majority may need it to raise the rules.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';

@@ -71,7 +71,7 @@ export class StateCheck {
     }
   }
 
-  /** Records the state hash. Skipped under rules 1 to 3, where a member of an earlier release may hash differently. */
+  /** Records the state hash. Skipped under rules 1 to 3, whose states may descend from different snapshots. */
   #remember(index: number): void {
     if (hasOldRules(this.#options.engine.state)) return;
     this.#newest = index;

@@ -7,7 +7,6 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Channels } from '../transport/channels.ts';
 import { isPrivate } from './sites.ts';
 
@@ -39,11 +38,10 @@ export class CallForwarder {
 
   /** Registers a daemon's event stream. @returns a function that unregisters it. */
   listen(
-    daemon: Pick<Listener, 'seen' | 'trackerHost'> & { readonly fingerprint: string; readonly version: () => number },
+    daemon: Pick<Listener, 'seen' | 'trackerHost'> & { readonly fingerprint: string },
     deliver: (call: PeerCall) => void,
   ): () => void {
-    const { fingerprint, seen, trackerHost, version } = daemon;
-    if (version() < PROTOCOL_SINCE.connectionRequests) return () => {};
+    const { fingerprint, seen, trackerHost } = daemon;
     const listener = { seen, trackerHost, deliver, sinceMs: performance.now() };
     this.#listeners.set(fingerprint, listener);
     return () => {

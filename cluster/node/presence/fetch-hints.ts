@@ -212,8 +212,8 @@ export class FetchHints {
 }
 
 /**
- * Guesses a site from a logged address, which is all that is known before a daemon's first heartbeat and through an
- * older tracker. Whoever can dial a loopback address is on the same computer.
+ * Guesses a site from a logged address, which is all that is known before a daemon's first heartbeat. Whoever can dial
+ * a loopback address is on the same computer.
  */
 function siteOfLogged(address: PeerInfo['address'], callerSite: string): string {
   return isLoopback(address.host) ? callerSite : siteOf(addressGroup(address.host), [address]);

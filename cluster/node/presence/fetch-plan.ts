@@ -32,7 +32,7 @@ export interface Participants<P extends Participant> {
   readonly holders: readonly P[];
   /** The daemons with a note, oldest first. Some may have become holders. */
   readonly fetchers: readonly P[];
-  /** Daemons that serve a part of the content without a note, as earlier releases do. */
+  /** Daemons that serve a part of the content without a note. */
   readonly others: readonly P[];
 }
 

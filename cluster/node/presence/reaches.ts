@@ -9,7 +9,7 @@ const REFRESH_MS = 30_000;
 /** Addresses that were not refreshed for this long are dropped, since their daemon is gone. */
 const FORGET_MS = 3 * REFRESH_MS;
 
-/** A session, how its daemon can be reached, its site and its local network (sites.ts). Older trackers omit both. */
+/** A session, how its daemon can be reached, its site and its local network (sites.ts). */
 export type ReachRow = [session: string, reach: Reach, site: string | undefined, lan: Lan | null | undefined];
 
 interface Known {
@@ -30,7 +30,7 @@ export class ReachabilityCache {
     this.#onChange = onChange;
   }
 
-  /** Returns how a session's daemon can be reached; null if unknown or the daemon is of an earlier release. */
+  /** Returns how a session's daemon can be reached; null if unknown . */
   of(session: string): Reach | null {
     return this.#known.get(session)?.reach ?? null;
   }

@@ -6,16 +6,15 @@ import { hasCause } from '../../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import type { BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { requireUnexpiredPassword } from '../../state/rules/accounts/accounts.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
-import { hasStoredReply, proposeAs, type Requester, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs, type Requester } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
-import { addServerTime, adviseOldCaller, codeVerdictField } from './one-time-codes.ts';
+import { addServerTime, codeVerdictField } from './one-time-codes.ts';
 import { needsRehash } from './passwords.ts';
 
 /** The hex digits of an unknown name's digest: enough to distinguish repeated attempts from different ones. */
@@ -63,7 +62,7 @@ export function similarUser({ users }: State, userId: string): string | null {
 
 const login: Handler<'login' | 'browser_login'> = async (context, caller, params, { timeoutMs }) => {
   const { request, user_id, password, address } = params;
-  const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
+  const { browser, visitor } = gatewayLoginFields(params);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   const verified = await verifyLogin(context, caller, requester, user_id, password, timeoutMs, visitor);
   const payload = {
@@ -75,21 +74,13 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
     ...browser,
     ...codeVerdictField(context, user_id, params.otp),
   };
-  return proposeAs(context.engine, requester, 'login', payload, { timeoutMs })
-    .catch(addServerTime(context, payload))
-    .catch(adviseOldCaller(caller));
+  return proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(addServerTime(context, payload));
 };
 
 /** Returns the fields that a login through a gateway adds to the log entries for its success and its failure. */
-export async function gatewayLoginFields(
-  context: ServerContext,
-  params: { user_id: string; browser?: BrowserLogin },
-  timeoutMs: number,
-) {
+export function gatewayLoginFields(params: { user_id: string; browser?: BrowserLogin }) {
   if (params.browser === undefined) return { browser: undefined, visitor: {} };
-  await requireRules(context, RULES_SINCE.gateway, 'A login through a gateway', timeoutMs);
-  const { is_short: _isShort, ...withoutChoice } = params.browser;
-  const browser = context.state().version >= RULES_SINCE.shortSessions ? params.browser : withoutChoice;
+  const { browser } = params;
   return { browser: { browser }, visitor: { visitor: browser.visitor } };
 }
 
@@ -114,7 +105,7 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
 
   const { userId, password_version } = verified;
   const password = await context.passwords.hash(new_password, { lane: caller.remote, subject: userId });
-  const renewal = login_code && context.state().version >= RULES_SINCE.secondFactor && { login_code };
+  const renewal = login_code && { login_code };
   return proposeAs(
     context.engine,
     requester,
@@ -187,7 +178,7 @@ export async function verifyLogin(
   if (user?.password.version !== password_version || hasStoredReply(context, requester.request))
     return { password_version };
   requireUnexpiredPassword(user, clock.elapsedMs, medianClock.nowMs());
-  return needsRehash(state(), user.password) ? verified : { password_version };
+  return needsRehash(user.password) ? verified : { password_version };
 }
 
 /** Reports whether a login failed because its password was wrong, rather than expired. */

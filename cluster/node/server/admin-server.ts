@@ -2,13 +2,11 @@
 // `limits`. Any tracker serves them.
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { isLastFullMember } from '../../state/access/guest-rights.ts';
 import { hasOperatorAuthenticator } from '../../state/access/operator.ts';
 import { needsLoginCode } from '../../state/access/second-factor.ts';
-import { hasOldRules } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
@@ -17,7 +15,8 @@ import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
 import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/offboarding.ts';
 import { storeStatusOf } from '../../state/queries/store-queries.ts';
 import { requireUser } from '../../state/rules/cluster/admin.ts';
-import { requireRules, resultOf } from './commands.ts';
+import { waitForMinimumRules } from '../replication/rules.ts';
+import { resultOf } from './commands.ts';
 import { isServerIn, lossViewer } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
@@ -108,7 +107,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     groups: (page, call) => read(call, ({ state }) => listGroupsForAdmin(state(), page)),
     add_user: async (params, call) => {
       // The payload depends on the rules, and a cluster that has just formed may still be raising them.
-      await requireRules(context(), RULES_SINCE.closedRegistration, 'Adding an account', call.timeoutMs);
+      await waitForMinimumRules(context().state, call.timeoutMs);
       await proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
       return admit(params.user_id, call);
     },
@@ -166,11 +165,11 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
 }
 
 async function withHash(
-  { passwords, state }: ServerContext,
+  { passwords }: ServerContext,
   { user_id, password, is_drawn }: Params<AdminApi, 'reset_password'>,
 ): Promise<Payloads['reset_password']> {
   const hash = await passwords.hash(password, { lane: ADMIN_LANE, subject: user_id });
-  return { user_id, password: hash, ...(is_drawn && state().version >= RULES_SINCE.passwordResets && { is_drawn }) };
+  return { user_id, password: hash, ...(is_drawn && { is_drawn }) };
 }
 
 /**
@@ -181,7 +180,7 @@ export async function setRegistration(context: Log, registration: Registration, 
   await context.engine.readBarrier(timeoutMs);
   // The upgrade of a new cluster sets its default quotas, which the command would otherwise replace with those of rules
   // 1.
-  await requireRules(context, RULES_SINCE.invitations, '--registration', timeoutMs);
+  await waitForMinimumRules(context.state, timeoutMs);
   const now = limitsNow(context);
   if (now.registration !== registration)
     await setLimits(context, { groups_per_user: null, files_per_user: null, registration }, now, timeoutMs);
@@ -197,8 +196,8 @@ function limitsNow({ state }: Log): UserLimits {
     second_factor: policy.requiresSecondFactor ? 'required' : 'optional',
   };
   if (policy.entriesTotal > 0) now.entries_total = policy.entriesTotal;
-  if (!hasOldRules(state())) now.history_per_group = policy.historyPerGroup;
-  if (state().version >= RULES_SINCE.audit) now.audit_days = policy.auditDays;
+  now.history_per_group = policy.historyPerGroup;
+  now.audit_days = policy.auditDays;
   if (gateway.url !== null) now.gateway_url = gateway.url;
   return now;
 }

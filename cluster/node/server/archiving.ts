@@ -4,12 +4,11 @@
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import type { ArchivingReport } from '../../../codec/tracker/archiving-api.ts';
 import { archivingWarnings } from '../../../codec/tracker/archiving-text.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { findSession } from '../../state/access/guards.ts';
 import { isOperatorSession, seesPaths } from '../../state/access/operator.ts';
-import { isCoveredByCopy, reportArchiving, reportReopening } from '../../state/queries/archiving-report.ts';
+import { isCoveredByCopy, reportArchiving } from '../../state/queries/archiving-report.ts';
 import { storeStatusOf } from '../../state/queries/store-queries.ts';
-import { proposeAs, requireRules } from './commands.ts';
+import { proposeAs } from './commands.ts';
 import type { Handler, ServerContext } from './context.ts';
 
 type Method = 'archive_group' | 'operator_archive_group';
@@ -22,7 +21,6 @@ const NOT_STORED_ADVICE = withCommand(
 
 function archiving(type: Method): Handler<Method> {
   return async (context, { fingerprint }, { request, session, ...payload }, { timeoutMs }) => {
-    await requireRules(context, RULES_SINCE.archiving, 'Archiving a group', timeoutMs);
     const requester = { request, session, fingerprint };
     const report = async (): Promise<ArchivingReport> => {
       await context.engine.readBarrier(timeoutMs);
@@ -31,7 +29,7 @@ function archiving(type: Method): Handler<Method> {
       const caller = findSession(state, requester);
       // A repeated request gets its stored reply, whichever group it names now.
       if (!group || !caller || !(seesPaths(caller, group) || isOperatorSession(state, caller))) return {};
-      return payload.on ? reportArchiving(state, group, seesPaths(caller, group)) : reportReopening(state, group);
+      return payload.on ? reportArchiving(state, group, seesPaths(caller, group)) : { lacking: [], computers: [] };
     };
 
     try {

@@ -4,7 +4,6 @@
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { activityReads } from '../../../codec/tracker/activity-rpc.ts';
 import { browseReads } from '../../../codec/tracker/browse-rpc.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
@@ -15,13 +14,11 @@ import { directoryTotals } from '../../state/queries/totals.ts';
 import { listDeleted } from '../../state/queries/trash.ts';
 import { planUndo } from '../../state/queries/undo-plan.ts';
 import { isArchivedOffsite } from './archiving.ts';
-import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
 import { treeQueryHandler } from './tree.ts';
 
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);
-  await requireRules(context, RULES_SINCE.trees, 'Listing a directory', timeoutMs);
   return timeSliced(query);
 }
 

@@ -1,7 +1,6 @@
 // The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or
 // a password.
 
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { requireNonOperator, requireOperator, requireOperatorRole, seesPaths } from '../../state/access/operator.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -27,7 +26,7 @@ import {
 } from '../../state/queries/offboarding.ts';
 import type { IsServer } from '../../state/queries/receivers.ts';
 import { requireReporter } from '../../state/rules/cluster/audit.ts';
-import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { addServerTime, codeVerdictField } from './one-time-codes.ts';
 
@@ -80,7 +79,6 @@ const confirm: Handler<'operator_confirm'> = async (
   { request, session, otp },
   { timeoutMs },
 ) => {
-  await requireRules(context, RULES_SINCE.operators, 'An operator', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint };
   const { user } = requireOperator(context.state(), requester).daemon;
@@ -92,7 +90,6 @@ const confirm: Handler<'operator_confirm'> = async (
 
 const resetPassword: Handler<'operator_reset_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, user_id, login_code } = params;
-  await requireRules(context, RULES_SINCE.operators, 'An operator', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   // Nobody else may make the tracker hash a password.
@@ -108,7 +105,6 @@ const reportDownloads: Handler<'report_downloads'> = async (
   { request, downloads },
   { timeoutMs },
 ) => {
-  await requireRules(context, RULES_SINCE.audit, 'The audit trail', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   // Nobody else may fill the log.
   requireReporter(context.state(), fingerprint);

@@ -18,7 +18,6 @@ import type { Relays } from '../presence/relays.ts';
 import type { Engine } from '../replication/engine.ts';
 import type { ClusterKey } from '../transport/tls.ts';
 import type { AddressBudgets } from './address-budgets.ts';
-import type { KeeperNotifier } from './kept-groups.ts';
 import type { Passwords } from './passwords.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ServerHealth } from './server-health.ts';
@@ -39,7 +38,6 @@ export interface ServerContext {
   readonly reaches: ReachabilityCache;
   readonly calls: CallForwarder;
   readonly fetchHints: FetchHints;
-  readonly keptGroups: KeeperNotifier;
   readonly relays: Relays;
   /** null unless `mt server` runs this tracker. */
   readonly server: {
@@ -75,7 +73,6 @@ export interface Caller {
   readonly seen: Address;
   /** This tracker's IP address on that connection. */
   readonly trackerHost: string;
-  /** Protocol version of the connection, once it is ready. */
   readonly version: () => number;
   /** Slows the connection's keepalives to the pace assigned to its daemon. */
   readonly setPace: (pace: number) => void;

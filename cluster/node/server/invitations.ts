@@ -4,7 +4,6 @@ import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
 import { similarUserError } from '../../../codec/ids.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { groupFieldsOf, isInvitationExhausted } from '../../state/access/open-invitations.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -14,15 +13,14 @@ import { hasJoinedAll, requireInvitation, requireUsableInvitation } from '../../
 import { storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
 import { gatewayLoginFields, isWrongPassword, similarUser, verifyLogin } from './accounts.ts';
-import { proposeAs, requireRules } from './commands.ts';
+import { proposeAs } from './commands.ts';
 import type { Handler } from './context.ts';
 import { acceptLoginCode, describeLoginCode, logInByCode, loginCodeIn } from './login-codes.ts';
-import { addServerTime, adviseOldCaller, codeVerdictField } from './one-time-codes.ts';
+import { addServerTime, codeVerdictField } from './one-time-codes.ts';
 
 const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;
-  await requireRules(context, RULES_SINCE.invitations, 'join', timeoutMs);
-  const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
+  const { browser, visitor } = gatewayLoginFields(params);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
 
@@ -67,9 +65,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
     ...verified,
     ...codeVerdictField(context, user_id, params.otp),
   };
-  return proposeAs(context.engine, requester, 'join', payload, { timeoutMs })
-    .catch(addServerTime(context, payload))
-    .catch(adviseOldCaller(caller));
+  return proposeAs(context.engine, requester, 'join', payload, { timeoutMs }).catch(addServerTime(context, payload));
 };
 
 function hasStoredReply({ clients }: State, { request }: { request: RequestId }): boolean {
@@ -93,7 +89,6 @@ function explain(userId: string): (error: unknown) => never {
 
 const accept: Handler<'accept_invitation'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, invitation_id } = params;
-  await requireRules(context, RULES_SINCE.invitations, 'accept_invitation', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
   const loginCode = loginCodeIn(context, params);

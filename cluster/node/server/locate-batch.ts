@@ -9,7 +9,7 @@ import { requireGroup, requireMember, requireSession } from '../../state/access/
 import { batchLocator, locateOrNull, type NamedContent } from '../../state/queries/batch-locator.ts';
 import type { LocatedFile } from '../../state/queries/locating.ts';
 import { allPiecesServable } from '../../state/queries/queries.ts';
-import type { Caller, Handler, ServerContext } from './context.ts';
+import type { Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
 /** Once an item has this many sources, no further peer is added to the response for it. */
@@ -32,7 +32,7 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
       daemon,
       leases.areSharesWhole ? allPiecesServable : leases.servablePiecesOf,
     );
-    return buildBatchResponse(context, caller, { grantee, items, locate });
+    return buildBatchResponse(context, { grantee, items, locate });
   });
 };
 
@@ -45,7 +45,8 @@ interface Batch {
 }
 
 /** Locates each small file of a batch, and signs one ticket for those that were found. */
-export function buildBatchResponse(context: ServerContext, caller: Caller, { grantee, items, locate }: Batch) {
+export function buildBatchResponse(context: ServerContext, ...last: [Batch] | [unknown, Batch]) {
+  const { grantee, items, locate } = last.at(-1) as Batch;
   const piece_shifts = new Uint8Array(items.length);
   const granted: Uint8Array[] = [];
   const sources = new SourceTable(items.length);
@@ -68,7 +69,6 @@ export function buildBatchResponse(context: ServerContext, caller: Caller, { gra
   const rows = [...sources.rows.values()];
   const peers = withReach(
     context,
-    caller,
     rows.map(({ peer }) => peer),
   );
   return {

@@ -25,7 +25,6 @@ import { randomToken } from '../base/tokens.ts';
 import { gatewayLoginFields, isWrongPassword, verifyLogin } from './accounts.ts';
 import { hasStoredReply, proposeAs } from './commands.ts';
 import type { Caller, ServerContext } from './context.ts';
-import { adviseOldCaller } from './one-time-codes.ts';
 
 interface Login {
   readonly request: RequestId;
@@ -53,7 +52,7 @@ export async function logInByCode(
 ) {
   const { request, user_id, password, address } = params;
   const { id, secretHash } = code.terms;
-  const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
+  const { browser, visitor } = gatewayLoginFields(params);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   // A retry finds the code spent. The state machine repeats its first reply, so nothing needs to be checked.
   let verified = { password_version: 0 };
@@ -73,9 +72,7 @@ export async function logInByCode(
     ...browser,
     login_code: { id, secret_hash: fromHex(secretHash) },
   };
-  const made = await proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(
-    adviseOldCaller(caller),
-  );
+  const made = await proposeAs(context.engine, requester, 'login', payload, { timeoutMs });
   return { ...made, group_id: null };
 }
 

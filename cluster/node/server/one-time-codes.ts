@@ -2,11 +2,10 @@
 // nothing before the state machine has counted it.
 
 import { hashRecoveryCode, isBlankCode, isRecoveryCode, stepOfCode } from '../../../codec/auth/one-time-code.ts';
-import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
 import { fromHex, toHex } from '../../state/base/bytes.ts';
 import type { CodeVerdict } from '../../state/log/payloads.ts';
-import type { Caller, ServerContext } from './context.ts';
+import type { ServerContext } from './context.ts';
 
 /**
  * Checks a typed code, and returns the log entry's `code` field, which is absent without a code or an authenticator.
@@ -42,24 +41,5 @@ export function addServerTime(context: ServerContext, { code }: { code?: CodeVer
     if (code?.kind !== 'app' || !isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
     const message = `${error.message}. ${serverTimeSentence(context)}`;
     throw new MtError(error.code, { ...error.reason, message }, error.advice);
-  };
-}
-
-/**
- * Returns a `catch` handler that suggests a login code to callers up to release 0.6.0. They cannot send a second
- * factor, but their `mt join` and page accept a login code.
- */
-export function adviseOldCaller(caller: Caller): (error: unknown) => never {
-  return (error) => {
-    if (caller.version() >= PROTOCOL_SINCE.secondFactor || !isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
-    throw new MtError(
-      'BAD_CREDENTIALS',
-      'This account needs a second factor, which this version of mini-torrent cannot send. Log in with a login code, or use an app password for WebDAV',
-      withCommand(
-        'Your password was right, though. Run ',
-        'mt login_code',
-        ' where you are logged in, then mt join <code> here.',
-      ),
-    );
   };
 }

@@ -2,13 +2,12 @@
 // by address, so a flood of logins from one address delays nobody else. An unknown user takes as long as a wrong
 // password.
 //
-// A daemon up to 0.8.0 retries a call that gets no response within seconds. The retry joins the job that is already
-// queued. Otherwise a queue that once grew that long would never drain.
+// A daemon retries a call whose connection breaks. The retry joins the job that is already queued.
+// Otherwise a queue that once grew that long would never drain.
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { MtError } from '../../../codec/errors.ts';
 import { FairQueue } from '../../../codec/service/fair-queue.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { PasswordHash } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 
@@ -56,7 +55,7 @@ export class Passwords {
 
   /** Hashes a password with a new salt. @throws MtError OVERLOADED if the queue is full. */
   hash(password: string, { lane, subject }: HashRequest): Promise<PasswordHash> {
-    const job = () => newHash(password, currentCost(this.#state()));
+    const job = () => newHash(password, COST);
     return shared(this.#hashing, [lane, subject, password], () => this.#queue.run(lane, job));
   }
 
@@ -80,21 +79,16 @@ export class Passwords {
 }
 
 /** Reports whether a hash is weaker than those that the cluster makes now. */
-export function needsRehash(state: State, { p }: Cost): boolean {
-  return p < currentCost(state).p;
-}
-
-/** Returns the cost of new hashes. A tracker of an earlier release spends only OLD_COST on an unknown user. */
-function currentCost({ version }: State): Cost {
-  return version >= RULES_SINCE.rehashing ? COST : OLD_COST;
+export function needsRehash({ p }: Cost): boolean {
+  return p < COST.p;
 }
 
 /** Lists the costs that the accounts' hashes may have. */
 function costsInUse(state: State): Cost[] {
   for (const { isStore, password } of state.users.values()) {
-    if (!isStore && needsRehash(state, password)) return [OLD_COST, COST];
+    if (!isStore && needsRehash(password)) return [OLD_COST, COST];
   }
-  return [currentCost(state)];
+  return [COST];
 }
 
 /**

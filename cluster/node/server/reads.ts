@@ -7,12 +7,11 @@ import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_TTL_MS } from '../../../codec/limi
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { type Columns, packColumns, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import type { OnlyDeclaredFields } from '../../../codec/wire/rpc-types.ts';
 import { requireSession } from '../../state/access/guards.ts';
-import type { Actor, Reader } from '../../state/log/types.ts';
+import type { Actor } from '../../state/log/types.ts';
 import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queries/computer-queries.ts';
@@ -62,8 +61,8 @@ function reading<P, R>(
   };
 }
 
-function actorOf({ fingerprint, version }: Caller, { session }: { session: string }): Reader {
-  return { fingerprint, session, isLegacy: version() < PROTOCOL_SINCE.trees };
+function actorOf({ fingerprint }: Caller, { session }: { session: string }): Actor {
+  return { fingerprint, session };
 }
 
 const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeoutMs }) => {
@@ -73,8 +72,7 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
     const session = state.sessionsByFingerprint.get(fingerprint);
     return session ? context.leases.piecesOf(session.id, params.group_id, params.file_name) : 0;
   };
-  const openOf = (session: string) =>
-    caller.version() < PROTOCOL_SINCE.reach ? {} : { open: context.reaches.of(session)?.open ?? null };
+  const openOf = (session: string) => ({ open: context.reaches.of(session)?.open ?? null });
   return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.servablePiecesOf, openOf);
 };
 
@@ -108,8 +106,7 @@ function inRequestedLayout<F extends string, P, R extends object>(
     const { columns, next } = await list(context, caller, params, call);
     const wantsColumns = (params as { columns?: boolean }).columns === true;
     const rows = { [field]: wantsColumns ? [] : toRows(columns) } as Record<F, R[]>;
-    const sent = caller.version() < PROTOCOL_SINCE.packedColumns ? columns : packColumns(columns);
-    return { ...rows, next, ...(wantsColumns && { columns: sent }) };
+    return { ...rows, next, ...(wantsColumns && { columns: packColumns(columns) }) };
   };
 }
 
@@ -129,13 +126,13 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
   );
   const { group_id, file_name } = params;
   const { manifest_hash } = file;
-  const needsReason = caller.version() >= PROTOCOL_SINCE.changedHolder && !peers.some(({ complete }) => complete);
+  const needsReason = !peers.some(({ complete }) => complete);
   const changed_holder =
     needsReason && findChangedHolder(state, actorOf(caller, params), params, context.leases.servablePiecesOf);
   return {
     file,
     ...(changed_holder && { changed_holder }),
-    peers: withReach(context, caller, peers),
+    peers: withReach(context, peers),
     ...ticketFor(context, { user_id, fingerprint: caller.fingerprint, group_id, epoch, file_name, manifest_hash }),
     index: state.index,
   };
@@ -162,9 +159,7 @@ const manifest: Handler<'get_manifest'> = async (context, caller, params, { time
 const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeoutMs }) => {
   const { session, epoch, downloads, shortfalls = [], reach, lan } = params;
   const actor = { fingerprint: caller.fingerprint, session };
-  // Daemons before release 0.5.0 reopen an ended stream at the same tracker. They leave it only when a call fails.
-  const mustLeave = context.streamGuard.isCutOff && caller.version() < PROTOCOL_SINCE.loadControl;
-  if (mustLeave || !sessionInfo(context.state(), actor)) await context.engine.readBarrier(timeoutMs);
+  if (!sessionInfo(context.state(), actor)) await context.engine.readBarrier(timeoutMs);
   const info = requireSessionInfo(context.state(), actor);
   // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
@@ -172,14 +167,14 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
     downloads: rowsThatFit(downloads, PARTIALS_MAX),
     shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX),
   };
-  const pace = caller.version() < PROTOCOL_SINCE.loadControl ? 1 : context.leases.pace;
+  const { pace } = context.leases;
   caller.setPace(pace);
   if (online) context.leases.heartbeat(session, epoch, details, performance.now(), pace);
   const response = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
   if (!reach) return response;
   const site = siteOf(caller.remote, [info.address, ...reach.addresses], lan);
   if (online) context.reaches.heartbeat(session, reach, performance.now(), site, lan);
-  const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;
+  const isSuperseded = info.online && epoch < info.epoch;
   const ofServer = context.server && { tunnel: context.server.hasTunnel ? context.state().gateway.url : null };
   const ofClone = isSuperseded && { superseded: true as const, superseded_by: info.address };
   return { ...response, ...ofServer, ...ofClone, seen: caller.seen };

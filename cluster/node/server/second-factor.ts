@@ -2,11 +2,10 @@
 
 import { stepOfCode } from '../../../codec/auth/one-time-code.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { factorStatusOf } from '../../state/access/second-factor.ts';
 import { verifyOwnPassword } from './accounts.ts';
-import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs } from './commands.ts';
 import type { Handler } from './context.ts';
 import { addServerTime, codeVerdictField, serverTimeSentence } from './one-time-codes.ts';
 
@@ -18,7 +17,6 @@ const status: Handler<'second_factor_status'> = async (context, { fingerprint },
 
 const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, secret, recovery_hashes } = params;
-  await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const { userId, password_version } = await verifyOwnPassword(context, caller, requester, password, timeoutMs);
   // The first code proves that the app has the secret and a usable clock. A retry's code may have expired.
@@ -38,7 +36,6 @@ const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { ti
 
 const turnOff: Handler<'second_factor_off'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, otp } = params;
-  await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const { userId, password_version } = await verifyOwnPassword(context, caller, requester, password, timeoutMs);
   const payload = { password_version, ...codeVerdictField(context, userId, otp) };

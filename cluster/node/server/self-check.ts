@@ -17,7 +17,6 @@ import { addressGroup } from '../../../codec/service/admission.ts';
 import { LARGE_LOST, respondsToSmallPackets } from '../../../codec/service/large-packets.ts';
 import type { DialVerdict } from '../../../codec/tracker/tracker-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { requireSessionInfo } from '../../state/lookups.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 
@@ -43,7 +42,6 @@ const readClocks: Handler<'read_clocks'> = async (context) => {
 
 const dialBack: Handler<'dial_back'> = async (context, caller, params) => {
   const found = await dialCaller(context, caller, params);
-  if (caller.version() < PROTOCOL_SINCE.reach) return found;
   return { ...found, relays: context.relays.registered(performance.now()).length, is_server: context.server !== null };
 };
 

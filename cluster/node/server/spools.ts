@@ -11,7 +11,6 @@ import {
   SYNCED_GROUPS_MAX,
   type spoolPayloads,
 } from '../../../codec/tracker/gateway-rpc.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Payloads } from '../../state/log/types.ts';
 import { isMember, mayUseGroup, ticketBearerStatus } from '../../state/lookups.ts';
@@ -20,8 +19,8 @@ import { findLink } from '../../state/queries/link-queries.ts';
 import { syncedGroups } from '../../state/queries/receivers.ts';
 import { checkSpooled, listSpoolClaims, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
 import { placeCall } from './call-peer.ts';
-import { hasStoredReply, proposeAs, requireMember, requireRules } from './commands.ts';
-import type { Handler, ServerContext } from './context.ts';
+import { hasStoredReply, proposeAs, requireMember } from './commands.ts';
+import type { Handler } from './context.ts';
 import { requireUnlocked } from './links.ts';
 import { ticketFor } from './reads.ts';
 import { runStream, tooSlow } from './watch-stream.ts';
@@ -30,12 +29,11 @@ import { withReach } from './with-reach.ts';
 const upload: Handler<'upload'> = async (context, caller, { request, session, ...params }, { timeoutMs }) => {
   const { manifest: bytes, as_of, expect_sha1, ...put } = params;
   const { content, manifest } = decodeUploadManifest(bytes);
-  await requireRules(context, RULES_SINCE.gateway, 'An upload', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   if (!hasStoredReply(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const seen = { ...(as_of !== undefined && { as_of }), ...(expect_sha1 !== undefined && { expect_sha1 }) };
-  const payload = { ...put, ...content, ...(hasUploadNames(context) && seen) };
+  const payload = { ...put, ...content, ...seen };
   return proposeAs(context.engine, requester, 'upload', payload, { timeoutMs, manifest });
 };
 
@@ -44,8 +42,7 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
   const { content, manifest } = decodeUploadManifest(params.manifest);
   await context.engine.readBarrier(timeoutMs);
   if (!hasStoredReply(context, request)) requireUnlocked(context, pass);
-  await requireRules(context, RULES_SINCE.gateway, 'An upload', timeoutMs);
-  const date = mtime_ms !== undefined && hasUploadNames(context) && { mtime_ms };
+  const date = mtime_ms !== undefined && { mtime_ms };
   const payload = {
     secret_hash: hashLinkSecret(pass.secret),
     name,
@@ -58,11 +55,6 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
   const requester = { request, session: null, fingerprint };
   return proposeAs(context.engine, requester, 'link_upload', payload, { timeoutMs, manifest });
 };
-
-/** Reports whether the log rules allow an upload's newer fields, which an older tracker would not know. */
-function hasUploadNames({ state }: ServerContext): boolean {
-  return state().version >= RULES_SINCE.uploadNames;
-}
 
 export function decodeUploadManifest(bytes: Uint8Array) {
   const { size, sha1, pieceSize: piece_size, pieceCount: piece_count, treeSize } = decodeManifest(bytes);
@@ -91,8 +83,7 @@ function logged<T extends keyof typeof spoolPayloads>(type: T): Handler<T> {
 
 const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { address, reach }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
-  await requireRules(context, RULES_SINCE.gateway, 'A gateway', timeoutMs);
-  const { gateway, version } = context.state();
+  const { gateway } = context.state();
   const spools = gateway.spoolsOf(caller.fingerprint).map((spool) => {
     const online = spool.online && formatAddress(addressOf(spool)) === formatAddress(address);
     if (online) context.leases.heartbeat(spool.id, spool.epoch, { downloads: [], shortfalls: [] }, performance.now());
@@ -105,7 +96,7 @@ const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { addres
     now,
     seen: caller.seen,
     gateway_url: gateway.url,
-    ...(version >= RULES_SINCE.gatewayKeys && { is_key_known: gateway.keys?.includes(caller.fingerprint) ?? false }),
+    is_key_known: gateway.keys?.includes(caller.fingerprint) ?? false,
     ...(synced && synced.length <= SYNCED_GROUPS_MAX && { synced_groups: synced }),
     purge_index: gateway.purgeIndex,
     trackers: context.members(),
@@ -120,7 +111,6 @@ const check: Handler<'check_spooled'> = async (context, caller, params, { timeou
   if (holders.length === 0) return { ...checked, holders: [], ticket: new Uint8Array() };
   const peers = withReach(
     context,
-    caller,
     holders.map(({ peer }) => peer),
   );
   const grant = { user_id: params.user_id, fingerprint, group_id: params.group_id, epoch };

@@ -6,7 +6,6 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { LossPreview } from '../../../codec/tracker/losses.ts';
 import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { findSession } from '../../state/access/guards.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { mayUseGroup } from '../../state/lookups.ts';
@@ -17,13 +16,12 @@ import { countUndeclared } from '../../state/queries/store-problem.ts';
 import { hasVersionBefore } from '../../state/queries/trash.ts';
 import { invalidStoreCode, storeLossError, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
-import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs } from './commands.ts';
 import { lossViewer } from './console.ts';
 import type { Handler, ServerContext } from './context.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, invitation_id, secret, address } = params;
-  await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const secret_hash = hashInvitationSecret({ id: invitation_id, secret });
   // A stranger's guesses stay out of the log.
@@ -36,7 +34,6 @@ const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, para
 /** Logs `store_group`. The names of the store's only copies are added here, to keep them out of the stored reply. */
 const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, session, missing_contents = [], ...payload } = params;
-  await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const requester = { request, session, fingerprint };

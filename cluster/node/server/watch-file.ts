@@ -21,7 +21,6 @@ class FileStream implements FileWatcher {
   readonly version: number | undefined;
   readonly manifest_hash: Uint8Array | undefined;
   readonly #context: ServerContext;
-  readonly #caller: Caller;
   readonly #actor: Actor;
   readonly #call: CallContext<FileEvent>;
   readonly #end: EndStream;
@@ -41,7 +40,6 @@ class FileStream implements FileWatcher {
     end: EndStream,
   ) {
     this.#context = context;
-    this.#caller = caller;
     this.#actor = { fingerprint: caller.fingerprint, session };
     this.group_id = group_id;
     this.file_name = file_name;
@@ -105,7 +103,7 @@ class FileStream implements FileWatcher {
     this.#emit({
       index: state.index,
       reset: true,
-      up: withReach(this.#context, this.#caller, peers),
+      up: withReach(this.#context, peers),
       down: [],
       removed: false,
     });
@@ -143,7 +141,7 @@ class FileStream implements FileWatcher {
     this.#changed = new Map();
 
     if (up.length === 0 && down.length === 0) return;
-    this.#emit({ index, reset: false, up: withReach(this.#context, this.#caller, up), down, removed: false });
+    this.#emit({ index, reset: false, up: withReach(this.#context, up), down, removed: false });
   }
 
   #emit(update: FileEvent): void {

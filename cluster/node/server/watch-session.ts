@@ -2,17 +2,15 @@
 // epochs, removed files and groups, the end of the daemon's own session, and the list of trackers.
 import type { MtError } from '../../../codec/errors.ts';
 import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
-import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
-import type { Reader, StateEvent } from '../../state/log/types.ts';
+import type { Actor, StateEvent } from '../../state/log/types.ts';
 import { groupsOf, mayUseGroup, sessionInfo } from '../../state/lookups.ts';
 import { EVENT_ROWS_MAX } from '../base/settings.ts';
 import type { Handler, ServerContext } from './context.ts';
-import type { ChangedGroup } from './kept-groups.ts';
 import type { GroupEvent, SessionWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 
@@ -20,19 +18,16 @@ type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 type FileParams = SessionEvent['removed_files'][number];
 type Changed = NonNullable<SessionEvent['changed_files']>[number];
 
-/** Changed groups per event: as many as fit in a frame with the files that they name. */
-const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_LISTED_MAX;
-
 class SessionStream implements SessionWatcher {
   readonly userId: string;
   readonly #context: ServerContext;
-  readonly #actor: Reader;
+  readonly #actor: Actor;
   readonly #call: CallContext<SessionEvent>;
   readonly #end: EndStream;
   #pending: SessionEvent | null = null;
   #fresh = true;
 
-  constructor(context: ServerContext, actor: Reader, call: CallContext<SessionEvent>, end: EndStream) {
+  constructor(context: ServerContext, actor: Actor, call: CallContext<SessionEvent>, end: EndStream) {
     this.#context = context;
     this.#actor = actor;
     this.userId = requireSession(context.state(), actor).daemon.user.id;
@@ -49,7 +44,7 @@ class SessionStream implements SessionWatcher {
     }
     for (const event of events) {
       if (this.#fresh) return; // the reset covers it
-      if (!('hidden' in event && this.#actor.isLegacy)) this.#onGroupEvent(event);
+      this.#onGroupEvent(event);
     }
   }
 
@@ -107,15 +102,6 @@ class SessionStream implements SessionWatcher {
   deliverCall(call: PeerCall): void {
     const quiet = { ...blank(), index: this.#context.state().index };
     if (!this.#call.emit({ ...quiet, calls: [call] })) this.#end(tooSlow());
-  }
-
-  /** Notifies the daemon of changes in groups that it keeps. */
-  keptChanged(groups: readonly ChangedGroup[]): void {
-    for (let at = 0; at < groups.length; at += CHANGED_GROUPS_MAX) {
-      const changed_groups = groups.slice(at, at + CHANGED_GROUPS_MAX);
-      const update = { ...blank(), index: this.#context.state().index, changed_groups };
-      if (!this.#call.emit(update)) return this.#end(tooSlow());
-    }
   }
 
   deliver(): void {
@@ -259,22 +245,13 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
 
 /** Streams the events that a logged-in daemon needs at once, such as revocations and its own logout. */
 export const watchSession: Handler<'watch_session'> = async (context, caller, params, call) => {
-  const actor = {
-    fingerprint: caller.fingerprint,
-    session: params.session,
-    isLegacy: caller.version() < PROTOCOL_SINCE.trees,
-  };
+  const actor = { fingerprint: caller.fingerprint, session: params.session };
   return runStream(context, caller, call, (end) => {
     const stream = new SessionStream(context, actor, call, end);
     const stopWatching = context.watches.addSession(stream);
     const stopListening = context.calls.listen(caller, (call) => stream.deliverCall(call));
-    const stopKeeping =
-      caller.version() < PROTOCOL_SINCE.loadControl
-        ? context.keptGroups.listen(caller.fingerprint, (groups) => stream.keptChanged(groups))
-        : () => {};
     const stop = () => {
       stopWatching();
-      stopKeeping();
       stopListening();
     };
     return { deliver: () => stream.deliver(), stop };

@@ -2,13 +2,11 @@
 // changes, so any number of them collapse into one. The stream fails when the watcher loses its session or membership.
 import type { MtError } from '../../../codec/errors.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import type { Actor, StateEvent } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import { requireSyncedGroup } from '../../state/queries/tree-queries.ts';
 import type { Engine } from '../replication/engine.ts';
-import { requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { type Deliverable, Deliveries } from './deliveries.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
@@ -170,7 +168,6 @@ class TreeStream implements TreeWatcher {
 
 /** Streams a notification whenever a group has a new revision or new sources. */
 export const watchTree: Handler<'watch_tree'> = async (context, caller, { session, group_id }, call) => {
-  await requireRules(context, RULES_SINCE.trees, 'A synced folder', call.timeoutMs || Number.POSITIVE_INFINITY);
   const actor: Actor = { fingerprint: caller.fingerprint, session };
   const revision = () => requireSyncedGroup(context.state(), actor, group_id).tree?.revision ?? 0;
   return runStream(context, caller, call, (end) => {

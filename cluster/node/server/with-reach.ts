@@ -1,12 +1,14 @@
 // Adds the peers' further addresses, which come from heartbeats, to a response.
 import { REACH_REPORTED_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
-import type { Caller, ServerContext } from './context.ts';
+import type { ServerContext } from './context.ts';
 
 /** Returns the peers, with `reach` added to the first REACH_REPORTED_MAX. */
-export function withReach({ reaches, state }: ServerContext, { version }: Caller, peers: PeerInfo[]): PeerInfo[] {
-  if (version() < PROTOCOL_SINCE.reach) return peers;
+export function withReach(
+  { reaches, state }: ServerContext,
+  ...last: [PeerInfo[]] | [unknown, PeerInfo[]]
+): PeerInfo[] {
+  const peers = last.at(-1) as PeerInfo[];
   const { users } = state();
   return peers.map((peer, at) => {
     const session =

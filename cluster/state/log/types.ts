@@ -43,12 +43,6 @@ export interface Actor {
   readonly session: string | null;
 }
 
-/** The actor of a read. */
-export interface Reader extends Actor {
-  /** The caller uses protocol 3 or lower, so listings leave out hidden files. */
-  readonly isLegacy?: boolean;
-}
-
 interface CommandOf<T extends CommandType> {
   readonly type: T;
   /** The exactly-once client; null for `register_client` and for commands of the cluster itself. */
@@ -117,7 +111,7 @@ interface GroupParams {
 }
 interface FileParams extends GroupParams {
   readonly file_name: string;
-  /** Daemons of protocol 3 or lower are not notified of this file. */
+  /** The file's path is hidden or long (model/entry.ts). */
   readonly hidden?: true;
 }
 

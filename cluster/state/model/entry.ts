@@ -194,10 +194,7 @@ export class Entry implements Attributes {
 /** One version of a file. The publisher is whoever shared version 1, until change_publisher reassigns all versions. */
 export type File = Entry & { publisher: User };
 
-/**
- * Reports whether a committed file of this name is hidden from older daemons, which refuse long names and do not sync
- * hidden paths.
- */
+/** Reports whether a committed file of this name has a hidden or long path. Stored rows and events record that. */
 export function isHiddenName(name: string): boolean {
   return name.startsWith('.') || name.includes('\u2215.') || !isValidFileName(name);
 }

@@ -350,7 +350,7 @@ export interface Attributes {
   /** Unix ms; null unless a commit set it. */
   readonly mtime: number | null;
   readonly executable: boolean;
-  /** Whether the version is hidden from daemons of protocol 3 or lower. */
+  /** Whether the version's path is hidden or long (entry.ts). */
   readonly hidden: boolean;
 }
 

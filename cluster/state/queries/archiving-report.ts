@@ -8,7 +8,6 @@ import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import type { Folder } from '../model/tree-records.ts';
 import { foldersOf, isFolderMissing } from '../tree/folders.ts';
-import { isOlderDaemon } from '../tree/older-daemons.ts';
 import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { fileTallies, sumTallies } from './totals.ts';
 
@@ -30,12 +29,6 @@ export function reportArchiving(state: State, group: Group, seesPaths: boolean):
     return reported === null || reported === 'up_to_date' ? null : 'unpublished';
   });
   return { lacking, ...(unnamed > 0 && { unnamed }), computers };
-}
-
-/** Returns the computers that cannot hold back the edits from the time when the group was archived. */
-export function reportReopening(state: State, group: Group): ArchivingReport {
-  const computers = affectedComputers(state, group, ({ daemon }) => (isOlderDaemon(daemon) ? 'older' : null));
-  return { lacking: [], computers };
 }
 
 /** Reports whether an archived group was whole in the store for an off-site copy that began at this Unix ms. */

@@ -120,10 +120,7 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
   };
 }
 
-/**
- * Returns the state of the daemon's folder that receives the group's files. A daemon of 0.3.0 reports only its
- * progress, and a daemon of 0.2.0 nothing.
- */
+/** Returns the state of the daemon's folder that receives the group's files. An old record may have only its progress. */
 function stateOf({ folders }: Daemon, group: Group): FolderState | null {
   const [folder] = folders
     .filter((candidate) => candidate.group === group && isReceivingMode(candidate.mode))
@@ -152,7 +149,7 @@ export function listOnlyCopies(
     group && user_id !== caller.user.id ? requireManagedMember(group, caller.user, user_id).user : caller.user;
 
   const [afterGroup = '', afterName = ''] = after?.split('/') ?? [];
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   const isApp = state.appPasswords.withKey(user.id, fingerprint).length > 0;
   // An app password is listed among the computers, but holds no files.
   if (isApp && user.daemons.get(fingerprint) === undefined) return { files: [], next: null };
@@ -199,7 +196,7 @@ export function listLastCopies(
   const user = user_id === caller.id ? caller : requireManagedMember(group, caller, user_id).user;
   const departure = departureOf(group, user, fingerprint);
   const alone = lostFiles(state, departure, { servablePiecesOf, damagedIn: withReleased(state, damagedIn) });
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   for (const file of alone.files(after ? nameAfter(after) : '')) {
     if (page.isFull) break;
     page.add(file, file.name);

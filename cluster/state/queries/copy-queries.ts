@@ -6,7 +6,7 @@ import { ONLY_HERE_LISTED_MAX } from '../../../codec/limits.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
 import { compareText } from '../base/sorted-list.ts';
-import type { Actor, Reader } from '../log/types.ts';
+import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import { nameAfter } from '../model/entries.ts';
 import { type Entry, type File, hasValidPath } from '../model/entry.ts';
@@ -19,7 +19,7 @@ import { isReleasing } from '../tree/holding-jobs.ts';
 import { versionsWithContent } from '../tree/versions.ts';
 import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { countedHolders, isCounted } from './counted-copies.ts';
-import { FilePage, isVisible } from './file-pages.ts';
+import { FilePage } from './file-pages.ts';
 import { guestViewOf } from './guest-view.ts';
 import {
   allPiecesServable,
@@ -41,7 +41,7 @@ const BEFORE_ALL = -1;
 /** Returns a page of the group's contents that have a complete copy, optionally only for `file_names`. */
 export function listContents(
   state: State,
-  actor: Reader,
+  actor: Actor,
   {
     group_id,
     after,
@@ -53,7 +53,7 @@ export function listContents(
   const group = requireGroupAsMember(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const keepers = new Set(state.keepers.of(group).map((keeper) => keeper.daemon));
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   const guest = guestViewOf(state, actor, group);
   const all = () => contentsOf(state, group, after === null ? { name: '', retired: BEFORE_ALL } : placeAt(after));
   for (const file of file_names ? named(state, group, file_names, after) : all()) {
@@ -94,14 +94,14 @@ const noneDamaged: DamagedIn = () => [];
 /** Returns a page of the caller's shares of which no other daemon has a complete copy. */
 export function listOnlyHere(
   state: State,
-  actor: Reader,
+  actor: Actor,
   { after, limit }: PageParams,
   servablePiecesOf = allPiecesServable,
   damagedIn = noneDamaged,
 ) {
   const [afterGroup, afterName] =
     after === null ? ['', ''] : [after.slice(0, after.indexOf('/')), after.slice(after.indexOf('/') + 1)];
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   for (const alone of soleCopiesByGroup(state, requireSession(state, actor).daemon, servablePiecesOf, damagedIn)) {
     if (alone.groupId < afterGroup || page.isFull) continue;
     for (const file of alone.files(alone.groupId === afterGroup ? nameAfter(afterName) : '')) {
@@ -115,7 +115,7 @@ export function listOnlyHere(
 /** Counts the files that only the calling daemon has, and the join requests that await the user's decision. */
 export function overview(
   state: State,
-  actor: Reader,
+  actor: Actor,
   _params: unknown,
   servablePiecesOf = allPiecesServable,
   damagedIn = noneDamaged,
@@ -127,10 +127,8 @@ export function overview(
   for (const alone of soleCopiesByGroup(state, daemon, servablePiecesOf, damagedIn)) {
     only_here += alone.count;
     for (const file of alone.files('')) {
-      // Only a reader that does not see hidden files needs all of them read.
-      if (named.length === ONLY_HERE_LISTED_MAX && !actor.isLegacy) break;
-      if (!isVisible(file, actor)) only_here--;
-      else if (named.length < ONLY_HERE_LISTED_MAX) named.push(file);
+      if (named.length === ONLY_HERE_LISTED_MAX) break;
+      named.push(file);
     }
   }
   for (const group of managedGroupsOf(daemon)) requests += group.requests.size;

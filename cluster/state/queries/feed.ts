@@ -28,10 +28,7 @@ const PAGE_BYTES_MAX = 272 * 1024;
 const CHANGE_BYTES_MAX = 256;
 /** The bytes charged to a page for a skipped row, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
-/**
- * Follows the revision in a cursor. A tracker of release 0.3.0 reads the rest as a path, and so repeats that revision
- * from its start.
- */
+/** Follows the revision in a cursor. */
 const CURSOR_SEPARATOR = '/\x01';
 
 /** The revision and paging cursor from which a folder reads its group's change feed. */
@@ -122,7 +119,7 @@ function positionOf({ tree }: Group, { since, after }: FeedRequest): Position {
       revision,
     };
   } catch {
-    return { ...first, revision }; // a cursor from an older tracker
+    return { ...first, revision }; // a malformed cursor repeats its revision
   }
 }
 

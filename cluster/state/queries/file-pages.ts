@@ -1,23 +1,14 @@
-// Pages of listings whose rows name files. A page ends early when long names fill its frame, and leaves out what its
-// reader cannot represent.
+// Pages of listings whose rows name files. A page ends early when long names fill its frame.
 import { rowsOfName } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
-import type { Reader } from '../log/types.ts';
-
-/** Reports whether a listing may include a file. Legacy daemons do not get files that they cannot represent. */
-export function isVisible({ hidden }: { readonly hidden: boolean }, { isLegacy }: Reader): boolean {
-  return !(hidden && isLegacy);
-}
 
 export class FilePage<T extends { readonly hidden: boolean }> {
   readonly rows: T[] = [];
-  readonly #reader: Reader;
   readonly #limit: number;
   /** The extra rows charged for long names. */
   #extra = 0;
 
-  constructor(reader: Reader, limit: number) {
-    this.#reader = reader;
+  constructor(limit: number) {
     this.#limit = limit;
   }
 
@@ -28,7 +19,6 @@ export class FilePage<T extends { readonly hidden: boolean }> {
 
   /** @param extraRows charged for further long fields. */
   add(row: T, name: string, extraRows = 0): void {
-    if (!isVisible(row, this.#reader)) return;
     this.rows.push(row);
     this.#extra += extraRows;
     // Only hidden files have long names.

@@ -3,7 +3,7 @@
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { needsNewerTrackers, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
-import type { Reader } from '../log/types.ts';
+import type { Actor } from '../log/types.ts';
 import { type File, hasValidPath } from '../model/entry.ts';
 import { isHolder } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
@@ -27,14 +27,14 @@ const START: Cursor = { set: 0, dir: -1, retired: 0, leaf: '' };
  * Returns a page of the versions of which the caller has a complete or an away copy. A version whose sharers change
  * between two pages may be listed twice, or not at all.
  */
-export function listOwnCopies(state: State, actor: Reader, { group_id, after, limit }: PageParams & GroupParams) {
+export function listOwnCopies(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const group = requireGroupAsMember(state, actor, group_id);
   if (state.version < RULES_SINCE.copyReports) throw needsNewerTrackers('A comparison of copies');
   const { daemon } = requireSession(state, actor);
   const cursor = after === null ? START : parseCursor(after);
   const sets = [...new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers))];
 
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   for (const set of sets) {
     if (page.isFull) break;
     if (set < cursor.set || !isHolder(state.sharerSets.get(set).get(daemon))) continue;

@@ -9,7 +9,6 @@ import { hasAcceptedGroup, noSuchAccount, requireSubjectExists } from '../access
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { State } from '../model/state.ts';
-import { isOlderDaemon } from '../tree/older-daemons.ts';
 import { additionOf, type GroupParams, nextPageKey, type PageParams, requireGroupAsManager } from './queries.ts';
 
 /** Returns one page of the groups that the caller is a member of and can use from this computer. */
@@ -24,8 +23,7 @@ export function listOwnGroups(state: State, actor: Actor, { after, limit: reques
       (group): OwnGroup => ({
         group_id: group.id,
         created_at: group.createdAt,
-        // An older daemon would create a folder for an archived team group.
-        team: group.tree?.team === true && !(group.isArchived && isOlderDaemon(daemon)),
+        team: group.tree?.team === true,
         ...archivedField(group),
         display_name: state.displayNames.get({ kind: 'group', id: group.id }),
         added: null,

@@ -22,7 +22,7 @@ import { guestField } from '../access/guest-rights.ts';
 import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
 import { compareText } from '../base/sorted-list.ts';
-import type { Actor, Reader } from '../log/types.ts';
+import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Entry, File } from '../model/entry.ts';
 import { addressOf, type Daemon, type Group, keyOfDaemon, type Member, type User } from '../model/records.ts';
@@ -174,7 +174,7 @@ export function listInvitations(
 
 export function listFiles(
   state: State,
-  actor: Reader,
+  actor: Actor,
   {
     group_id,
     after,
@@ -183,7 +183,7 @@ export function listFiles(
   }: PageParams & GroupParams & { readonly manifest_hashes?: boolean },
   servablePiecesOf = allPiecesServable,
 ) {
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   for (const file of filesOf(state, requireGroupAsMember(state, actor, group_id), after ?? '')) {
     if (page.isFull) break;
     if (file.name !== after) page.add(file, file.name);

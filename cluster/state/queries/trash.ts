@@ -5,7 +5,7 @@ import { fileNameOfPath, leafName, parentOf, pathOfFileName, pathProblem } from 
 import { getOrInsert } from '../../../codec/maps.ts';
 import { hasOldRules } from '../base/limits.ts';
 import { compareText } from '../base/sorted-list.ts';
-import type { Actor, Reader } from '../log/types.ts';
+import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import { nameAfter } from '../model/entries.ts';
 import { type Entry, type File, hasValidPath } from '../model/entry.ts';
@@ -17,7 +17,7 @@ import { isFolderMissing } from '../tree/folders.ts';
 import { narrowScope, since, wholeTree } from '../tree/path-history.ts';
 import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
 import { type DeletedPage, DeletedReader } from './deleted-reader.ts';
-import { FilePage, isVisible } from './file-pages.ts';
+import { FilePage } from './file-pages.ts';
 import { type GuestView, guestViewOf } from './guest-view.ts';
 import { latestDeletedPage } from './latest-deleted.ts';
 import {
@@ -117,12 +117,12 @@ export function directoriesWithDeleted(state: State, { counts, number }: Group):
 /** Returns a page of the removed files whose name is free, each as its newest version that has a copy. */
 export function listRemoved(
   state: State,
-  actor: Reader,
+  actor: Actor,
   { group_id, after, limit }: PageParams & GroupParams,
   servablePiecesOf = allPiecesServable,
 ) {
   const group = requireGroupAsMember(state, actor, group_id);
-  const page = new FilePage<File>(actor, limit);
+  const page = new FilePage<File>(limit);
   const source = walkOver(state, (dir, from) => [state.entries.versionsIn(dir, from)]);
   let examined = 0;
   let last = after;
@@ -142,7 +142,7 @@ export function listRemoved(
     // A name that has versions was not purged.
     mayEndAtLast = shown.length > 0 || !guest?.hidesCursor(pathOfItem(name));
 
-    const held = shown.filter((file) => mayBeRestored(file, servablePiecesOf) && isVisible(file, actor));
+    const held = shown.filter((file) => mayBeRestored(file, servablePiecesOf));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
     if (newest && hasValidPath(newest) && !state.entries.file(group, name)) page.add(newest, name);
   }

@@ -15,11 +15,10 @@ import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import { type Group, keyOfDaemon } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
-import { hasMissedReopening, isForked, revisionTimeOf } from '../tree/cursors.ts';
+import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isFolderMissing, isOnWriteBack, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
-import { isOlderDaemon, isOlderDaemonReturning } from '../tree/older-daemons.ts';
 import { type FeedRequest, feedPage } from './feed.ts';
 import { guestViewOf } from './guest-view.ts';
 import { allPiecesServable, type GroupParams, remainingPiecesOf, requireGroupAsMember } from './queries.ts';
@@ -41,9 +40,6 @@ export function changes(
   const member = requireMember(group, daemon);
 
   const { role, joined: memberSince } = member;
-  const isReturning =
-    isOlderDaemonReturning(daemon, member, request.since) ||
-    (isOlderDaemon(daemon) && hasMissedReopening(group, cursor));
   // A retired computer gets a later `joined` than its user's membership has.
   const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
 
@@ -66,7 +62,7 @@ export function changes(
     ...feedPage(state, group, { ...request, hiddenUntil }, rowsMax),
     ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
     ...(tree?.purged && { purged: tree.purged }),
-    ...(cursor && (isReturning || isForked(state, group, cursor)) && { forked: true as const }),
+    ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
   };
 }
 

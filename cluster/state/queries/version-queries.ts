@@ -4,7 +4,7 @@ import { HISTORY_LATEST_EVENTS, type HistoryType } from '../../../codec/tracker/
 import { requireFile } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import { hasOldRules } from '../base/limits.ts';
-import type { Reader } from '../log/types.ts';
+import type { Actor } from '../log/types.ts';
 import { compareKeys, type HistoryEvent } from '../model/events.ts';
 import type { State } from '../model/state.ts';
 import { ownEarlierVersions, removedVersions, versionsOf } from '../tree/versions.ts';
@@ -26,8 +26,8 @@ const HIDDEN_EVENTS_MAX = 1_000;
 /** Lists a file's versions, newest first, even if the file was removed. */
 export function listVersions(
   state: State,
-  actor: Reader,
-  { group_id, file_name, own = actor.isLegacy }: FileParams & { readonly own?: boolean | undefined },
+  actor: Actor,
+  { group_id, file_name, own }: FileParams & { readonly own?: boolean | undefined },
   servablePiecesOf = allPiecesServable,
 ) {
   const group = requireGroupAsMember(state, actor, group_id);
@@ -61,13 +61,13 @@ interface HistoryParams extends PageParams, GroupParams {
 }
 
 /** Returns a page of a group's history, oldest first, optionally for one file or small directory only. */
-export function history(state: State, actor: Reader, { group_id, file_name, within, after, limit }: HistoryParams) {
+export function history(state: State, actor: Actor, { group_id, file_name, within, after, limit }: HistoryParams) {
   const group = requireGroupAsMember(state, actor, group_id);
   const numberIn = (text: string): number => Math.min(Number.parseInt(text, 10) || 0, Number.MAX_SAFE_INTEGER);
   const [log_index = 0, position = 0] = (after ?? '').split('.').map(numberIn);
   const isLatest = after === null && file_name === null;
   const start = isLatest ? state.events.keyBeforeLatest(group, HISTORY_LATEST_EVENTS) : { log_index, position };
-  const page = new FilePage<HistoryEvent>(actor, limit);
+  const page = new FilePage<HistoryEvent>(limit);
   const keyOf = (event: HistoryEvent) => `${event.log_index}.${event.position}`;
 
   const guest = guestViewOf(state, actor, group);

@@ -199,7 +199,7 @@ export function needsCopy(state: State, files: readonly File[]): boolean {
 
 /**
  * Reports whether enough other daemons have the content for an eviction without proof. A current version needs them
- * under its own name, the only name that older daemons serve.
+ * under its own name, as the log rules before fresh proof require.
  */
 export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
   const files = [...samplesWith(state, group, hash)];

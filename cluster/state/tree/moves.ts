@@ -41,7 +41,7 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
     if (isDirectory) moveDirectory(state, state.directories.ensure(group, from), target);
   }
 
-  // Older daemons know no moves.
+  // Single shares and the history see a move as a removal and an addition.
   for (const { file, old } of reportedFiles) {
     const { version, content } = file;
     const manifest_hash = fromHex(content.manifestHash);

@@ -27,7 +27,7 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   if (entry?.path === path && holdsSomething(state, entry)) {
     throw new MtError('FILE_EXISTS', `The group ${id} has a ${entry.kind} named "${path}"`, 'Rename your file.');
   }
-  // Not FILE_EXISTS, on which older daemons would rename the file and retry forever.
+  // Not FILE_EXISTS, since renaming the file would not help.
   if (entry?.kind === 'link') {
     throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }

@@ -168,7 +168,7 @@ export function addToPast(state: State, place: Place, content: string): void {
 }
 
 /**
- * Removes this directory and its ancestors, while they are implicit and empty. Older daemons remove files only, also
+ * Removes this directory and its ancestors, while they are implicit and empty. `remove_file` removes files only, also
  * when a directory goes.
  */
 export function pruneParents(state: State, directory: Directory): void {

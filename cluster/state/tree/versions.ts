@@ -269,7 +269,7 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
 }
 
 /**
- * Guesses for a daemon of a release up to 0.10.0, which does not report what it overwrites: removes its share of its
+ * Guesses for a daemon that has not reported its copies, as in all logs before rules 11: removes its share of its
  * latest earlier version. If it keeps that copy elsewhere, it reports it again. Shares of older versions stay.
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {

@@ -2,16 +2,12 @@
 // nothing more.
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
 import { RelayRateLimiter, TURN_BYTES_MAX } from '../../../cluster/relay/rates.ts';
 import { Relay } from '../../../cluster/relay/relay.ts';
-import { startTrackerRelay } from '../../../cluster/relay/start.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
   PASS_TTL_MS,
@@ -78,18 +74,6 @@ test('without a rate limit, one turn of the event loop still forwards a bounded 
     await nextTurn();
     assert.is(passed.length, count);
   }
-});
-
-test("a tracker's relay only warns if its usual port is taken, and fails if a chosen one is", async () => {
-  await using other = createServer().listen(0, '127.0.0.1');
-  await once(other, 'listening');
-  const { port } = other.address() as AddressInfo;
-  const lines: string[] = [];
-  const log = pino({ level: 'warn' }, { write: (line) => lines.push(line) });
-  const tracker = { listen: { host: '127.0.0.1', port: port - 100 }, key: clusterKeyOf([cluster]), log };
-  (await startTrackerRelay({ port: null, bytesPerS: 0 }, tracker)).close();
-  assert.match(lines.join(), 'daemons before 0.6.0 cannot use the relay');
-  assert.is(await startTrackerRelay({ port, bytesPerS: 0 }, tracker).catch(({ code }) => code), 'ADDRESS_IN_USE');
 });
 
 /**

@@ -13,7 +13,6 @@ import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
 import type { Applied, Command, PasswordHash } from '../../../cluster/state/log/types.ts';
 import { elapsedAfter } from '../../../cluster/state/model/clock.ts';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
-import { PROTOCOL_VERSION_MAX } from '../../../codec/versions.ts';
 import { fingerprintOf, passwordOf, REMOTE, StateWorld, tokenOf } from '../../cluster/state/world.ts';
 
 const HANDLERS = { ...accountHandlers, ...invitationHandlers, ...secondFactorHandlers };
@@ -67,7 +66,6 @@ export class Trackers {
       fingerprint: fingerprintOf(key),
       remote: REMOTE,
       seen: ADDRESS,
-      version: () => PROTOCOL_VERSION_MAX,
     };
     const handler = HANDLERS[method] as (...all: [ServerContext, Caller, object, never]) => Promise<object>;
     const outcome = handler(context, caller as Caller, params, CALL).then(
@@ -106,7 +104,7 @@ export class Trackers {
         hash: async (password: string) => ({ ...passwordOf(password), p: this.parallelism }),
         verify: async (password: string, stored: PasswordHash | null) => {
           if (stored === null || !isEqual(passwordOf(password), stored)) return null;
-          return needsRehash(world.state, stored) ? { rehash: { ...passwordOf(password), p: this.parallelism } } : {};
+          return needsRehash(stored) ? { rehash: { ...passwordOf(password), p: this.parallelism } } : {};
         },
       },
       leases: new Leases(),
