@@ -146,7 +146,7 @@ class PeerDataPlane implements DataPlane {
 
     this.#manager = new DownloadManager(this.fetching, this.fetches);
     this.#staged = new StagedDownloads(this.fetching, join(dirname(db.name), 'staging'));
-    this.#batches = new BatchFetcher(this.fetching, this.#staged);
+    this.#batches = new BatchFetcher(this.fetching);
   }
 
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {

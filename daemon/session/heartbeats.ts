@@ -7,7 +7,6 @@ import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.t
 import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
 import type { Lan } from '../../codec/tracker/reach.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { nextTick, timerDelayMs } from '../base/system/ticks.ts';
 import type { Downloads } from '../network/flow/ports.ts';
 import type { TrackerClient } from '../network/trackers/client.ts';
@@ -17,7 +16,6 @@ const BEAT_SOON_MS = 300;
 
 /** Another daemon with this one's identity, which has resumed the session and is online. */
 export interface Clone {
-  /** null with trackers before protocol 11. */
   readonly address: Address | null;
 }
 
@@ -101,18 +99,15 @@ export class Heartbeats {
   }
 
   #content(epoch: number) {
-    const { client, shares, dataPlane, localAddresses, portCheck } = this.#deps;
+    const { shares, dataPlane, localAddresses, portCheck } = this.#deps;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
-    // While the client waits to redial there is no connection, but only trackers that know `reach` report a pace.
-    const sendsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= PROTOCOL_SINCE.reach;
     const server = hasOwnTracker(process.env) && { is_server: true as const };
-    const lan = sendsReach && this.#deps.lan?.();
+    const lan = this.#deps.lan?.();
     return {
       epoch,
       downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),
-      // Omitted when empty, since older trackers do not know the field.
       ...(shortfalls.length > 0 && { shortfalls }),
-      ...(sendsReach && { reach: { addresses: [...localAddresses.others], open: portCheck.isOpen, ...server } }),
+      reach: { addresses: [...localAddresses.others], open: portCheck.isOpen, ...server },
       ...(lan && { lan }),
     };
   }

@@ -5,7 +5,6 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 import { archivedField } from '../access/archived.ts';
 import { requireMember, requireSession, requireTreeRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
@@ -60,7 +59,7 @@ export function changes(
     ...(daemon.user.resumed > 0 && { resumed: daemon.user.resumed }),
     settings,
     ...feedPage(state, group, { ...request, hiddenUntil }, rowsMax),
-    ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
+    revision_at: revisionTimeOf(state, group),
     ...(tree?.purged && { purged: tree.purged }),
     ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
   };

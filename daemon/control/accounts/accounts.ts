@@ -21,7 +21,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
   return {
     create_user: async ({ user_id, password, ...rest }) => {
       await client.command('create_user', { user_id, password }, callOptions(rest));
-      // The account exists now, even if this lookup fails, as it does with older trackers.
+      // The account exists now, even if this lookup fails.
       const found = await client
         .read('find_user', { user_id }, { signal: AbortSignal.timeout(SIMILAR_MS_MAX) })
         .catch(() => null);

@@ -4,7 +4,6 @@ import { davUrlOf, formatAppPassword } from '../../../codec/auth/app-password.ts
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import { generateLinkSecret, hashLinkSecret, linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
@@ -24,17 +23,8 @@ export function appPasswordHandlers({
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint };
       const request = { ...terms, ...derived, name: name.trim().toWellFormed() || NAME_DEFAULT };
 
-      const made = await client
-        .command('create_app_password', request, callOptions({ timeout_ms }))
-        .catch((error: unknown) => {
-          throw isMtError(error, 'PROTOCOL_VERSION') ? needsNewerTrackers(terms) : error;
-        });
+      const made = await client.command('create_app_password', request, callOptions({ timeout_ms }));
       const { user_id, expires_at, gateway_url, add, snapshots } = made;
-      // An older tracker drops a right that it does not know, and creates an ordinary password.
-      if ((terms.add && !add) || (terms.snapshots && !snapshots)) {
-        await client.command('retire_computer', { group_id: null, user_id, fingerprint }, callOptions({ timeout_ms }));
-        throw needsNewerTrackers(terms);
-      }
 
       return {
         computer_id: computerIdOf({ user_id, fingerprint }),
@@ -47,12 +37,4 @@ export function appPasswordHandlers({
       };
     },
   };
-}
-
-function needsNewerTrackers({ add, snapshots }: { add?: true | undefined; snapshots?: true | undefined }): MtError {
-  const advice = 'Ask the people who run them to update all trackers, then make it again.';
-  const needs = (what: string, release: string): MtError =>
-    new MtError('PROTOCOL_VERSION', `${what} needs trackers of release ${release} or later`, advice);
-  if (snapshots) return needs('An app password that reads snapshots', '0.9.0');
-  return add ? needs('An app password that only adds', '0.6.0') : needs('An app password', '0.5.0');
 }

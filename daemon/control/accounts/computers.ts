@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -79,11 +79,7 @@ export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof t
       const { fingerprint } =
         (await client.listAll('list_sessions', {}, wait)).find((row) => row.session === target) ?? {};
       const computer = fingerprint && { group_id: null, user_id: session.userId!, fingerprint };
-      const copies = computer
-        ? await collectOnlyCopies(client.pages('list_only_copies', computer, wait)).catch(
-            nullOn('PROTOCOL', 'PROTOCOL_VERSION'),
-          )
-        : undefined;
+      const copies = computer ? await collectOnlyCopies(client.pages('list_only_copies', computer, wait)) : undefined;
       const retired = await client.command('revoke_session', { target }, wait);
       return { ...copies, ...retired, ...(await withLinkPaths(client, retired, wait)) };
     },

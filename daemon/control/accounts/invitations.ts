@@ -126,9 +126,6 @@ export async function makeInvitation(
   const isForGuest = method === 'invite_guest' || method === 'operator_invite_guest';
   if (isForGuest && group_ids.length === 0)
     throw new MtError('INVALID_ARGUMENT', "A guest's invitation needs a group", 'Choose at least one.');
-  // A version probe: an older tracker would drop the unknown field and invite a full member, but it refuses this read.
-  if (role === 'reader' && group_id !== null && method === 'invite')
-    await client.read('list_devices', { group_id }, callOptions(rest));
 
   const generated = generateCode(client);
   const { id, secret_hash } = generated.hashed;

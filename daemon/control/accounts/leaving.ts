@@ -83,7 +83,7 @@ export function membershipHandlers(
   const { client, session } = context;
   return {
     list_last_copies: async ({ group_id, user_id, ...rest }, { signal }) =>
-      (await lastCopies(context, { group_id, user_id }, callOptions(rest, signal))) ?? UNKNOWN,
+      await lastCopies(context, { group_id, user_id }, callOptions(rest, signal)),
     plan_store_off: ({ group_id, ...rest }, { signal }) =>
       client.read('plan_store_off', { group_id }, callOptions(rest, signal)),
     remove_member: ({ group_id, user_id, ...rest }) =>
@@ -105,42 +105,33 @@ export function membershipHandlers(
  * @throws MtError
  */
 export async function endMembership<R>(
-  list: () => Promise<OnlyCopies | null>,
+  list: () => Promise<OnlyCopies>,
   send: (condition: { last_copies?: LastCopies }) => Promise<R>,
-): Promise<R & (OnlyCopies | typeof UNKNOWN)> {
+): Promise<R & OnlyCopies> {
   for (let attempt = 1; ; attempt++) {
     const copies = await list();
-    const last_copies = copies && lastCopiesCondition(copies.only_copies, copies.unnamed);
-    let answer: R;
+    const last_copies = lastCopiesCondition(copies.only_copies, copies.unnamed);
+    const isConditional = attempt <= CONDITIONAL_ATTEMPTS_MAX;
     try {
-      answer = await send(last_copies !== null && attempt <= CONDITIONAL_ATTEMPTS_MAX ? { last_copies } : {});
+      return { ...(await send(isConditional ? { last_copies } : {})), ...copies };
     } catch (error) {
-      if (isMtError(error, 'VERSION_CONFLICT') && attempt <= CONDITIONAL_ATTEMPTS_MAX) continue;
-      if (!isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) throw error;
-      // Trackers before log rules 5 know no condition.
-      answer = await send({});
+      if (!isConditional || !isMtError(error, 'VERSION_CONFLICT')) throw error;
     }
-    return { ...answer, ...(copies ?? UNKNOWN) };
   }
 }
 
 /**
  * Lists the files that only the leaving computers have. A refusal yields an empty list, because the command that
  * follows then fails, or only withdraws a request.
- * @returns null if the trackers are too old for this query.
  * @throws MtError if they do not respond.
  */
-async function lastCopies(context: Deps, leavers: Leavers, wait: Wait): Promise<OnlyCopies | null> {
-  for (const list of [listTogether, listSingly]) {
-    try {
-      return await list(context, leavers, wait);
-    } catch (error) {
-      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) continue;
-      if (isUnanswered(error) || !isMtError(error)) throw error;
-      return { only_copies: [] };
-    }
+async function lastCopies(context: Deps, leavers: Leavers, wait: Wait): Promise<OnlyCopies> {
+  try {
+    return await listTogether(context, leavers, wait);
+  } catch (error) {
+    if (isUnanswered(error) || !isMtError(error) || error.code === 'PROTOCOL') throw error;
+    return { only_copies: [] };
   }
-  return null;
 }
 
 /**
@@ -158,25 +149,8 @@ async function listTogether({ client, session, namedMax }: Deps, leavers: Leaver
   return await collectOnlyCopies(rest, namedMax, await collectOnlyCopies([first], namedMax));
 }
 
-/**
- * Lists the last copies one computer at a time, for trackers of release 0.4.0. This misses a file that two of the
- * leaving computers have.
- */
-async function listSingly({ client, namedMax }: Deps, { group_id, user_id }: Leavers, wait: Wait): Promise<OnlyCopies> {
-  const copies: OnlyCopies = { only_copies: [] };
-  for (const { user_id: owner, fingerprint } of await client.listAll('list_computers', { group_id }, wait)) {
-    if (user_id === null ? fingerprint === client.identity.fingerprint : owner === user_id)
-      await collectOnlyCopies(
-        client.pages('list_only_copies', { group_id, user_id: owner, fingerprint }, wait),
-        namedMax,
-        copies,
-      );
-  }
-  return copies;
-}
-
 function isUnanswered(error: unknown): boolean {
-  return isMtError(error) && EXIT_OF[error.code] === EXIT_OF.NO_QUORUM;
+  return isMtError(error) && (EXIT_OF[error.code] === EXIT_OF.NO_QUORUM || error.code === 'PROTOCOL_VERSION');
 }
 
 function unlessUnanswered(error: unknown): null {

@@ -3,7 +3,6 @@
 // shown.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SourceRow } from '../../../codec/control/download-fields.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Session } from '../../session/session.ts';
 
@@ -73,8 +72,7 @@ export class SourceNames {
 
   async #queryVisible(userId: string): Promise<'all' | Set<string>> {
     const client = this.#client;
-    const mayHaveGuests = client.connection!.version >= PROTOCOL_SINCE.guests;
-    if (!mayHaveGuests || !(await client.read('operator_role', {})).guest) return 'all';
+    if (!(await client.read('operator_role', {})).guest) return 'all';
     const colleagues = await client.listAll('list_colleagues', {});
     return new Set([userId, ...colleagues.flatMap(({ user_id, guest }) => (guest ? [] : user_id))]);
   }

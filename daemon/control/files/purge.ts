@@ -55,10 +55,9 @@ async function preview(client: TrackerClient, target: Target, wait: CallSettings
   const steps = [];
   for await (const step of pagesOf((from) => client.read('preview_purge', { ...target, from }, wait))) steps.push(step);
   const { devices } = await client.read('list_devices', { group_id: target.group_id }, wait);
-  const { older = [], waiting = [] } = Object.groupBy(devices, ({ state, online }) => {
-    if (state === undefined) return 'older';
-    return online && state !== 'paused' && state !== 'missing' ? 'ready' : 'waiting';
-  });
+  const waiting = devices.filter(
+    ({ state, online }) => !online || state === undefined || state === 'paused' || state === 'missing',
+  );
   const named = (some: typeof devices) => some.map(({ user_id, name }) => ({ user_id, name }));
   return {
     files: steps.reduce((count, { files }) => count + files, 0),
@@ -66,7 +65,7 @@ async function preview(client: TrackerClient, target: Target, wait: CallSettings
     kept: steps.flatMap(({ kept }) => kept),
     bundles: steps[0]!.bundles,
     waiting: named(waiting),
-    older: named(older),
+    older: [],
   };
 }
 

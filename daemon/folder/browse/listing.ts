@@ -4,7 +4,7 @@
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type EntryQuery, PageSelector, pathMatcherOf, sortKeyOf } from '../../../codec/entry-order.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError } from '../../../codec/errors.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
@@ -83,12 +83,7 @@ async function queryTrackers(
     return ranges;
   } catch (error) {
     if (folder && isMtError(error) && isTemporary(error) && !wait.signal?.aborted) return null;
-    if (!isMtError(error, 'PROTOCOL_VERSION')) throw error;
-    throw new MtError(
-      error.code,
-      'The trackers are of an older release, which cannot list directories',
-      'Upgrade every tracker.',
-    );
+    throw error;
   }
 }
 

@@ -6,7 +6,6 @@ import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { GroupSettings, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { isErrno } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
@@ -127,13 +126,12 @@ async function readEntries({
   return { entries, hasPurges };
 }
 
-/** Reads the group's history. @returns null if the trackers are too old to list it. */
+/** Reads the group's history. */
 export async function readPast({
   client,
   wait,
   groupId,
-}: Pick<CompareRequest, 'client' | 'wait' | 'groupId'>): Promise<GroupHistory | null> {
-  if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.listPast) return null;
+}: Pick<CompareRequest, 'client' | 'wait' | 'groupId'>): Promise<GroupHistory> {
   const past = new GroupHistory();
   const read = (after: PastPosition | null) => client.read('list_past', { group_id: groupId, after }, wait);
   for await (const page of pagesOf(read)) past.add(page);

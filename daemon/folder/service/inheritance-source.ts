@@ -2,7 +2,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { type InheritanceSource, keepFormerRules } from '../rules/inheritance.ts';
 import type { Folder } from './folder.ts';
@@ -33,8 +32,7 @@ export async function inheritanceSourceOf(
 async function isOfOtherLog({ record, view }: Folder, client: TrackerClient, wait: CallSettings): Promise<boolean> {
   const { epoch, cursor, revision, isForgotten, hasOlderLogSettings } = view.progress;
   if (isForgotten || hasOlderLogSettings) return true;
-  const knowsCursors = (client.connection?.version ?? PROTOCOL_SINCE.freshProof) >= PROTOCOL_SINCE.freshProof;
   const request = { group_id: record.groupId, since: Number.MAX_SAFE_INTEGER, after: null };
-  const page = await client.read('changes', { ...request, ...(knowsCursors && cursor && { cursor }) }, wait);
+  const page = await client.read('changes', { ...request, ...(cursor && { cursor }) }, wait);
   return page.epoch !== epoch || page.forked === true || page.revision < revision;
 }

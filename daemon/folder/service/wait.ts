@@ -62,7 +62,7 @@ const STOPPED: Partial<Record<FolderState, string>> = {
   unpublished: 'it has changes that cannot be published',
 };
 
-/** Returns another computer's state from its last report to the trackers. A daemon of an older release reports none. */
+/** Returns another computer's state from its last report to the trackers. */
 export function stateOfDevice({ applied, state }: Device, revision: number): FolderState {
   if (state !== undefined && state !== 'up_to_date') return state;
   return applied !== null && applied >= revision ? 'up_to_date' : 'syncing';
@@ -150,7 +150,7 @@ class Wait {
         const advice = withCommand('Upgrade that daemon, or wait for another member with ', '--for', '.');
         throw new MtError(
           'NEEDS_ATTENTION',
-          `${namesOf(behind)} runs an older release, which does not report its progress`,
+          `${namesOf(behind)} has not connected since an early release, and has reported no progress`,
           advice,
         );
       }

@@ -144,7 +144,7 @@ export class TopFolder {
           withCommand('Name one: ', 'mt top_folder <directory>'),
         );
 
-      // Trackers of an older release refuse this, before anything is created.
+      // First, so that nothing is created without the trackers.
       const account = await this.#readAccount(wait);
       await this.followRenames(wait);
       const limit = askAboveBytes === undefined ? before?.askAboveBytes : askAboveBytes;

@@ -8,7 +8,6 @@ import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
 import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
@@ -102,9 +101,6 @@ export class Links {
       ...peers.trackers,
       locateFile,
       locateBatch: async (_groupId, files, wait) => {
-        if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails) {
-          throw new MtError('PROTOCOL_VERSION', 'The tracker locates no batches for a link');
-        }
         const items = files.map(({ fileName, manifestHash }) => ({
           file_name: fileName,
           manifest_hash: Uint8Array.from(manifestHash),

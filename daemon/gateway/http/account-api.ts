@@ -3,7 +3,6 @@
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { operatorApi } from '../../../codec/control/operator-api.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { appPasswordHandlers } from '../../control/accounts/app-passwords.ts';
 import { computerHandlers } from '../../control/accounts/computers.ts';
@@ -50,14 +49,7 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
       client.read('directory_totals', { group_id, path: '' }, { timeoutMs: TIMEOUTS.trackersMs }),
     ...secondFactorHandlers(parts, async () => url),
     ...operatorHandlers(parts, async () => url),
-    create_app_password: async (...call: Parameters<typeof create_app_password>) => {
-      try {
-        return await create_app_password(...call);
-      } catch (error) {
-        // Otherwise the page would report that the server is not available.
-        throw isMtError(error, 'PROTOCOL_VERSION') ? new MtError('FORBIDDEN', error.message, error.suggestion) : error;
-      }
-    },
+    create_app_password,
   };
 
   return Object.fromEntries(METHODS.map((name) => [name, all[name]])) as AccountHandlers;

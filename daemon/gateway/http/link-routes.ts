@@ -144,7 +144,7 @@ export class LinkRoutes {
     }
   }
 
-  /** Returns the server's name and logo, which are public. Trackers of an earlier release have neither. */
+  /** Returns the server's name and logo, which are public. Null if no tracker responds. */
   #firm(): Promise<Firm | null> {
     return this.#context.client.read('read_server_name', {}, { timeoutMs: TIMEOUTS.trackersMs }).catch(() => null);
   }

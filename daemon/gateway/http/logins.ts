@@ -112,8 +112,7 @@ export class Logins {
         await renew();
       } catch (error) {
         if (isMtError(error, 'BAD_CREDENTIALS')) throw new MtError('BAD_CREDENTIALS', 'The current password is wrong');
-        // If the response is lost, a tracker up to 0.8.0 refuses the retry, whose session is revoked. The new password
-        // then shows whether the change was applied.
+        // If the response is lost, the new password shows whether the change was applied.
         if (!isMtError(error, 'NOT_LOGGED_IN', 'OUTCOME_UNKNOWN') || !(await renew())) throw error;
       }
     });

@@ -14,7 +14,6 @@ import { archivedError } from '../../../codec/tracker/archiving-api.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import type { Browser } from '../access/browser.ts';
@@ -195,7 +194,7 @@ export class MemberUploads {
       path,
       revision: as_of,
       similar = path,
-    } = await followPath(client, { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
+    } = await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
     if (parentOf(similar) !== parentOf(path)) throw caseCollisionError(similar);
     const entry = await findListedEntry(client, group_id, similar, wait);
     const existing = entry && {
@@ -243,16 +242,6 @@ function requireUsableName({ path, ignored: rule, existing }: UploadCheck): void
 export function caseCollisionError(path: string): MtError {
   const message = `"${path}" exists already, and many disks cannot hold names that differ only in case`;
   return new MtError('FILE_EXISTS', message, 'Choose another name.');
-}
-
-/** Returns where a path of an earlier revision is now. Older trackers cannot tell, so the path is taken as it is. */
-async function followPath(
-  client: Browser['client'],
-  query: { group_id: string; path: string; revision: number | null },
-  wait: { signal: AbortSignal; timeoutMs: number },
-): Promise<{ path: string; revision: number | null; similar?: string | undefined }> {
-  if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails) return { path: query.path, revision: null };
-  return await client.read('follow_path', query, wait);
 }
 
 /**

@@ -10,7 +10,6 @@ import { pathFields } from '../../../codec/tracker/lock-api.ts';
 import { purgePath } from '../../control/files/purge.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from './context.ts';
-import { explainOldTrackers } from './errors.ts';
 import { type Exchange, readJson } from './exchange.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 
@@ -27,7 +26,7 @@ export class PurgeRoute {
   async purge(exchange: Exchange, browser: Browser): Promise<PurgeResult> {
     const { password, ...target } = await readJson(exchange, purgeSchema);
     return await this.#running.use(browser.userId, async () => {
-      await this.#requirePassword(exchange, browser, password).catch(explainOldTrackers('Deleting for good'));
+      await this.#requirePassword(exchange, browser, password);
       return await purgePath(browser.client, target, { timeoutMs: TIMEOUTS.trackersMs });
     });
   }

@@ -10,7 +10,7 @@ import { decodeName, pathOfUrl, READ_METHODS, serveWebDav } from '../../../codec
 import { idSchema } from '../../../codec/ids.ts';
 import type { RouteContext } from './context.ts';
 import type { Download } from './downloads.ts';
-import { errorForMember, explainOldTrackers, logFailure, setBasicChallenge } from './errors.ts';
+import { errorForMember, logFailure, setBasicChallenge } from './errors.ts';
 import { basicCredentialsOf, checkMethod, type Exchange, pathOf, whileAllowed } from './exchange.ts';
 import { TIMEOUTS } from './limits.ts';
 
@@ -44,9 +44,11 @@ async function admit(context: RouteContext, exchange: Exchange): Promise<void> {
   const address = addressOf(exchange);
   const { groupId, name } = address;
   const wait = { signal: exchange.signal, timeoutMs: TIMEOUTS.trackersMs };
-  const { user_id, revision, is_use_due } = await client
-    .read('open_snapshot', { secret, group_id: groupId, name }, wait)
-    .catch(explainOldTrackers('Downloading a snapshot'));
+  const { user_id, revision, is_use_due } = await client.read(
+    'open_snapshot',
+    { secret, group_id: groupId, name },
+    wait,
+  );
   exchange.markAuthenticated();
   await links.markActive(pass);
   if (is_use_due) {

@@ -4,7 +4,6 @@ import { nullOn } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Spool } from './spool.ts';
@@ -28,7 +27,7 @@ export class StaleClaims {
     const spool = this.#spool;
     const client = this.#client;
     const { connection, tracker } = client;
-    if (!connection || connection.version < PROTOCOL_SINCE.spoolListing) return;
+    if (!connection) return;
     const key = `${tracker?.clusterId} ${formatAddress(connection.local)}`;
     if (this.#checked.get(user_id) === key) return;
     const read = (after: SpoolClaim | null) => client.read('list_spool_claims', { user_id, after }, { signal });

@@ -4,7 +4,6 @@
 import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { nextTick } from '../../base/system/ticks.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Spool } from './spool.ts';
@@ -24,7 +23,7 @@ export async function sweepStaged(spool: Spool, client: TrackerClient, log: Logg
 }
 
 async function dropRefused({ staging }: Spool, client: TrackerClient, signal: AbortSignal): Promise<void> {
-  if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails) return;
+  if (!client.connection) return;
   const all = staging.senders();
   for (let first = 0; first < all.length; first += PAGE_ITEMS_MAX) {
     const some = all.slice(first, first + PAGE_ITEMS_MAX);

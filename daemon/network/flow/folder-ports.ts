@@ -168,14 +168,13 @@ export type RemoteHolder = Result<TrackerApi, 'locate_holders'>['holders'][numbe
 export interface ProofTransfers {
   /**
    * Requests that another daemon confirm its copies. Never fails: an unreachable daemon confirms nothing.
-   * @returns `older` for a daemon of an older release.
    */
   requestProof(
     groupId: string,
     holder: RemoteHolder,
     copies: readonly CopyClaim[],
     signal: AbortSignal,
-  ): Promise<readonly boolean[] | 'older'>;
+  ): Promise<readonly boolean[]>;
 }
 
 /** The files of the logged-in user's folders by name, for downloads. */

@@ -9,9 +9,8 @@ import type { CallSettings, TrackerClient } from './client.ts';
 const NO_SPOOLS = { address: { host: 'localhost', port: 1 }, reach: { addresses: [] } };
 
 /**
- * Reads the gateway's URL with a gateway heartbeat, the only read that returns it without a group, also at trackers of
- * release 0.4.0.
- * @returns null if the trackers are too old or do not respond; `url` is null if none is recorded.
+ * Reads the gateway's URL with a gateway heartbeat, the only read that returns it without a group.
+ * @returns null if the trackers do not respond; `url` is null if none is recorded.
  */
 export async function readGatewayUrl(
   client: TrackerClient,

@@ -7,7 +7,7 @@ import type { CallSettings, TrackerClient } from './client.ts';
 const BEHIND_ALL = '~';
 
 /**
- * Returns the group's creation time in Unix ms, or null if the trackers are too old to report it.
+ * Returns the group's creation time in Unix ms.
  * @throws MtError NO_SUCH_GROUP, NOT_MEMBER; or the error of the tracker call.
  */
 export async function groupMadeAt(

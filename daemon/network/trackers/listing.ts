@@ -1,4 +1,4 @@
-// Requests and decodes paged tracker listings. Trackers that support it send long ones in columns.
+// Requests and decodes paged tracker listings. Long ones come in columns.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';

@@ -138,7 +138,7 @@ function refusal({ origin }: URL, status: number): TunnelRefused {
     );
   return new TunnelRefused(
     message,
-    'The tunnel needs mt server 0.6.0 or later. A reverse proxy before it must pass WebSockets. See: mt help network/behind-caddy-or-nginx',
+    'The tunnel needs mt server. A reverse proxy before it must pass WebSockets. See: mt help network/behind-caddy-or-nginx',
   );
 }
 

@@ -264,12 +264,10 @@ export class Outbox {
         return null;
       }
 
-      // Trackers without this command have no earlier versions. At worst, they still list a cancelled download.
-      const isNeedless = row.method === 'drop_copy' && isMtError(error, 'PROTOCOL_VERSION') && this.#sent.has(row.seq);
       // If the trackers' disks are full, a new share is withdrawn. Other commands have already taken effect here, and
       // are retried.
       const isLater = isMtError(error, 'DISK_FULL') && row.method !== 'share_file';
-      if (isNeedless || !(isLater || isUndelivered(error))) return { error };
+      if (!(isLater || isUndelivered(error))) return { error };
 
       this.#lastError = isMtError(error, 'OUTCOME_UNKNOWN', 'CLOSED', 'CANCELLED') ? null : error;
       // These errors mean that no tracker accepted this attempt, though an earlier one may have succeeded.

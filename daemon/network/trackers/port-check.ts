@@ -2,7 +2,6 @@
 // straight to connection reversal when it is closed.
 import type { Address } from '../../../codec/ids.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
@@ -33,8 +32,7 @@ export class PortCheck {
   /** Has a tracker dial the port now. @throws MtError if the trackers cannot be queried. */
   async probe(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
     const { host, port } = this.#address();
-    const canSendAddress =
-      (this.#client.connection?.version ?? 0) >= PROTOCOL_SINCE.portCheckAddress && /^[\d.]+$|:/.test(host);
+    const canSendAddress = /^[\d.]+$|:/.test(host);
     return this.#client.read('dial_back', canSendAddress ? { address: { host, port } } : {}, settings);
   }
 

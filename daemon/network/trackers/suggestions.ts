@@ -24,8 +24,5 @@ export function withLocalSuggestion(error: unknown, method: string, system = SYS
     return ['mt', start, ...words].filter((word) => word !== undefined).join(' ');
   };
   const local = suggestionOf(reason, mt);
-  if (local) return new MtError(code, reason, local);
-  // Trackers up to 0.6.0 name no cause, and PowerShell could run a part of a name that they have quoted.
-  const mayBeMisquoted = system === 'windows' && command === undefined && suggestion.includes("'");
-  return mayBeMisquoted ? new MtError(code, reason) : error;
+  return local ? new MtError(code, reason, local) : error;
 }

@@ -5,7 +5,6 @@ import type { Logger } from 'pino';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { TrackerPort, VersionRef } from '../flow/ports.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
@@ -25,10 +24,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
       }));
       return client.read('locate_batch', { group_id: groupId, items: rows }, options);
     },
-    noteFetch: async (params, options) => {
-      const isSupported = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.fetchHints;
-      return isSupported ? await client.read('note_fetch', params, options) : null;
-    },
+    noteFetch: async (params, options) => client.connection && (await client.read('note_fetch', params, options)),
     getManifest: async (file, options) => (await client.read('get_manifest', versionParamsOf(file), options)).manifest,
     hasVersion: (file, content, options) => hasVersion(client, file, content, options),
     beginDownload: async (file, manifestHash, options) => {
@@ -101,10 +97,7 @@ export async function hasVersion(
   return versions.some((version) => version.size === size && Buffer.compare(version.sha1, sha1) === 0);
 }
 
-/**
- * Converts a version reference to tracker parameters. The version is sent only when it is set, because older trackers
- * do not know the field.
- */
+/** Converts a version reference to tracker parameters. */
 export function versionParamsOf({ version, manifestHash, ...file }: VersionRef) {
   if (manifestHash) return { ...fileParamsOf(file), manifest_hash: Uint8Array.from(manifestHash) };
   return { ...fileParamsOf(file), ...(version !== undefined && { version }) };

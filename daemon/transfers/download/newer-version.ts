@@ -81,7 +81,7 @@ export async function isAnyUntouched(
     const shared = shares.copyOf(copy);
     if (shared && Buffer.compare(shared.manifestHash, copy.manifestHash) === 0) return true;
     const isListed = trackers.hasVersion(copy, decodeManifest(copy.manifest));
-    if (await isListed.catch(nullOn('NO_SUCH_FILE', 'PROTOCOL_VERSION'))) return true;
+    if (await isListed.catch(nullOn('NO_SUCH_FILE'))) return true;
   }
   return false;
 }

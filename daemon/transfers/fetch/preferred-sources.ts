@@ -1,6 +1,6 @@
 // The preferred sources of one fetch (daemon/sources/README.md). It leaves a note at the trackers and renews it, gets
-// other hints when a parent fails, and widens the fetch to every source when hints do not help. Without hints, as from
-// older trackers, the fetch is wide from its start.
+// other hints when a parent fails, and widens the fetch to every source when hints do not help. Without hints, the
+// fetch is wide from its start.
 
 import { backoffMs } from '../../../codec/backoff.ts';
 import {

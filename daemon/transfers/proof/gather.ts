@@ -12,10 +12,10 @@ import type { CopyClaim } from '../../storage/local-content/holder.ts';
 export interface ProofPorts {
   /** Returns Unix ms. Unlike a monotonic clock, it counts the time that a computer sleeps. */
   nowMs(): number;
-  /** Lists the holders of these contents. @returns null if the trackers are of an older release. @throws MtError */
-  locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
-  /** Requests that a holder confirm these copies. Never fails. @returns `older` for a daemon of an older release. */
-  confirm(holder: RemoteHolder, copies: readonly CopyClaim[]): Promise<readonly boolean[] | 'older'>;
+  /** Lists the holders of these contents. @throws MtError */
+  locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'>>;
+  /** Requests that a holder confirm these copies. Never fails. */
+  confirm(holder: RemoteHolder, copies: readonly CopyClaim[]): Promise<readonly boolean[]>;
 }
 
 /** A content to evict, and how many other daemons must first confirm their copies. */
@@ -56,13 +56,11 @@ const PROOF_MS_MAX = 60_000;
  */
 export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequirement[]): Promise<Proof> {
   const located = await ports.locate(needs.map(({ hash }) => hash));
-  if (!located) return refusalOfOlderTrackers(needs);
 
   const tallies = needs.map((need) => ({
     ...need,
     counts: need.paths.map(() => 0),
     by: new Set<number>(),
-    olderCount: 0,
   }));
   const confirmers: string[] = [];
   let oldestMs: number | undefined;
@@ -88,8 +86,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
         ...(tally.inodes && { inodes: tally.inodes[at] }),
       })),
     );
-    if (answer === 'older') for (const tally of new Set(claims.map((claim) => claim.tally))) tally.olderCount++;
-    if (answer === 'older' || !answer.includes(true)) continue;
+    if (!answer.includes(true)) continue;
 
     for (const { tally, at } of claims.filter((_, index) => answer[index])) {
       tally.counts[at]!++;
@@ -100,13 +97,10 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
     confirmers.push(holder.peer.fingerprint);
   }
 
-  const verdictOf = (
-    { counts, others, by, olderCount }: (typeof tallies)[number],
-    index: number,
-  ): number[] | NoProofReason => {
+  const verdictOf = ({ counts, others, by }: (typeof tallies)[number], index: number): number[] | NoProofReason => {
     if (located.copies[index] === 0) return 'last_copy';
     if (counts.every((count) => count >= others)) return [...by];
-    return olderCount > 0 ? 'older_daemon' : 'unconfirmed';
+    return 'unconfirmed';
   };
   return {
     commit: { asked_at: located.index, confirmers },
@@ -116,15 +110,5 @@ export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequir
     ),
     // The absolute value makes a clock that was set back expire the proof too.
     isFresh: () => oldestMs === undefined || Math.abs(ports.nowMs() - oldestMs) <= PROOF_MS_MAX,
-  };
-}
-
-/** Older trackers cannot locate holders, so no content is proven. */
-function refusalOfOlderTrackers(needs: readonly ProofRequirement[]): Proof {
-  return {
-    commit: { asked_at: 0, confirmers: [] },
-    verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
-    snapshots: new Map(),
-    isFresh: () => true,
   };
 }

@@ -2,7 +2,7 @@
 // again.
 
 import { closing } from '../../../codec/closing.ts';
-import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { MtError, toMtError } from '../../../codec/errors.ts';
 import { CONFIRM_BYTES_MAX, CONFIRM_INODE_BYTES, CONFIRM_ITEM_BYTES } from '../../../codec/tracker/proof.ts';
 import { splitBySize } from '../../base/system/split-by-size.ts';
 import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
@@ -19,7 +19,6 @@ const RESPONSE_MS_MAX = 20_000;
 /**
  * Requests that a holder confirm these copies. Confirmations received before a failure count.
  * @param ticket the ticket that opens the connection, if the caller has one.
- * @returns `older` for a daemon of an older release.
  */
 export async function requestProof(
   context: FetchContext,
@@ -32,12 +31,10 @@ export async function requestProof(
   const answers: boolean[] = [];
   using session = closing(new ProofSession(signal));
   try {
-    if (!(await session.open(context, groupId, holder, ticket))) return 'older';
+    await session.open(context, groupId, holder, ticket);
     for (const frame of splitBySize(copies, CONFIRM_BYTES_MAX, encodedSizeOf))
       answers.push(...(await session.confirm(frame)));
   } catch (error) {
-    // Release 0.1.0 refuses the hello, and reports no `reach`.
-    if (isMtError(error, 'PROTOCOL') && !holder.peer.reach) return 'older';
     context.log.debug(
       { code: toMtError(error).code, user: holder.peer.user_id },
       'a daemon did not confirm its copies',
@@ -61,13 +58,13 @@ class ProofSession implements ConnectionOwner {
     this.#signal = signal;
   }
 
-  /** Dials the holder. @returns false if the peer does not support proofs. @throws MtError */
+  /** Dials the holder. @throws MtError */
   async open(
     { ports, dialler }: FetchContext,
     groupId: string,
     { peer, file_name, manifest_hash }: RemoteHolder,
     given: Uint8Array | undefined,
-  ): Promise<boolean> {
+  ): Promise<void> {
     const opener = { groupId, fileName: file_name, manifestHash: manifest_hash };
     const ticket = given ?? (await ports.trackers.locateFile(opener, { signal: this.#signal })).ticket;
 
@@ -88,7 +85,6 @@ class ProofSession implements ConnectionOwner {
 
     this.#stopDialling = dial(options, onConnected, (error) => this.#pending?.reject(error));
     await opened;
-    return this.#connection!.welcome.confirms === true;
   }
 
   /** Sends one frame of copies, and returns whether each is confirmed. @throws MtError */

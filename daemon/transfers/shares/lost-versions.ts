@@ -113,8 +113,7 @@ export class LostVersions {
           );
       for (const file of others) await this.#release(file);
     } catch (error) {
-      // Trackers of release 0.1.0 do not support these queries.
-      if (!isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP', 'PROTOCOL_VERSION')) throw error;
+      if (!isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP')) throw error;
     }
   }
 
@@ -178,9 +177,8 @@ export class LostVersions {
 
   async #isPurged({ groupId, fileName }: FileRef, manifestHash: Uint8Array): Promise<boolean> {
     const item = { path: pathOfFileName(fileName), hash: Uint8Array.from(manifestHash) };
-    // Older trackers have purged nothing.
-    const found = await checkPurged(this.#deps.client, groupId, [item]).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'));
-    return found?.[0]?.at_path ?? false;
+    const found = await checkPurged(this.#deps.client, groupId, [item]);
+    return found[0]?.at_path ?? false;
   }
 
   /** Returns the group's current version of a file, or null if it has no such file. */

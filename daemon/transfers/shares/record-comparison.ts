@@ -5,7 +5,6 @@
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Outbox } from '../../network/trackers/outbox.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
@@ -32,7 +31,7 @@ export async function compareRecordIfDue(deps: Deps, groupIds: readonly string[]
   const { session } = shares;
   const cluster = client.tracker?.clusterId;
   // The store has only folders.
-  if (!session || session.isStore || !cluster || (client.connection?.version ?? 0) < PROTOCOL_SINCE.copyReports) return;
+  if (!session || session.isStore || !cluster) return;
   const all = settings.get('copies_compared') ?? [];
   const last = all.find(({ userId }) => userId === session.userId);
   const isRoutine = last?.cluster === cluster;

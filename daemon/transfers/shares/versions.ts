@@ -259,7 +259,7 @@ export class ShareVersions {
     return state === 'changed' || state === 'absent' || nowMs - copy.addedAtMs > VERSION_RETENTION_MS;
   }
 
-  /** Returns, for heartbeats, the removed files that this daemon cannot serve now. Older trackers need it. */
+  /** Returns, for heartbeats, the removed files that this daemon cannot serve now. */
   shortfalls(isWanted: (copy: EarlierCopy) => boolean): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
     const copies = this.#own().filter((copy) => !this.#owner.record(copy) && isWanted(copy));

@@ -47,7 +47,7 @@ export async function readFeed(workspace: Workspace): Promise<void> {
     }
     requireSameGroup(workspace, page.settings);
 
-    // Older trackers know no cursor, and are noticed only until they have passed the revision.
+    // Without a cursor, another log is noticed only until it has passed the revision.
     const isOtherLog = page.epoch !== epoch || page.forked === true || page.revision < since || hasLostCommits === true;
     // After a restore or a new membership, the group may lack files that nobody has deleted.
     const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);

@@ -7,8 +7,6 @@ import type { RankedSource } from '../../../sources/ranking.ts';
 import type { FetchContext } from '../context.ts';
 import { BatchConnection, CHECK_MS, type ConnectionFailure } from './batch-connection.ts';
 
-/** A peer of an older release is dialled again after this, in case it was upgraded. */
-const OLDER_MS = 60_000;
 /** Loads are compared in steps of this size. Less is not worth a second connection. */
 const SPLIT_BYTES = 4 * 1024 * 1024;
 /** A smaller request measures the round trip, and not the speed. */
@@ -107,7 +105,7 @@ export class BatchConnectionPool {
  */
 function isOver(entry: Entry): boolean {
   const { failure, stalledMs } = entry.connection;
-  const pauseMs = { older: OLDER_MS, unresponsive: stalledMs, interrupted: 0 }[failure!.kind];
+  const pauseMs = failure!.kind === 'unresponsive' ? stalledMs : 0;
   entry.retryAtMs ??= performance.now() + pauseMs;
   return performance.now() >= entry.retryAtMs;
 }

@@ -40,10 +40,10 @@ export interface SourceRequest {
 
 export interface ConnectionFailure {
   /**
-   * `older`: the peer's release has no batches. `unresponsive`: it cannot be reached, stalls or breaks the protocol.
+   * `unresponsive`: the peer cannot be reached, stalls or breaks the protocol.
    * `interrupted`: an open connection ended, so a new one with a new ticket may work.
    */
-  readonly kind: 'older' | 'unresponsive' | 'interrupted';
+  readonly kind: 'unresponsive' | 'interrupted';
   readonly error: MtError;
 }
 
@@ -156,15 +156,10 @@ export class BatchConnection implements ConnectionOwner {
       this.#connection = connection;
       this.#stopDialling = null;
       this.stalledMs = 0;
-      if (connection.welcome.batches) this.#sendQueued();
-      else this.close({ kind: 'older', error: new MtError('PROTOCOL_VERSION', 'The peer knows no batches') });
+      this.#sendQueued();
     };
-    // No `reach`: either its first heartbeat is still due, or it is of release 0.1.0, which refuses this hello.
-    const onFailed = (error: MtError): void => {
-      const isOlder = !peer.reach && isMtError(error, 'PROTOCOL');
-      const isRefusal = isMtError(error, 'FORBIDDEN');
-      this.close({ kind: isOlder ? 'older' : isRefusal ? 'interrupted' : 'unresponsive', error });
-    };
+    const onFailed = (error: MtError): void =>
+      this.close({ kind: isMtError(error, 'FORBIDDEN') ? 'interrupted' : 'unresponsive', error });
 
     const options = { dialler, ...opener!, ticket: located.ticket, isForGroup: true, isByContent: true };
     this.#stopDialling = dial({ peer: { reach: { addresses: [] }, ...peer }, ...options }, onConnected, onFailed);

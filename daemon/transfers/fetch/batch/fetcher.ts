@@ -4,7 +4,7 @@
 // One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little,
 // and cost a ticket and round trips of its own.
 
-import { isMtError, MtError } from '../../../../codec/errors.ts';
+import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../../codec/limits.ts';
 import { BATCH_PROGRESS_UNIT_BYTES } from '../../../../codec/tracker/senders.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
@@ -18,7 +18,6 @@ import type { HashedFile } from '../../../storage/local-content/holder.ts';
 import { readRange } from '../../../storage/local-content/read-range.ts';
 import type { FetchContext } from '../context.ts';
 import { PreferredSources } from '../preferred-sources.ts';
-import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchConnectionPool } from './batch-connection-pool.ts';
 import { type BatchItem, BatchRound, type MissedItem } from './round.ts';
 
@@ -37,14 +36,12 @@ interface RunningRequest extends BatchRequest {
 
 export class BatchFetcher {
   readonly #context: FetchContext;
-  readonly #staged: StagedDownloads;
   readonly #connections: BatchConnectionPool;
   readonly #running = new Map<AbortController, RunningFetch>();
   #isClosed = false;
 
-  constructor(context: FetchContext, staged: StagedDownloads) {
+  constructor(context: FetchContext) {
     this.#context = context;
-    this.#staged = staged;
     this.#connections = new BatchConnectionPool(context);
   }
 
@@ -115,11 +112,9 @@ export class BatchFetcher {
         remote.push(item);
     }
     const errors = new Map<number, MtError>();
-    await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error, next }) => {
-      const failure = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
-      if (!failure) return;
+    await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error }) => {
       const members = await copies.inBundles.candidates({ ...item, groupId }, item.sizeBytes);
-      if (!(await deliverFromLocalCopies(members, item, request))) errors.set(item.index, failure);
+      if (!(await deliverFromLocalCopies(members, item, request))) errors.set(item.index, error);
     });
     return errors;
   }
@@ -187,23 +182,6 @@ export class BatchFetcher {
       onChange: () => round()?.onPreferenceChanged(),
       onActivity: request.onActivity,
     });
-  }
-
-  /**
-   * Fetches one item by a swarm download, from peers without batches.
-   * @returns the error, or null if the file was delivered.
-   */
-  async #fetchFromOlder(request: BatchRequest, item: BatchItem): Promise<MtError | null> {
-    const { groupId, signal, peer = null, onContent, onFetched } = request;
-    const file = await this.#staged.fetchToMemory({ ...item, groupId, signal, peer }).catch((error: unknown) => {
-      if (isMtError(error)) return error;
-      throw error;
-    });
-    if (file instanceof MtError) return file;
-    const { bytes, ...content } = file;
-    onFetched?.(bytes.length);
-    onContent(item.index, bytes, content);
-    return null;
   }
 }
 

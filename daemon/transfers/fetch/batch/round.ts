@@ -33,8 +33,8 @@ export interface BatchItem extends WantedContent {
 export interface MissedItem {
   readonly item: BatchItem;
   readonly error: MtError;
-  /** `again`: a connection was interrupted. `older`: a peer without batches has it. null: nothing else can be tried. */
-  readonly next: 'again' | 'older' | null;
+  /** `again`: a connection was interrupted. null: nothing else can be tried. */
+  readonly next: 'again' | null;
 }
 
 export interface BatchRoundOptions {
@@ -440,6 +440,5 @@ function noteFailure(wanted: Wanted, { user_id, complete }: PeerInfo, { kind, er
   if (hasCause(error.reason, 'large_packets')) wanted.reason = withCause(message, 'large_packets');
   else
     wanted.reason = isSilent ? unreachableHoldersReason([user_id]) : withCause(message, 'not_sent', { user: user_id });
-  if (kind === 'older') wanted.next = 'older';
-  else if (kind === 'interrupted') wanted.next ??= 'again';
+  if (kind === 'interrupted') wanted.next ??= 'again';
 }

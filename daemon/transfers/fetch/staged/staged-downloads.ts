@@ -1,14 +1,12 @@
 // The running downloads of synced folders. Each has its own destination, so several versions of one file can be fetched
 // at once, even beside a user's download of that file.
 
-import { randomBytes } from 'node:crypto';
 import { mkdirSync, realpathSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import type { DownloadRow } from '../../../../codec/control/control-api.ts';
 import { MtError, notLoggedIn } from '../../../../codec/errors.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
-import type { FetchedContent, StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
+import type { StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
 import type { OpenContext } from '../context.ts';
 import type { OpenDownload } from '../swarm/open-download.ts';
 import { StagedDownload } from './staged-download.ts';
@@ -16,7 +14,6 @@ import { StagingFiles } from './staging-files.ts';
 
 export class StagedDownloads {
   readonly #context: OpenContext;
-  readonly #directory: string;
   readonly #files: StagingFiles;
   readonly #running = new Set<StagedDownload>();
   /**
@@ -25,11 +22,10 @@ export class StagedDownloads {
   #cleanup: Promise<unknown>;
   #isClosed = false;
 
-  /** @param directory a private directory for resume maps, and for the temporary files of `fetchToMemory`. */
+  /** @param directory a private directory for resume maps. */
   constructor(context: OpenContext, directory: string) {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    this.#directory = realpathSync(directory);
-    this.#files = new StagingFiles(this.#directory);
+    this.#files = new StagingFiles(realpathSync(directory));
     this.#context = context;
     this.#cleanup = this.#files.tidy().catch((err: unknown) => context.log.warn({ err }, 'old maps were not deleted'));
   }
@@ -44,18 +40,6 @@ export class StagedDownloads {
     const download = new StagedDownload(this.#context, this.#files, { userId, request, after });
     this.#running.add(download);
     return await download.result.finally(() => this.#running.delete(download));
-  }
-
-  /** Fetches a small file into memory, for sources that support only the swarm protocol. */
-  async fetchToMemory(request: Omit<StagingRequest, 'destination'>): Promise<FetchedContent & { bytes: Buffer }> {
-    const destination = join(this.#directory, randomBytes(12).toString('hex'));
-    try {
-      const { manifest, attributes } = await this.fetch({ ...request, destination });
-      return { bytes: await readFile(destination), manifest, attributes };
-    } finally {
-      await rm(destination, { force: true, recursive: true });
-      await this.#files.discardOne(destination);
-    }
   }
 
   /**

@@ -244,9 +244,7 @@ export class CopyReporter {
     const verdict = this.#decide(mark);
     if (verdict === 'hold' && mark.exclusion === 'refused' && !mark.isAway) return 'none';
     if (verdict !== 'away') return verdict;
-    // The trackers may have been upgraded since, and there is no later chance.
-    const mayReport = this.#sender.mayReportAway || this.#isLeaving;
-    return mark.isAway || !mayReport || this.#isLeftToHeartbeats(mark) ? 'none' : 'away';
+    return mark.isAway || this.#isLeftToHeartbeats(mark) ? 'none' : 'away';
   }
 
   #decide(content: NamedContent): Verdict {

@@ -4,13 +4,13 @@ import type { Logger } from 'pino';
 import { backoffMs } from '../../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { rowsOfName } from '../../../../codec/ids.ts';
+import type { ReportResult } from '../../../../codec/tracker/copy-reports.ts';
 import { type CopyReport, REPORTED_COPIES_MAX } from '../../../../codec/tracker/copy-reports.ts';
 import { isDiskFull } from '../../../base/system/disk-error.ts';
 import { timerDelayMs } from '../../../base/system/ticks.ts';
 import type { TrackerClient } from '../../../network/trackers/client.ts';
 import { notAcceptedInTime } from '../../../network/trackers/errors.ts';
 import type { Outbox } from '../../../network/trackers/outbox.ts';
-import { type ReportOutcome, reportCopies } from '../../../network/trackers/report-copies.ts';
 import { type Sqlite, syncDatabase } from '../../../storage/database/database.ts';
 import type { StoredSession } from '../../../storage/database/settings-table.ts';
 import type { Verdict } from './decide.ts';
@@ -20,8 +20,6 @@ import type { SingleCopies } from './ports.ts';
 const RETRY_MS = { minMs: 50, maxMs: 2_000 };
 /** How long the findings of a periodic check are gathered, so that a disk's many files share their log entries. */
 const GATHER_MS = 1_000;
-/** How long older trackers are assumed to stay so. New log rules take effect without a new connection. */
-const OLDER_TRACKERS_MS = 60_000;
 
 export interface SenderDeps {
   readonly db: Sqlite;
@@ -54,15 +52,9 @@ export class ReportSender {
   #lastError: MtError | null = null;
   /** The groups that the trackers have refused under this token. */
   #refused = { token: '', groups: new Map<string, MtError>() };
-  #olderUntilMs = 0;
 
   constructor(parts: Parts) {
     this.#parts = parts;
-  }
-
-  /** False while the trackers are known to be too old for away copies. */
-  get mayReportAway(): boolean {
-    return performance.now() >= this.#olderUntilMs;
   }
 
   kick({ isUrgent }: { isUrgent: boolean }): void {
@@ -172,7 +164,7 @@ export class ReportSender {
     await syncDatabase(db);
     const settings = { session: session.token, signal: this.#closing.signal };
     try {
-      const outcome = await reportCopies(client, reportOf(groupId, batch), settings);
+      const outcome = await client.command('report_copies', reportOf(groupId, batch), settings);
       this.#lastError = null;
       if (copies.session() === session) this.#record(session, batch, outcome);
     } catch (error) {
@@ -210,13 +202,12 @@ export class ReportSender {
   }
 
   /** Applies the trackers' response. A mark that has changed meanwhile stays due. */
-  #record(session: StoredSession, batch: Batch, outcome: ReportOutcome): void {
+  #record(session: StoredSession, batch: Batch, outcome: ReportResult): void {
     const { copies, marks } = this.#parts;
     const isUnchanged = (mark: Mark): boolean => batch.revisions.get(mark) === mark.revision;
-    if (!outcome.hasRecordedAway) this.#olderUntilMs = performance.now() + OLDER_TRACKERS_MS;
     // The trackers apply `away` to the content's other names too, and each of those may be the first to return.
     const twins = batch.away.flatMap((mark) => copies.twinsOf(mark)).map((twin) => marks.ensure(session.userId, twin));
-    for (const mark of [...batch.away, ...twins]) mark.isAway = outcome.hasRecordedAway;
+    for (const mark of [...batch.away, ...twins]) mark.isAway = true;
     for (const mark of [...batch.hold, ...batch.release]) mark.isAway = false;
 
     const unlisted: Mark[] = [];
@@ -281,7 +272,7 @@ function reportOf(groupId: string, { hold, away, release }: Batch): CopyReport {
 }
 
 /** Returns why the trackers have not recorded the held copy at this index, or null if they have. */
-function refusalOf({ unknown, over_limit }: ReportOutcome, index: number, { groupId, fileName }: Mark): MtError | null {
+function refusalOf({ unknown, over_limit }: ReportResult, index: number, { groupId, fileName }: Mark): MtError | null {
   if (unknown.includes(index))
     return new MtError('NO_SUCH_FILE', `${groupId} no longer has this content as "${fileName}"`);
   if (over_limit.includes(index)) return new MtError('FORBIDDEN', 'You already share as many files as are allowed');
