@@ -84,7 +84,7 @@ function differencesOf({ group, disks }: World, computer: Computer, folder: Fold
     const isMovedTo = (other: string): boolean =>
       disks.hasHad(computer.name, `${folder.path}/${other}`, wanted.get(path)!);
     if (!present.has(path) && named.some(isMovedTo)) return false;
-    return isSelected(status, path) && !(computer.hasQuota && status.state !== 'complete');
+    return isSelected(status, path) && !(computer.hasQuota && status.state === 'full');
   };
   return [...new Set([...wanted.keys(), ...present.keys()])]
     .filter(differs)
@@ -95,7 +95,7 @@ function differencesOf({ group, disks }: World, computer: Computer, folder: Fold
 }
 
 /** The most specific entry of the selection decides. */
-function isSelected({ only, skip, pinned = [] }: Status, path: string): boolean {
+export function isSelected({ only, skip, pinned = [] }: Status, path: string): boolean {
   const depthIn = (list: readonly string[]): number =>
     Math.max(-2, ...list.filter((entry) => isWithin(path, entry)).map((entry) => entry.length));
   return Math.max(depthIn([...only, ...pinned]), only.length > 0 ? -2 : -1) > depthIn(skip);

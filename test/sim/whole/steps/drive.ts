@@ -1,12 +1,20 @@
-// Reading through the drive: the right bytes or an error, also from a handle that was opened many steps ago.
+// Reading through the drive: the right bytes, or an error that has a cause, also from a handle that was opened many steps ago.
 import { hash as digest } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CallError } from '../../../../cli/drive/file-system.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import { driveOf } from '../oracles/drives.ts';
 import type { Computer } from '../world/computer.ts';
+import { isWithin } from '../world/disks.ts';
 import { GROUP } from '../world/group.ts';
 import type { World } from '../world/world.ts';
 import { type StepKinds, step, withOne } from './step-kind.ts';
+
+/** The drive's own timeout is short, and it remembers a failure. So a call without a cause is repeated this long. */
+const PATIENCE_MS = 20_000;
+const POLL_MS = 250;
+
+type Opened = Pick<Computer['driveHandles'][0], 'path' | 'hash'>;
 
 export const DRIVE_STEPS: StepKinds = {
   drive_open: step({
@@ -24,7 +32,7 @@ export const DRIVE_STEPS: StepKinds = {
       const path = label ? `${GROUP}/.mt-snapshots/${label}/${name}` : `${GROUP}/${name}`;
       if (!hash || !disks.contents.has(hash)) return;
       const stamp = group.stamp();
-      const handle = await driveOf(me).open(path).catch(noteFailure(world));
+      const handle = await unlessUnavailable(world, me, { path, hash }, () => driveOf(me).open(path));
       await group.read();
       if (handle !== null && group.stamp() === stamp) me.driveHandles.push({ handle, path, hash });
     },
@@ -42,7 +50,7 @@ export const DRIVE_STEPS: StepKinds = {
 
 async function checkHandle(world: World, me: Computer, { handle, path, hash }: Computer['driveHandles'][0]) {
   const drive = driveOf(me);
-  const bytes = await drive.readHandle(handle).catch(noteFailure(world));
+  const bytes = await unlessUnavailable(world, me, { path, hash }, () => drive.readHandle(handle));
   drive.files.release(handle);
   if (!bytes) return;
   const got = digest('sha1', bytes);
@@ -52,12 +60,37 @@ async function checkHandle(world: World, me: Computer, { handle, path, hash }: C
   if (world.wasAtRest && bytes.length > 0 && !world.group.members.has(me.name)) world.report('leaked', about);
 }
 
-/** Returns a handler that accepts the errors that a program may get. */
-function noteFailure(world: World): (error: unknown) => null {
-  return (error) => {
-    const isExpected = error instanceof CallError || (isMtError(error) && !isMtError(error, 'INTERNAL', 'PROTOCOL'));
-    if (!isExpected) throw error;
-    world.trace.push(`    drive: ${error.message}`);
-    return null;
-  };
+/** Makes a call of a program. @returns null if it fails. That is a violation if nothing explains it. */
+async function unlessUnavailable<T>(
+  world: World,
+  me: Computer,
+  file: Opened,
+  call: () => Promise<T>,
+): Promise<T | null> {
+  for (const endMs = performance.now() + PATIENCE_MS; ; await sleep(POLL_MS)) {
+    try {
+      return await call();
+    } catch (error) {
+      const isExpected = error instanceof CallError || (isMtError(error) && !isMtError(error, 'INTERNAL', 'PROTOCOL'));
+      if (!isExpected) throw error;
+      const mustWork = await isAvailable(world, me, file);
+      if (mustWork && performance.now() < endMs) continue;
+      world.trace.push(`    drive: ${error.message}`);
+      if (mustWork)
+        world.report('unserved', `${file.path} has a seeder, and ${me.name}'s drive says: ${error.message}`);
+      return null;
+    }
+  }
+}
+
+/** Reports whether this member can reach a seeder of the version, or of the item that has it. */
+async function isAvailable(world: World, me: Computer, { path, hash }: Opened): Promise<boolean> {
+  const { group, disks, computers, wasAtRest } = world;
+  // A paused folder is listed as a seeder, and so is a daemon that has just stopped.
+  const areAllServing = [...computers.values()].every(({ isRunning, isPaused }) => isRunning && !isPaused);
+  if (!wasAtRest || !areAllServing || !group.members.has(me.name)) return false;
+  const inGroup = path.replace(/^[^/]+\/(\.mt-snapshots\/[^/]+\/)?/, '');
+  const names = [...group.names].filter((name) => isWithin(inGroup, name));
+  const versions = (await Promise.all(names.map((name) => group.versionsOf(name)))).flat();
+  return versions.some(({ sha1, seeders }) => seeders > 0 && disks.partsOf(sha1).includes(hash));
 }
