@@ -9,7 +9,7 @@ import type { StoreStatus as Shown } from '../../codec/control/top-folder-api.ts
 import type { Reason } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
-import { writeBackProgramAt } from '../../codec/system/files/mounts.ts';
+import { describeUnknownMount, unknownMountAt, writeBackProgramAt } from '../../codec/system/files/mounts.ts';
 import { ControlClient } from '../client/control-client.ts';
 import { type DaemonRpc, folderRoots, foldersIfKnown } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
@@ -150,8 +150,11 @@ function undoWarningsOf(groups: Shown['groups']): ServerWarning[] {
 
 function writeBackWarnings(path: string): ServerWarning[] {
   const program = orNull(() => writeBackProgramAt(path));
-  if (program === null) return [];
-  const message = `The store's directory ${path} is on a mount of ${program}, which may have files only in its cache. So the store confirms no copy, and mt free and the gateway cannot rely on it. But mt wait and the counts of copies still include it. Move it to a disk or a distributed file system: ${RESTART_COMMANDS} --store DIR`;
+  if (program === null) {
+    const mount = orNull(() => unknownMountAt(path));
+    return mount ? [{ code: 'STORE_WRITE_BACK', message: describeUnknownMount(mount) }] : [];
+  }
+  const message = `The store's directory ${path} is on a mount of ${program}, which may have files only in its cache. So the store confirms no copy, and mt free and the gateway cannot rely on it. Move it to a disk or a distributed file system: ${RESTART_COMMANDS} --store DIR`;
   return [{ code: 'STORE_WRITE_BACK', message }];
 }
 

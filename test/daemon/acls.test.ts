@@ -95,7 +95,8 @@ testOrSkip(test, 'a downloaded file, bundle or subdirectory keeps its ACLs', why
     execFileSync('cp', [ann.path('file'), join(outside, 'item')]);
     await ann.call('upload_file', { group_id, path: join(outside, 'item'), replace: true });
     for (const name of ['file', 'item']) await bob.download(name, { update: true });
-    await bob.call('download_subdirectory', { group_id, path: 'directory', destination: bob.path(), update: true });
+    const request = { group_id, path: 'directory', destination: bob.path(), force: false, detach: false, peer: null };
+    await bob.call('download_subdirectory', { ...request, update: true });
   };
   await ann.call('sync', { group_id, path: ann.path() });
   await publishAndDownload('1');

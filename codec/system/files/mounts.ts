@@ -1,7 +1,10 @@
-// Reads Linux's mount table, and recognises the write-back mounts in it. It makes no call to a mounted file system, so
-// it cannot hang on one.
+// Reads Linux's mount table, and recognises the mounts in it that may write back. It makes no call to those, so it
+// cannot hang on one.
 
 import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { orNull } from '../../or-null.ts';
+import { configDir } from '../base/default-paths.ts';
 import { HAS_PROC_FD } from './open-files.ts';
 
 export interface Mount {
@@ -26,6 +29,10 @@ const WRITE_BACK_PROGRAMS: ReadonlyMap<string, string> = new Map([
   ['fuse.s3ql', 'S3QL'],
   ['fuse.onedriver', 'onedriver'],
 ]);
+
+/** The distributed file systems on FUSE. The clients of MooseFS and its forks may be known only by their source. */
+const WRITE_THROUGH_TYPE = /^fuse\.(ceph(-fuse)?|glusterfs|juicefs|seaweedfs|mfs|moosefs|lizardfs|saunafs)$/;
+const WRITE_THROUGH_SOURCE = /^[ms]fs#/;
 
 /** Returns all mounts, bind mounts included. Empty on a system without /proc. */
 export function readMounts(): Mount[] {
@@ -62,9 +69,45 @@ export function parseMounts(table: string): Mount[] {
 export function writeBackProgramAt(path: string, mounts: readonly Mount[] = readMounts()): string | null {
   for (const mount of mounts) {
     const program = writeBackProgramOf(mount);
-    if (program !== null && (mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`))) return program;
+    if (program !== null && holds(mount, path)) return program;
   }
   return null;
+}
+
+/**
+ * Returns the FUSE mount that holds a path, unless it is known to write through. The table does not show what is
+ * beneath it, which may be a cache.
+ * @param path absolute, without symlinks.
+ */
+export function unknownMountAt(path: string, mounts: readonly Mount[] = readMounts()): Mount | null {
+  // A later mount hides an earlier one at its path, and the longest path is the innermost.
+  const own = mounts
+    .filter((mount) => holds(mount, path))
+    .sort((a, b) => a.path.length - b.path.length)
+    .at(-1);
+  if (!own || !/^fuse(\.|$)/.test(own.type)) return null;
+  if (WRITE_THROUGH_TYPE.test(own.type) || WRITE_THROUGH_SOURCE.test(own.source)) return null;
+  const lines = orNull(() => readFileSync(writeThroughListPath(), 'utf8').split('\n')) ?? [];
+  return lines.some((line) => line.startsWith('/') && resolve(line.trimEnd()) === own.path) ? null : own;
+}
+
+/** Reports whether a file may be only in a cache, although it was flushed. Such a copy gives no fresh proof. */
+export function mayWriteBack(path: string, mounts: readonly Mount[]): boolean {
+  return writeBackProgramAt(path, mounts) !== null || unknownMountAt(path, mounts) !== null;
+}
+
+/** Says why the copies on an unknown mount give no proof, and what the operator can do. */
+export function describeUnknownMount({ path }: Mount): string {
+  return `The FUSE mount ${path} may have files only in a cache, so no other computer gives up its copy for one there. If fsync on it reaches the storage, add the line ${path} to ${writeThroughListPath()}`;
+}
+
+/** Returns the file in which the operator lists the mount points that write through, one on each line. */
+function writeThroughListPath(): string {
+  return join(configDir(process.env), 'write-through-mounts');
+}
+
+function holds(mount: Mount, path: string): boolean {
+  return mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`);
 }
 
 function writeBackProgramOf({ type, source }: Mount): string | null {

@@ -2,7 +2,7 @@
 // stamp with a ctime, as a folder's files do, so their content is read.
 
 import { realpath } from 'node:fs/promises';
-import { type Mount, readMounts, writeBackProgramAt } from '../../../codec/system/files/mounts.ts';
+import { type Mount, mayWriteBack, readMounts } from '../../../codec/system/files/mounts.ts';
 import { compareUnlessSilent } from '../../storage/disk/tree/tree-index.ts';
 import type { Holder, LocalCopy } from '../../storage/local-content/holder.ts';
 import { Basis } from '../fetch/delta/basis.ts';
@@ -42,7 +42,7 @@ class CopyCheck {
     const manifest = copy.manifest();
     if (!manifest || copy.corrupt || (await compareUnlessSilent(copy)) !== 'intact') return false;
     // Such a mount reads a file from its cache, whether or not the upload will ever succeed.
-    if (writeBackProgramAt(await realpath(copy.path), this.#mounts) !== null) return false;
+    if (mayWriteBack(await realpath(copy.path), this.#mounts)) return false;
 
     const file = { ...copy, manifest };
     if (copy.sizeBytes <= this.#bytesLeft) {
