@@ -1,7 +1,7 @@
 // Detects whether a program has a file open for writing. Linux shows that by a lease, or else by the handles in /proc.
-// macOS shows it only through lsof, which is too slow to ask for each file.
+// macOS shows it only through lsof, which is too slow to ask for each file, and Windows by refusing an exclusive open.
 
-import { constants, lstatSync, readlinkSync, statSync } from 'node:fs';
+import { closeSync, constants, lstatSync, openSync, readlinkSync, statSync } from 'node:fs';
 import { constants as osConstants } from 'node:os';
 import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
@@ -15,6 +15,8 @@ const F_SETSIG = 10;
 const F_SETLEASE = 1024;
 const F_RDLCK = 0;
 const F_UNLCK = 2;
+/** libuv's flag for Windows' sharing mode 0. Node's constants omit it. */
+const UV_FS_O_EXLOCK = 0x10000000;
 
 let fcntl: ((fd: number, command: number, value: number) => number) | undefined;
 
@@ -74,8 +76,30 @@ export function mayHaveHiddenWriter({ uid }: { readonly uid: bigint }): boolean 
  * @param root absolute, without symlinks.
  */
 export async function filesWithWriters(root: string): Promise<Set<string>> {
+  return filesBelow(root, SYSTEM === 'macos' ? ((await writtenPathsByLsof()) ?? []) : writtenPathsByProc());
+}
+
+/**
+ * Returns a test of whether a program may write to a file below `root`; null on Linux. On macOS it reflects this
+ * moment, and on Windows any open handle counts. What cannot be found out counts as a writer.
+ */
+export function findWritersWithoutProc(root: string): Promise<(path: string) => boolean> | null {
+  if (SYSTEM === 'linux') return null;
+  if (SYSTEM === 'windows') return Promise.resolve((path) => !opensExclusively(`${root}/${path}`));
+  return writtenPathsByLsof().then((paths) => {
+    const written = paths && filesBelow(root, paths);
+    return (path) => written?.has(path.normalize()) ?? true;
+  });
+}
+
+function opensExclusively(path: string): boolean {
+  const fd = orNull(() => openSync(path, constants.O_RDONLY | UV_FS_O_EXLOCK));
+  if (fd !== null) closeSync(fd);
+  return fd !== null;
+}
+
+function filesBelow(root: string, paths: readonly string[]): Set<string> {
   const prefix = `${root.normalize()}/`;
-  const paths = SYSTEM === 'macos' ? await writtenPathsByLsof() : writtenPathsByProc();
   const files = paths.filter((path) => path.normalize().startsWith(prefix) && orNull(() => lstatSync(path))?.isFile());
   return new Set(files.map((path) => path.normalize().slice(prefix.length)));
 }
@@ -85,10 +109,12 @@ function writtenPathsByProc(): string[] {
   return fdPaths.flatMap((fdPath) => orNull(() => (isOpenForWriting(fdPath) ? readlinkSync(fdPath) : null)) ?? []);
 }
 
-async function writtenPathsByLsof(): Promise<string[]> {
+/** Returns null if lsof lists nothing, as when it is missing. */
+async function writtenPathsByLsof(): Promise<string[] | null> {
   // lsof(8): a line `a` has the access mode, where `u` is read and write, and the line `n` after it has the name.
   // Leaving out the mapped files, which are mostly libraries, keeps the output short.
   const { output } = await runTool('lsof', ['-nPw', '-a', `-p^${process.pid}`, '-d^txt,^mem,^cwd', '-Fan']);
+  if (!/^p\d+$/m.test(output)) return null;
   const names = Array.from(output.matchAll(/^a[wu]\nn(.+)$/gm), ([, name]) => name!);
   // Without a locale, as under launchd, each byte beyond ASCII is printed as `\xNN`.
   const decode = (escaped: string): string => Buffer.from(escaped.replaceAll('\\x', ''), 'hex').toString();

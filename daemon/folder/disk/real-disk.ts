@@ -27,7 +27,13 @@ import {
   syncFileSync,
 } from '../../../codec/system/files/durable.ts';
 import { HAS_RECURSIVE_WATCH, hideDirectory, type OpenFile, openFiles } from '../../../codec/system/files/folders.ts';
-import { type Mount, readMounts, writeBackProgramAt } from '../../../codec/system/files/mounts.ts';
+import {
+  type Mount,
+  mayWriteBack,
+  readMounts,
+  unknownMountAt,
+  writeBackProgramAt,
+} from '../../../codec/system/files/mounts.ts';
 import { silentDiskError } from '../../../codec/system/files/network-mounts.ts';
 import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../../codec/system/files/open-files.ts';
 import { otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
@@ -36,6 +42,7 @@ import { serverReserveAt } from '../../../codec/system/network/own-server.ts';
 import { type Acl, readAcl, writeAcl } from '../../../codec/system/process/acl.ts';
 import { syncWholeDisk } from '../../../codec/system/process/syncfs.ts';
 import {
+  findWritersWithoutProc,
   isLeaseRefused,
   listWriters,
   mayHaveHiddenWriter,
@@ -292,7 +299,11 @@ export class RealDisk implements Disk {
   isWriteBack(path: string): boolean {
     const handles = this.#open();
     handles.mounts ??= readMounts();
-    return writeBackProgramAt(`${this.root}/${path}`, handles.mounts) !== null;
+    return mayWriteBack(`${this.root}/${path}`, handles.mounts);
+  }
+
+  get unknownMount(): Mount | null {
+    return this.#isLocal ? null : orNull(() => unknownMountAt(this.root));
   }
 
   hash(path: string, size: number, signal: AbortSignal): Promise<Uint8Array> {
@@ -374,6 +385,10 @@ export class RealDisk implements Disk {
     };
     if (!HAS_PROC_FD) return null;
     return orNull(() => this.#withFile(path, O_RDONLY, byLease)) ?? orNull(() => this.#searchWriter(path, mayBeLate));
+  }
+
+  findWriters(): Promise<(path: string) => boolean> | null {
+    return findWritersWithoutProc(this.root);
   }
 
   #searchWriter(path: string, mayBeLate: boolean): boolean | 'hidden' | null {

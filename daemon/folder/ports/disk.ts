@@ -4,7 +4,9 @@
 // Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a
 // symlink. Calls are synchronous where possible, so that a check and the step that depends on it are adjacent. Failures
 // are NodeJS.ErrnoException.
+
 import { orNull } from '../../../codec/or-null.ts';
+import type { Mount } from '../../../codec/system/files/mounts.ts';
 import { type Local, NO_LOCAL } from '../core/entries.ts';
 
 export interface Stat {
@@ -76,6 +78,8 @@ export interface Disk {
   readonly otherSync?: string | null;
   /** The name of the program, if the root is on a write-back mount. */
   readonly writeBackProgram?: string | null;
+  /** The root's FUSE mount, if it is not known to write through. */
+  readonly unknownMount?: Mount | null;
 
   /** Reports whether a directory above the root has a `.git`. */
   isBelowGitRoot?(): boolean;
@@ -107,7 +111,7 @@ export interface Disk {
   filesBelow(path: string): { name: string; bytes: number }[];
   /** Returns the identity of the volume mounted at this directory; '' unless it is a mount point. */
   volumeOf(path: string): string;
-  /** Reports whether a path is on a mount whose flushes return before the data has reached its storage. */
+  /** Reports whether a path is on a mount whose flushes may return before the data has reached its storage. */
   isWriteBack(path: string): boolean;
   /** Returns the encoded manifest of a large file, computed in other threads. */
   hash(path: string, size: number, signal: AbortSignal): Promise<Uint8Array>;
@@ -126,6 +130,8 @@ export interface Disk {
    * @returns `hidden` if none is seen, but the file belongs to another user, whose programs this one cannot see.
    */
   hasWriter(path: string, mayBeLate?: boolean): boolean | 'hidden' | null;
+  /** Returns a costly test for writers, on a system without `openHandles`. */
+  findWriters?(): Promise<(path: string) => boolean> | null;
 
   /**
    * Reports whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves

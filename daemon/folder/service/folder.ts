@@ -48,6 +48,7 @@ export interface FolderDeps
       | 'firstGroup'
       | 'sharedDisk'
       | 'isHeldElsewhere'
+      | 'hasForeignMarker'
       | 'attributesElsewhere'
     >,
     Pick<MovePorts, 'onMoved'> {

@@ -1,17 +1,23 @@
-// Detects that another daemon's folder is the very directory in which one is to start, as in a home on a file server.
-// Each would take the other's evictions for the user's deletions.
+// Gives a directory one owner for each group. Two daemons may reach one directory, as in a home on a file server, and
+// each would take the other's evictions for the user's deletions, or for proof of a second copy.
 //
 // Another folder's marker proves nothing, since a copy or an earlier installation leaves one too, and a cloned disk
 // even has the same inodes. So this daemon creates a probe, a file with a random name, and asks the group's holders
 // whether their folders have it. The question is a `confirm` (codec/tracker/proof.ts) of PROBE_HASH at that name.
+//
+// A daemon that is off cannot answer. So the user's command deletes the other markers, which stops such a daemon when
+// it returns, and a folder evicts nothing while its directory has another marker.
 
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { readdir, rm, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import * as v from 'valibot';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
+import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { isSilent } from '../../base/system/network-disks.ts';
@@ -38,10 +44,12 @@ export interface SharedDirectoryCheck {
   readonly wait: CallSettings;
 }
 
+type MarkerPlace = Pick<SharedDirectoryCheck, 'groupId' | 'path' | 'own'>;
+
 /** Refuses a directory that a running daemon syncs or keeps for this group. @throws MtError */
 export async function requireUnshared(check: SharedDirectoryCheck): Promise<void> {
   const { groupId, path } = check;
-  const holder = (await hasForeignMarker(check)) ? await findSharingHolder(check) : null;
+  const holder = hasForeignMarker(check) ? await findSharingHolder(check) : null;
   if (!holder) return;
   const user = holder.peer.user_id;
   const message = `Another daemon of ${user} already uses ${path} for ${groupId}, and the two would delete each other's files`;
@@ -52,17 +60,40 @@ export async function requireUnshared(check: SharedDirectoryCheck): Promise<void
   );
 }
 
+/** Deletes the markers of other daemons' folders. Call `requireUnshared` first. @throws MtError PERMISSION */
+export function deleteForeignMarkers(place: MarkerPlace): void {
+  try {
+    const markers = foreignMarkers(place);
+    for (const marker of markers) rmSync(marker, { force: true });
+    if (markers[0]) syncDirectorySync(dirname(markers[0]));
+  } catch (error) {
+    const { groupId, path } = place;
+    throw new MtError(
+      'PERMISSION',
+      `Another daemon may use ${path} for ${groupId}, and its marker cannot be deleted (${errnoOf(error)})`,
+      `Name another directory, or delete ${join(path, markerPath(groupId, '*'))} as its owner.`,
+    );
+  }
+}
+
+/** Reports whether the directory has another daemon's marker, or cannot be listed. */
+export function hasForeignMarker(place: MarkerPlace): boolean {
+  return orNull(() => foreignMarkers(place))?.length !== 0;
+}
+
 /** Reports whether a claim names another daemon's probe, and this folder has it. */
 export function hasProbe(record: FolderRecord, { hash, path: name }: CopyClaim): boolean {
   if (hash !== PROBE_HASH || !v.is(probeNameSchema, name)) return false;
   return isReceiver(record) && !isSilent(record.path) && existsSync(probePath(record.path, name));
 }
 
-async function hasForeignMarker({ groupId, path, own }: SharedDirectoryCheck): Promise<boolean> {
+/** @throws NodeJS.ErrnoException */
+function foreignMarkers({ groupId, path, own }: MarkerPlace): string[] {
   const prefix = join(path, markerPath(groupId, ''));
-  const ownNames = own.map(({ id }) => basename(markerPath(groupId, id)));
-  const names = await readdir(dirname(prefix)).catch(() => []);
-  return names.some((name) => name.startsWith(basename(prefix)) && !ownNames.includes(name));
+  const ownPaths = own.map(({ id }) => prefix + id);
+  const names = existsSync(dirname(prefix)) ? readdirSync(dirname(prefix)) : [];
+  const paths = names.map((name) => join(dirname(prefix), name));
+  return paths.filter((marker) => marker.startsWith(prefix) && !ownPaths.includes(marker));
 }
 
 async function findSharingHolder(check: SharedDirectoryCheck): Promise<RemoteHolder | null> {

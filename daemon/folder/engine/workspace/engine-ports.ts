@@ -46,6 +46,8 @@ export interface EnginePorts {
   newToken(): number;
   /** Reports whether another folder or a single share of this daemon has a content of the group. */
   isHeldElsewhere(hash: string): boolean;
+  /** Reports whether the directory has the marker of another daemon's folder of the group. */
+  hasForeignMarker?(): boolean;
   /** Returns the attributes of a single share with that content. */
   attributesElsewhere?(hash: string): FileAttributes | null;
   /** The daemon's other folders, apart from those that scan some of the same directories. */
