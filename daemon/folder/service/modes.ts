@@ -44,6 +44,7 @@ import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import { inheritanceSourceOf } from './inheritance-source.ts';
 import { requireMovable, requireNoWriters } from './move-check.ts';
+import { requireUnpaired } from './pairing.ts';
 import { requireUnshared } from './shared-directory.ts';
 
 /** The most active folders. Each has a database and a stream of notifications. */
@@ -412,6 +413,10 @@ export class Modes {
     const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
     const beginsReceiving = folder !== undefined && !isReceiver(folder.record) && requested.mode !== 'send';
     const change = { ...(beginsReceiving && settingsOfNewReceiver(folder.record)), ...requested };
+    if (!this.#folders.isStore) {
+      const wanted = { isDeep: true, ...folder?.record, groupId, path, ...change };
+      requireUnpaired(wanted, there?.record.isActive ? there.record : null, this.#folders.all);
+    }
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
 
     // A store that takes over thousands of directories must not ask the members about each.
@@ -479,7 +484,7 @@ export class Modes {
   }
 
   /**
-   * Refuses evictions in a directory that two groups share. A file that one group evicts from a directory would look
+   * Refuses evictions in a directory that two groups have shared since before 0.12.0. A file that one group evicts from a directory would look
    * deleted to another group that is synced there.
    * @throws MtError
    */
