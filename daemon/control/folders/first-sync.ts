@@ -9,6 +9,7 @@ import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
 import { hasMarker, requireDirectory } from '../../folder/disk/root.ts';
 import { IgnoreRules } from '../../folder/rules/ignore.ts';
 import { privatePathsOf } from '../../folder/rules/inheritance.ts';
+import { recordedIn } from '../../folder/rules/private-record.ts';
 import { compareFiles } from '../../folder/service/compare.ts';
 import type { Folder } from '../../folder/service/folder.ts';
 import { ENTRIES_MAX, syncedFiles, type WalkRules } from '../../folder/service/preview-walk.ts';
@@ -34,17 +35,18 @@ export function firstSyncHandlers({
     const { path } = directory;
     const there = foldersOf(groupId, group).find(({ record }) => record.isActive && record.path === path);
     const inheritance = there?.view.inheritable() ?? (await modes.inheritanceAt(groupId, group, directory, wait));
+    const recorded = there ? null : await folders.withDisk(directory, async (disk) => recordedIn(disk));
     const rules = new IgnoreRules({
       mode: 'two-way',
       isDeep: true,
       isTeam: group.team,
       group: group.rules,
-      local: inheritance.localRules,
+      local: [...inheritance.localRules, ...(recorded?.patterns ?? [])],
       kept: inheritance.keptRules,
       nested: folders.nestedAt(groupId, path),
       data: folders.dataIn(path),
     });
-    return { rules, privatePaths: privatePathsOf(inheritance) };
+    return { rules, privatePaths: new Set([...privatePathsOf(inheritance), ...(recorded?.paths ?? [])]) };
   }
 
   return {

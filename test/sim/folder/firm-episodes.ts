@@ -28,6 +28,11 @@ function addBob(group: Group): void {
   notify(group);
 }
 
+function resumeBob({ sim, bob }: Group): void {
+  ok(sim.trackers.world.runCluster('resume_user', { user_id: 'bob' }));
+  logIn(sim, bob.computer);
+}
+
 /** Bob treats the directory as his own. */
 export async function workPrivately({ firm, home: { bob }, top }: Stage): Promise<void> {
   const save = (path: string): unknown => firm.barred.add(firm.save(bob, `${top}/${path}`));
@@ -78,14 +83,16 @@ async function returnToGroup(stage: Stage): Promise<void> {
   const { trackers } = sim;
   const before = ann.content();
   const tree = trackers.tree();
-  const way = firm.prng.pick(['add', 'add', 'join elsewhere', 'join here', 'restore']);
+  const way = firm.prng.pick(['add', 'add', 'join elsewhere', 'join here', 'restore', 'resume']);
   if (way === 'restore') trackers.takeBackup();
   // Only a running daemon learns of an absence that the restored trackers have forgotten.
   else firm.disturb();
-  firm.choose<unknown>({
-    'bob leaves': () => ok(trackers.world.run('bob', 'leave_group', { group_id: 'g' })),
-    'bob is removed': () => trackers.remove('bob'),
-  });
+  if (way === 'resume') ok(trackers.world.runCluster('suspend_user', { user_id: 'bob' }));
+  else
+    firm.choose<unknown>({
+      'bob leaves': () => ok(trackers.world.run('bob', 'leave_group', { group_id: 'g' })),
+      'bob is removed': () => trackers.remove('bob'),
+    });
   notify(home);
   await workPrivately(stage);
   if (way === 'join here' || way === 'restore') await firm.rest();
@@ -94,6 +101,7 @@ async function returnToGroup(stage: Stage): Promise<void> {
   if (way === 'join here') firm.barred.clear();
   if (way === 'add') addBob(home);
   else if (way === 'restore') trackers.recover(firm.prng.chance(0.5));
+  else if (way === 'resume') resumeBob(home);
   else trackers.admit('bob', way === 'join here');
   await firm.rest();
   const isPublished = (text: string): boolean => Object.values(ann.content()).includes(text);
@@ -120,10 +128,6 @@ async function regainAccess({ firm, home, top }: Stage): Promise<void> {
     'his computer is retired': () => {
       retire(sim, bob.computer);
       return () => logIn(sim, bob.computer);
-    },
-    'bob is suspended': () => {
-      ok(trackers.world.runCluster('suspend_user', { user_id: 'bob' }));
-      return () => [ok(trackers.world.runCluster('resume_user', { user_id: 'bob' })), logIn(sim, bob.computer)];
     },
   });
   notify(home);

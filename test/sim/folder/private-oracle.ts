@@ -13,6 +13,8 @@ export interface Rule {
 interface Reason extends Rule {
   /** It matches the file's directory, not the file. */
   readonly isOfDirectory: boolean;
+  /** An earlier installation has known it, so a confirmation ends it too. */
+  readonly isRecorded?: true;
 }
 
 export class PrivateOracle {
@@ -44,6 +46,14 @@ export class PrivateOracle {
    */
   onLifted(source: Rule['source'], pattern?: string): void {
     this.#end((reason) => reason.source === source && (pattern ?? reason.pattern) === reason.pattern);
+  }
+
+  onConfirmed(): void {
+    this.#end(({ source, isRecorded }) => source === 'gitignore' || isRecorded === true);
+  }
+
+  onReinstalled(): void {
+    this.#reasons = this.#reasons.map((reason) => ({ ...reason, isRecorded: true }));
   }
 
   onNegatedByAdmin(): void {

@@ -1,5 +1,5 @@
-// Random stories in which .gitignore files, rules, renames and absences meet on one private file of Bob's. Ann is the
-// admin.
+// Random stories in which .gitignore files, rules, renames, absences and reinstalls meet on one private file of Bob's.
+// Ann is the admin.
 //
 //   node test/sim/folder/private-stories.ts --seeds 1000 [--start N]   from a random seed, or from N
 
@@ -28,7 +28,7 @@ class Story {
   /** The one that has the file. It may be outside the folder. */
   readonly #directory: Node;
   readonly #usesGit: boolean;
-  #hasUsedLines = false;
+  #mayWait = false;
 
   constructor(script: Script, seed: number) {
     this.#script = script;
@@ -57,6 +57,7 @@ class Story {
       () => this.#toggleAway(),
       () => this.#toggleReadable(),
       () => this.#toggleDaemon(),
+      () => prng.chance(0.5) && this.#reinstall(),
       () => prng.chance(0.5) && this.#confirm(),
     ];
     while (this.#told.length < STEPS && !this.#isPublished) await this.#take(prng.pick(steps));
@@ -77,7 +78,7 @@ class Story {
     );
     // Its directory may wait first.
     for (let count = 0; !this.#isPublished; count++) {
-      if (count === 2 || !this.#hasUsedLines) this.#fail('invariant 5: the file does not sync');
+      if (count === 2 || !this.#mayWait) this.#fail('invariant 5: the file does not sync');
       if (bob.status().status !== 'attention') this.#fail('invariant 6: the file waits in silence');
       await this.#take(() => this.#confirm());
     }
@@ -168,7 +169,7 @@ class Story {
     const line = covers ? this.#patternFor(directory ? leafName(this.#path) : this.#path) : '';
     if (covers || this.#prng.chance(0.5)) desk.write({ [path]: line });
     else fs.remove(path);
-    this.#hasUsedLines = true;
+    this.#mayWait = true;
     const isOwn = desk === this.#script.bob;
     if (isOwn && before && !this.#usesGit) this.#oracle.onLifted('gitignore');
     return `${name} ${isOwn && this.#usesGit ? 'checks out' : 'writes'} ${path} "${line}"`;
@@ -237,12 +238,23 @@ class Story {
     return `the daemon dies in ${computer.diesIn} steps`;
   }
 
+  /** The local rules are lost with the data directory. Nobody has lifted them. */
+  #reinstall(): string {
+    const { computer } = this.#script.bob;
+    computer.reinstall();
+    computer.record = { ...computer.record, localRules: [] };
+    computer.start();
+    this.#oracle.onReinstalled();
+    this.#mayWait = true;
+    return 'bob reinstalls';
+  }
+
   /** Bob has decided only about what the answer names. */
   #confirm(): string | false {
     const file = `${this.#path}/${NAME}`;
     const isTyped = this.#script.bob.computer.command(async (engine) => {
       for (const { path } of await engine.confirmWaiting())
-        if (path === file || isBelow(file, path)) this.#oracle.onLifted('gitignore');
+        if (path === file || isBelow(file, path)) this.#oracle.onConfirmed();
     });
     return isTyped && 'bob confirms';
   }

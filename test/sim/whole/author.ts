@@ -14,8 +14,8 @@ export const THEMES: readonly (readonly string[])[] = [
   ['sync', 'keep', 'folder-ends'],
   ['singles', 'unplugged-disks', 'stop_share', 'restores', 'logouts'],
   ['sync', 'free', 'snapshots', 'store', 'restores'],
-  ['sync', 'singles', 'members'],
-  ['sync', 'ignore', 'other-group', 'moves'],
+  ['sync', 'singles', 'members', 'suspensions'],
+  ['sync', 'ignore', 'other-group', 'moves', 'reinstalls'],
 ];
 const FEATURES = [...new Set(Object.values(STEPS).map(({ feature }) => feature)), 'versions', 'nesting', 'large'];
 const PATHS = ['d/a', 'd/b', 'a', 'e/c', 'c'];

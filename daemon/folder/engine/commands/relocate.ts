@@ -23,6 +23,7 @@ import { hasFilesApartFrom, hasMarker, pathWithin } from '../../disk/root.ts';
 import { type Disk, fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { FolderMissing } from '../../rules/failures.ts';
 import { GIT_EXCLUSION, markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { privateRecordPath } from '../../rules/private-record.ts';
 import type { MoveSource } from '../../rules/settings.ts';
 import { extrasTest } from '../bundles/contents.ts';
 import { renewIndex } from '../bundles/copies.ts';
@@ -112,6 +113,7 @@ export class Relocation {
       .catch(() => {});
     orNull(() => source.removeTree(stagingDirectory));
     orNull(() => source.unlink(markerPath(record.groupId, record.id)));
+    if (this.#from.isWhole) orNull(() => source.unlink(privateRecordPath(record.groupId)));
     orNull(() => source.removeDirectory(archiveDirectory));
     const { isStore } = this.#workspace.settings;
     if (isStore) untagStoredDirectory(source.root);

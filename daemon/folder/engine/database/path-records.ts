@@ -4,6 +4,8 @@ import type { FolderDb } from './folder-db.ts';
 export class PathRecords<T> {
   readonly #db: FolderDb;
   readonly kind: string;
+  /** Rises with every change. */
+  changeCount = 0;
   #values = new Map<string, T>();
 
   constructor(db: FolderDb, kind: string) {
@@ -22,10 +24,12 @@ export class PathRecords<T> {
       .prepare('INSERT OR REPLACE INTO path_records VALUES (?, ?, ?)')
       .run(this.kind, path, JSON.stringify(value));
     this.#values.set(path, value);
+    this.changeCount++;
   }
 
   delete(path: string): void {
     if (!this.#values.delete(path)) return;
+    this.changeCount++;
     this.#db.begin();
     this.#db.sql.prepare('DELETE FROM path_records WHERE kind = ? AND path = ?').run(this.kind, path);
   }

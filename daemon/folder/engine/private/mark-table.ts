@@ -40,6 +40,8 @@ interface Keys {
 }
 
 export class MarkTable {
+  /** Rises with every change of a mark. */
+  changeCount = 0;
   readonly #db: FolderDb;
   readonly #places = new Map<string, MarkedDirectory>();
   /** For each changed place, the index of its first mark that is not stored. */
@@ -75,6 +77,14 @@ export class MarkTable {
   *byPath(): Generator<[path: string, mark: PrivateMark]> {
     for (const { key, path, marks } of this.#places.values())
       if (key === path) for (const [name, mark] of marks) yield [join(path, name), mark];
+  }
+
+  /** Yields each directory's marks, once under its path and once under its identity. */
+  *places(): Generator<{ path: string; identity: DirectoryId | null; marks: ReadonlyMap<string, PrivateMark> }> {
+    for (const { key, path, marks } of this.#places.values()) {
+      const identity = key === path ? null : identityOf(key);
+      if (identity?.birth !== '') yield { path, identity, marks };
+    }
   }
 
   /**
@@ -179,6 +189,7 @@ export class MarkTable {
   #set(key: string, path: string, name: string, mark: PrivateMark | null): void {
     const known = this.#places.get(key)?.marks.get(name) ?? null;
     if (isSameMark(known, mark)) return;
+    this.changeCount++;
     const place = this.#placeOf(key, path);
     this.#unflushed.set(place, known ? 0 : (this.#unflushed.get(place) ?? place.marks.size));
     if (!isSameMark(mark, this.#latest)) this.#latest = mark;

@@ -38,6 +38,16 @@ export class WaitingEntries {
     for (const records of [this.#meanwhile, this.#others, this.undoneMoves]) records.reload();
   }
 
+  /** Rises whenever `paths` may have changed. */
+  get changeCount(): number {
+    return this.#meanwhile.changeCount;
+  }
+
+  /** Returns the paths of the entries from a time when the folder could not publish. */
+  paths(): string[] {
+    return [...this.#meanwhile.all.keys()].filter((key) => !key.startsWith('/'));
+  }
+
   /** Whether the entry must wait in any folder. What a reader moves on, out of the wrong group's folder, need not. */
   has(entry: Stat): boolean {
     if (this.#isEmpty) return false;

@@ -19,6 +19,7 @@ import { FolderDb } from '../database/folder-db.ts';
 import { Trees } from '../database/trees.ts';
 import { Confirmations } from '../private/confirmations.ts';
 import { Exclusions } from '../private/exclusions.ts';
+import { Recorder } from '../private/recorder.ts';
 import { WaitingEntries } from '../private/waiting-entries.ts';
 import type { EnginePorts } from './engine-ports.ts';
 import { Flushes } from './flushes.ts';
@@ -50,6 +51,7 @@ export class Workspace {
   readonly exclusions: Exclusions;
   readonly waitingEntries: WaitingEntries;
   readonly confirmations: Confirmations;
+  readonly recorder: Recorder;
   readonly fullScan = new FullScan();
   readonly archiveDirectory: string;
   readonly stagingDirectory: string;
@@ -104,6 +106,7 @@ export class Workspace {
     this.exclusions = new Exclusions(this);
     this.waitingEntries = new WaitingEntries(this, this.exclusions.privateFiles.lookBack);
     this.confirmations = new Confirmations(this, this.exclusions, this.waitingEntries);
+    this.recorder = new Recorder(this, this.exclusions.privateFiles.table, this.waitingEntries);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
 
@@ -203,6 +206,7 @@ export class Workspace {
     this.flushes.onRollback();
     this.exclusions.reload();
     this.waitingEntries.reload();
+    this.recorder.reload();
     this.purgeBacklog.reset();
   }
 

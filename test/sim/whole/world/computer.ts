@@ -1,5 +1,5 @@
 // One user's computer: a real daemon that can stop and start, and the folders that it has.
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import pino from 'pino';
 import type { BucketSettings } from '../../../../codec/control/bucket.ts';
@@ -8,6 +8,7 @@ import type { FolderRoot } from '../../../../codec/control/folder-api.ts';
 import type { Params, Result } from '../../../../codec/wire/rpc.ts';
 import type { LocalMember, LocalTeam } from '../../../daemon/local-team.ts';
 import type { DirectDrive } from '../../../harness/drive.ts';
+import { until } from '../../../harness/until.ts';
 
 export type Method = keyof ControlApi;
 
@@ -108,6 +109,32 @@ export class Computer {
   async login(): Promise<void> {
     await this.#member!.login();
     this.isLoggedIn = true;
+  }
+
+  /** Replaces the daemon with one that has an empty data directory, and retires the old one. */
+  async reinstall(): Promise<void> {
+    const { computers } = await this.call('list_computers', { group_id: null });
+    this.drive?.close();
+    await this.stop();
+    rmSync(join(this.#team.dir, `${this.name}-data`), { recursive: true });
+    Object.assign(this, { folders: [], isPaused: false, hasQuota: false, drive: null });
+    this.unfinished.clear();
+    this.driveHandles.length = 0;
+    await this.start();
+    await this.login();
+    for (const { computer_id } of computers) await this.call('forget_computer', { group_id: null, computer_id });
+  }
+
+  /** Suspends the account for the time of `work`, and logs in again. */
+  async whileSuspended({ isOff }: { isOff: boolean }, work: () => void): Promise<void> {
+    const payload = { user_id: this.name };
+    if (isOff) await this.stop();
+    await this.#team.cluster.administer({ type: 'suspend_user', payload });
+    work();
+    await this.#team.cluster.administer({ type: 'resume_user', payload });
+    if (isOff) await this.start();
+    await until('the session ends', async () => (await this.call('whoami', {})).user_id === null);
+    await this.login();
   }
 
   /** @throws MtError the daemon's refusal. */

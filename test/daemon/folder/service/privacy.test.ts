@@ -1,0 +1,211 @@
+// What is private in a directory stays so after a reinstall, a suspension, and an attempt to share the directory with
+// another group.
+import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import pino from 'pino';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { MtError } from '../../../../codec/errors.ts';
+import { pathOfFileName } from '../../../../codec/group-path.ts';
+import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
+import { safety } from '../../../harness/safety.ts';
+import { type LocalMember, LocalTeam } from '../../local-team.ts';
+
+speedUpSchedules(20);
+
+const test = suite('privacy of a directory');
+
+let team: LocalTeam;
+let ann: LocalMember;
+let bob: LocalMember;
+let lab: string;
+let sales: string;
+const installations: LocalMember[] = [];
+
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'ok',
+    ({ code }: MtError) => code,
+  );
+
+const START = {
+  sync: (member: LocalMember, group_id: string, path: string) => member.call('sync', { group_id, path }),
+  keep: (member: LocalMember, group_id: string, path: string) =>
+    member.call('keep', { group_id, path, room: null, copies: null, versions: 0 }),
+  watch: (member: LocalMember, group_id: string, path: string) =>
+    member.call('watch', { group_id, path, subdirectories: true }),
+};
+
+/** Waits until the folder has nothing left to do. Files may wait for confirmation. */
+async function settle(member: LocalMember, group_id: string): Promise<void> {
+  const code = await codeOf(member.call('wait_for_folder', { group_id, user_id: null, everyone: false }));
+  assert.match(code, /ok|NEEDS_ATTENTION/);
+}
+
+async function sync(member: LocalMember, group_id: string, path: string): Promise<void> {
+  await START.sync(member, group_id, path);
+  await settle(member, group_id);
+}
+
+async function listed(group_id: string): Promise<string[]> {
+  const { files } = await ann.call('list_files', { group_id });
+  return files.map(({ file_name }) => pathOfFileName(file_name)).sort();
+}
+
+function waiting(member: LocalMember, groupId: string): string[] {
+  const entries = member.daemon.context.folders.receiver(groupId)!.view.waiting();
+  return entries.map(({ path }) => path).sort();
+}
+
+/** Starts another daemon of Bob's, with an empty data directory. */
+async function install(): Promise<LocalMember> {
+  const dataDir = join(team.dir, `bob-${lab}-${installations.length}`);
+  const member = await team.startWhole('bob', dataDir, pino({ level: process.env.MT_TEST_LOG ?? 'silent' }));
+  installations.push(member);
+  await member.login();
+  return member;
+}
+
+const ignoreLocally = (member: LocalMember, ...add: string[]) =>
+  member.call('ignore', { group_id: lab, add, remove: [], local: true });
+
+test.before(async () => {
+  team = await LocalTeam.start();
+  ann = await team.member('ann');
+  bob = await team.member('bob');
+});
+test.before.each(async () => {
+  await team.nextGroup();
+  sales = team.groupId;
+  await team.nextGroup();
+  lab = team.groupId;
+});
+test.after.each(async () => {
+  for (const { daemon } of installations.splice(0)) await daemon.close();
+});
+test.after(() => team.close());
+
+test('private files wait after a reinstall, also those that no scan has seen, and no rule is inherited', async () => {
+  const first = await install();
+  bob.write('site/index', 'index');
+  await sync(first, lab, bob.path());
+  await ignoreLocally(first, 'site/config', '*.key');
+  bob.write('site/config', 'secret');
+  await settle(first, lab);
+  await installations.pop()!.daemon.close();
+  bob.write('new/unseen.key', 'key');
+  bob.write('new/public', 'public');
+
+  const { first: preview } = await bob.call('preview_sync', { group_id: lab, path: bob.path() });
+  await sync(bob, lab, bob.path());
+  safety.equal(await listed(lab), ['new/public', 'site/index']);
+  assert.equal(waiting(bob, lab), ['new/unseen.key', 'site/config']);
+  assert.is(preview!.files, 2);
+  bob.write('later.key', 'no rule covers it');
+  await settle(bob, lab);
+  assert.equal(await listed(lab), ['later.key', 'new/public', 'site/index']);
+});
+
+test("private files wait in a folder's copy that another group syncs or watches", async () => {
+  await sync(bob, lab, bob.path());
+  await ignoreLocally(bob, 'diary');
+  bob.write('diary', 'secret');
+  bob.write('plan', 'plan');
+  await settle(bob, lab);
+  for (const mode of ['watch', 'sync'] as const) {
+    const copy = `${bob.path()}-${mode}`;
+    cpSync(bob.path(), copy, { recursive: true });
+    await START[mode](bob, sales, copy);
+  }
+  await settle(bob, sales);
+  safety.equal(await listed(sales), ['plan']);
+});
+
+test('after a suspension, a deletion is undone and a new file waits', async () => {
+  bob.write('Clients/list', 'list');
+  await sync(ann, lab, ann.path());
+  await sync(bob, lab, bob.path());
+  await settle(ann, lab);
+  await team.cluster.administer({ type: 'suspend_user', payload: { user_id: 'bob' } });
+  await codeOf(bob.call('logout', {}));
+  rmSync(bob.path('Clients'), { recursive: true });
+  bob.write('letter', 'private');
+  await team.cluster.administer({ type: 'resume_user', payload: { user_id: 'bob' } });
+  await bob.login();
+  await settle(bob, lab);
+  safety.equal(await listed(lab), ['Clients/list']);
+  assert.equal(waiting(bob, lab), ['letter']);
+  assert.is(bob.read('Clients/list'), 'list');
+
+  await bob.call('unsync', { group_id: lab });
+  await sync(await install(), lab, bob.path());
+  safety.equal(await listed(lab), ['Clients/list'], 'it also waits after a reinstall');
+});
+
+test('two groups share a directory only as two watches or two keepers', async () => {
+  const allowed: string[] = [];
+  for (const first of ['sync', 'keep', 'watch'] as const) {
+    await team.nextGroup();
+    const [owner, path] = [team.groupId, bob.path()];
+    symlinkSync(path, `${path}-link`);
+    await START[first](bob, owner, path);
+    for (const second of ['sync', 'keep', 'watch'] as const) {
+      await team.nextGroup();
+      const code = await codeOf(START[second](bob, team.groupId, `${path}-link`));
+      if (code !== 'INVALID_ARGUMENT') allowed.push(`${first} ${second}: ${code}`);
+    }
+  }
+  safety.equal(allowed, ['keep keep: ok', 'watch watch: ok']);
+});
+
+test("no group publishes a directory inside another's folder, or around its watch", async () => {
+  for (const path of ['Clients/list', 'build/output']) bob.write(path, path);
+  await sync(bob, lab, bob.path());
+  await ignoreLocally(bob, 'build');
+  mkdirSync(bob.path('empty'));
+  safety.is(await codeOf(START.sync(bob, sales, bob.path('Clients'))), 'INVALID_ARGUMENT');
+  safety.is(await codeOf(START.watch(bob, sales, bob.path('empty'))), 'INVALID_ARGUMENT');
+
+  const scans = `${bob.path()}-home/scans`;
+  mkdirSync(scans, { recursive: true });
+  await START.watch(bob, lab, scans);
+  safety.is(await codeOf(START.sync(bob, sales, `${bob.path()}-home`)), 'INVALID_ARGUMENT');
+
+  // The outer folder leaves these out.
+  await START.watch(bob, sales, bob.path('build'));
+  await START.sync(bob, sales, bob.path('empty'));
+});
+
+test("another daemon's folder is refused for another group until its marker is deleted", async () => {
+  ann.write('Clients/list', 'list');
+  await sync(ann, lab, ann.path());
+  for (const start of Object.values(START)) safety.is(await codeOf(start(bob, sales, ann.path())), 'INVALID_ARGUMENT');
+  safety.is(await codeOf(START.sync(bob, sales, ann.path('Clients'))), 'INVALID_ARGUMENT');
+
+  await ann.call('unsync', { group_id: lab });
+  const { suggestion } = await START.sync(bob, sales, ann.path()).catch((error) => error);
+  rmSync(suggestion.split(' delete ')[1]);
+  await START.sync(bob, sales, ann.path());
+});
+
+test('a damaged record makes every file wait that the group lacks', async () => {
+  bob.write('diary', 'secret');
+  mkdirSync(bob.path(`.mt-kept/${lab}`), { recursive: true });
+  writeFileSync(bob.path(`.mt-kept/${lab}/.private`), '{"folder":');
+  await sync(bob, lab, bob.path());
+  safety.equal(await listed(lab), []);
+  assert.ok(existsSync(bob.path('diary')));
+});
+
+test('a command that a logout interrupts fails with NOT_LOGGED_IN', async () => {
+  await sync(bob, lab, bob.path());
+  await ignoreLocally(bob, 'diary');
+  const { engine } = bob.daemon.context.folders.receiver(lab)!;
+  const configure = engine.configure.bind(engine);
+  engine.configure = (...values) => bob.call('logout', {}).then(() => configure(...values));
+  const removal = bob.call('ignore', { group_id: lab, add: [], remove: ['diary'], local: true });
+  assert.is(await codeOf(removal), 'NOT_LOGGED_IN');
+  await bob.login();
+});
+
+test.run();
