@@ -24,7 +24,7 @@ export function parseCsv(text: string, isCut: boolean): Csv {
 }
 
 /**
- * Returns the delimiter that leaves the fewest quotes in the values, and then gives the most rows of equal width.
+ * Returns the delimiter that gives the most rows of equal width, and then leaves the fewest quotes in the values.
  * Papa's own guess splits decimal commas, and finds none below a title.
  */
 function delimiterOf(text: string): string {
@@ -38,9 +38,10 @@ function delimiterOf(text: string): string {
     const counts = new Map<number, number>();
     for (const { length } of data) if (length > 1) counts.set(length, (counts.get(length) ?? 0) + 1);
     const hasBadQuote = errors.some(({ code }) => code === 'InvalidQuotes');
-    const quoteCount = hasBadQuote ? text.length : data.join().split('"').length - 1;
-    return { delimiter, rowCount: Math.max(0, ...counts.values()), quoteCount };
+    const quoteCount = data.join().split('"').length - 1;
+    return { delimiter, rowCount: Math.max(0, ...counts.values()), hasBadQuote, quoteCount };
   });
   const splitting = fits.filter(({ rowCount }) => rowCount > 0);
-  return splitting.sort((a, b) => a.quoteCount - b.quoteCount || b.rowCount - a.rowCount)[0]?.delimiter ?? ',';
+  splitting.sort((a, b) => +a.hasBadQuote - +b.hasBadQuote || b.rowCount - a.rowCount || a.quoteCount - b.quoteCount);
+  return splitting[0]?.delimiter ?? ',';
 }
