@@ -1,5 +1,5 @@
 // Reads CSV as spreadsheets save it. Values stay text, so no number or date is misread.
-import Papa from 'papaparse';
+import Papa, { type ParseError } from 'papaparse';
 
 /** Where two fit equally well, the earlier one wins: between semicolons, a comma is a decimal sign. */
 const DELIMITERS = ['\t', ';', ',', '|'];
@@ -14,9 +14,9 @@ export function parseCsv(text: string, isCut: boolean): Csv {
   const named = /^"?sep=(.)"?(?:\r\n?|\n)/i.exec(text);
   const whole = text.slice(named?.[0].length ?? 0).replaceAll(/\r{0,2}\n|\r/g, '\n');
   const body = isCut ? whole.slice(0, whole.lastIndexOf('\n') + 1) || whole : whole;
-  const { data: rows, errors } = Papa.parse<string[]>(body, { delimiter: named?.[1] ?? delimiterOf(body) });
+  const { data: rows, errors } = Papa.parse<string[]>(body, { delimiter: named?.[1] ?? delimiterOf(body, isCut) });
 
-  const error = errors.find(({ code }) => !isCut || code !== 'MissingQuotes');
+  const error = faultOf(errors, isCut);
   if (error) return { badRow: (error.row ?? 0) + 1 };
   if (isCut && rows.length > 1) rows.pop();
   while (rows.at(-1)?.every((value) => value === '')) rows.pop();
@@ -24,24 +24,27 @@ export function parseCsv(text: string, isCut: boolean): Csv {
 }
 
 /**
- * Returns the delimiter that gives the most rows of equal width, and then leaves the fewest quotes in the values.
+ * Returns the delimiter that leaves the fewest quotes in the values, and then gives the most rows of equal width.
  * Papa's own guess splits decimal commas, and finds none below a title.
  */
-function delimiterOf(text: string): string {
+function delimiterOf(text: string, isCut: boolean): string {
   // One column of numbers with decimal commas, below its heading.
   const [heading = '', ...lines] = text.split('\n', SAMPLE_ROWS);
   if (!/[\t;,|]/.test(heading) && lines.every((line) => /^-?[\d.]*(,\d*)?$/.test(line))) return ';';
 
   const fits = DELIMITERS.map((delimiter) => {
     const { data, errors } = Papa.parse<string[]>(text, { delimiter, preview: SAMPLE_ROWS });
-    if (errors.some(({ code }) => code === 'MissingQuotes')) data.pop();
+    if (isCut && errors.length > 0) data.pop();
     const counts = new Map<number, number>();
     for (const { length } of data) if (length > 1) counts.set(length, (counts.get(length) ?? 0) + 1);
-    const hasBadQuote = errors.some(({ code }) => code === 'InvalidQuotes');
-    const quoteCount = data.join().split('"').length - 1;
-    return { delimiter, rowCount: Math.max(0, ...counts.values()), hasBadQuote, quoteCount };
+    const quoteCount = faultOf(errors, isCut) ? text.length : data.join().split('"').length - 1;
+    return { delimiter, rowCount: Math.max(0, ...counts.values()), quoteCount };
   });
   const splitting = fits.filter(({ rowCount }) => rowCount > 0);
-  splitting.sort((a, b) => +a.hasBadQuote - +b.hasBadQuote || b.rowCount - a.rowCount || a.quoteCount - b.quoteCount);
-  return splitting[0]?.delimiter ?? ',';
+  return splitting.sort((a, b) => a.quoteCount - b.quoteCount || b.rowCount - a.rowCount)[0]?.delimiter ?? ',';
+}
+
+/** Returns the first error that the end of a cut text does not explain. */
+function faultOf(errors: readonly ParseError[], isCut: boolean): ParseError | undefined {
+  return errors.find(({ code }) => !isCut || code !== 'MissingQuotes');
 }

@@ -106,7 +106,8 @@ test('CSV gives back what a spreadsheet wrote, and of a cut file only whole rows
     const quoted = (one: string) => (/[,;"\s]/.test(one) ? `"${one.replaceAll('"', '""')}"` : one);
     const text = rows.map((row) => `${row.map(quoted).join(delimiter)}\r\n`).join('');
     assert.equal(rowsOf(text, false), rows);
-    const first = rowsOf(text.slice(0, 7 + (cut % text.length)), true);
+    // A real file is cut after thousands of rows. Half a row says too little about its delimiter.
+    const first = rowsOf(`sep=${delimiter}\n${text.slice(0, 7 + (cut % text.length))}`, true);
     assert.equal(first, rows.slice(0, first.length));
   });
   fc.assert(property, { seed: SEED, numRuns: 500 });
