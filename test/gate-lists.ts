@@ -131,7 +131,6 @@ const LONG = files(
   'soak/cluster/plant',
   // Cheaper files of little risk: latency, budgets of work, status, and tests of our own tools.
   'cli/packaging/check-node',
-  'cluster/node/server/kept-groups',
   'cluster/node/server/stream-guard',
   'cluster/node/server/watch-file',
   'cluster/state/read-costs',
@@ -312,7 +311,6 @@ const PROGRAMS = files(
   'cluster/node/membership/formation',
   'cluster/node/membership/members-change',
   'cluster/node/replication/planned-stop',
-  'cluster/node/server/kept-groups',
   'cluster/node/server/large-events',
   'cluster/node/server/many-daemons',
   'cluster/node/server/server',

@@ -11,7 +11,7 @@ import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { describeUnknownMount, unknownMountAt, writeBackProgramAt } from '../../codec/system/files/mounts.ts';
 import { ControlClient } from '../client/control-client.ts';
-import { type DaemonRpc, folderRoots, foldersIfKnown } from '../client/folders.ts';
+import { type DaemonRpc, folderRoots, listFolders } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
@@ -65,7 +65,7 @@ export async function withStoreWarnings(
   const isDirectory = store !== null && store.bucket === undefined;
   const [folders, states, shown, bucket] = await Promise.all([
     withDaemonRpc(daemonSocket, signal, folderRoots),
-    queriesStore && teamGroups.waiting.length > 0 ? withDaemonRpc(daemonSocket, signal, foldersIfKnown) : undefined,
+    queriesStore && teamGroups.waiting.length > 0 ? withDaemonRpc(daemonSocket, signal, listFolders) : undefined,
     isQueried && isDirectory
       ? withDaemonRpc(socket, signal, (rpc) => rpc('show_store', {}), storeTimeoutMs)
       : undefined,

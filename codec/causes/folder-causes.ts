@@ -116,8 +116,6 @@ export const FOLDER_CAUSES = {
   other_marker: problem(null, (_, select) => `It stays on this computer, because another one may use the same directory. If none does, ${select('run mt sync or mt keep with the directory again', 'free its space again')}`),
   unconfirmed: problem(null, 'It stays on this computer until another one that syncs or keeps the group is online and confirms its copy'),
   snapshot: problem<'snapshot'>(null, ({ snapshot }, select) => `It stays on this computer, because the snapshot ${snapshot} has this version, and a copy in a synced folder may be edited. It leaves once a keeper${select(' (mt keep)')} confirms its copy, or the snapshot is removed`),
-  older_daemon: problem(null, 'It stays on this computer, because the others that have it run an older release, which cannot confirm a copy. Upgrade one of them'),
-  unconfirmable: problem(null, (_, select) => `It stays on this computer, because ${select('the trackers run', 'the server runs')} an older release, with which no copy can be confirmed. ${select('Upgrade them', 'Ask whoever runs the server to upgrade it')}`),
   whole_ignored: problem<'file'>(null, ({ file }) => `${WHOLE} its ${file} is ignored here and has changed or is missing. Put that file back as it was, or remove the rule`),
   whole_deselected: problem<'file'>(null, ({ file }, select) => `${WHOLE} its ${file} is not selected and has changed or is missing. Put that file back as it was, or select it${select(' with mt pin')}`),
   whole_unhashed: problem<'file'>(null, ({ file }) => `${WHOLE} its ${file} is ignored here, and the item changed before that file could be compared with the group's. Remove the rule`),

@@ -7,7 +7,6 @@
 //   --desks 6, --nodes 24     the size of the office and of the rack
 //   --logs DIR                keeps the debug logs there
 //   --release 0.9.0           every program is of that release
-//   --half 0.9.0              every second member's daemon is
 //   --failover                three trackers, whose leader is killed 2 s into each measurement
 //   --server-in-office        behind its router, which forwards ports 443 and 5353
 //   --only-443                the server accepts no other port
@@ -37,7 +36,6 @@ const { values: flags } = parseArgs({
     nodes: { type: 'string', default: '24' },
     logs: { type: 'string' },
     release: { type: 'string' },
-    half: { type: 'string' },
     failover: { type: 'boolean' },
     'server-in-office': { type: 'boolean' },
     'only-443': { type: 'boolean' },
@@ -79,7 +77,7 @@ async function startTeam(world: World, sites: Sites, isRack: boolean): Promise<S
   if (flags['only-443']) sites.allowOnly('server', 443);
   const team = new SiteTeam(world, sites, {
     store: isRack ? 'off' : STORE,
-    releaseOf: (host) => flags.release ?? ((isRack ? NODES : MEMBERS).indexOf(host) % 2 === 1 ? flags.half : undefined),
+    releaseOf: () => flags.release,
     serverAddress: isRack ? undefined : NETWORK.serverAddress,
     ...(flags.failover && { trackers: TRACKERS }),
     ...(flags.logs && { logLevel: 'debug' }),

@@ -9,6 +9,7 @@ import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import { HEARTBEAT_MS } from '../../codec/limits.ts';
 import { type TrackerApi, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { ANY_VERSION } from '../../codec/wire/hello.ts';
 import { type CallOptions, type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { LEAN_NODE_ARGS } from '../harness/lean.ts';
@@ -203,6 +204,8 @@ export class TestClient {
     const socket = connect({ host: HOST, port, key, cert, rejectUnauthorized: false, minVersion: 'TLSv1.3' });
     socket.setNoDelay(true);
     const rpc = new RpcConnection(socket, {
+      // Tests of stored data let released trackers write it.
+      versions: ANY_VERSION,
       calls: trackerApi,
       hello: { role: 'daemon' },
       helloSchema: trackerHelloSchema,

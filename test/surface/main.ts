@@ -1,5 +1,6 @@
-// Writes test/surface/release-VERSION.txt. Run once for each release, after test/fixtures/keep-release.ts:
-//   node test/surface/main.ts 0.2.0
+// Writes test/surface/release-VERSION.txt, which replaces the earlier release's record. Run it once for each release,
+// after test/fixtures/keep-release.ts:
+//   node test/surface/main.ts 0.11.0
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpackRelease } from '../harness/release.ts';

@@ -24,7 +24,6 @@ import { OfficeLocks } from '../locks/office-locks.ts';
 import type { Clock } from '../ports/clock.ts';
 import { type FolderTrackers, hashBytesOf } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
-import { adaptToOlderTrackers } from './older-trackers.ts';
 import { FolderTicker, ownTurn, wakeIfDisplaced } from './pacing.ts';
 import { TransferStatus } from './transfer-status.ts';
 import { UnderReplicatedFiles } from './under-replicated-files.ts';
@@ -167,7 +166,7 @@ export class Folder {
 
 export function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal): FolderTrackers {
   const call = { signal, timeoutMs: CALL_MS_MAX };
-  const trackers: FolderTrackers = {
+  return {
     epoch: () => client.tracker?.clusterId ?? null,
     listVersions: () => listVersions(client, group_id, signal),
     changes: (query) => client.read('changes', { group_id, ...query }, call),
@@ -196,7 +195,6 @@ export function trackersOf(client: TrackerClient, group_id: string, signal: Abor
     },
     checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
   };
-  return adaptToOlderTrackers(trackers, client);
 }
 
 export function realClock(client: TrackerClient, onPause: () => Promise<void>): Clock {

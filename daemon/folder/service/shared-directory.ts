@@ -28,7 +28,7 @@ import { proofPortsOf } from '../../transfers/proof/ports.ts';
 import { markerPath, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import { type FolderRecord, isReceiver } from '../rules/settings.ts';
 
-/** No content has this hash, so a daemon before 0.11.0 answers no. */
+/** No content has this hash. */
 const PROBE_HASH = '0'.repeat(64);
 const probeNameSchema = v.pipe(v.string(), v.uuid());
 /** A holder that cannot be reached delays the command by this long. */

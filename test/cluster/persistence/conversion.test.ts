@@ -174,11 +174,7 @@ for (const { version, fileCount, calls, stride } of [
   );
 }
 
-// Only the snapshot of 0.3.0 is converted on its way.
-for (const [version, fileCount] of [
-  ['0.3.0', FOLDER_FILES],
-  [LAST_RELEASE, 100],
-] as const)
+for (const [version, fileCount] of [[LAST_RELEASE, 100]] as const)
   test(`beside trackers of ${version}, a wiped tracker of either release gets a snapshot from the other`, () =>
     withRelease(version, { count: 3, fileCount }, async (cluster, ann) => {
       const expected = await contentsOf(cluster, 1, ann, true);

@@ -1,7 +1,6 @@
 // Admins, and removals that hold against earlier invitations.
 import * as assert from 'uvu/assert';
-import { expectEverywhere, runSideBySide, startFrom } from '../../harness/folders.ts';
-import { unpackRelease } from '../../harness/release.ts';
+import { expectEverywhere, runSideBySide } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
 
 interface Invitation {
@@ -57,21 +56,6 @@ runSideBySide('admins', [
       );
       await bob.ok('leave_group', group);
       await bob.fails('INVALID_INVITATION', 'join', second.code);
-    },
-  },
-  {
-    name: 'an admin with a daemon of 0.3.0 or 0.2.0 invites and removes',
-    async run(scene) {
-      const { world, ann, bob, group } = scene;
-      await ann.ok('create_group', group);
-      for (const release of ['0.3.0', '0.2.0']) {
-        const old = await startFrom(world, unpackRelease(release, ann.dir), world.daemon(`old-${release}`));
-        await scene.admit(ann, await old.enter());
-        await ann.ok('change_role', group, old.name, 'admin');
-        await bob.ok('join', (await old.ok<Invitation>('invite', group)).code);
-        await old.ok('remove_member', group, 'bob');
-        await old.fails('DAEMON_VERSION', 'change_role', group, 'ann', 'admin');
-      }
     },
   },
 ]);

@@ -3,8 +3,7 @@ import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import * as assert from 'uvu/assert';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
-import { type Folder, runSideBySide, type Scene, settle, startFrom, undated } from '../../harness/folders.ts';
-import { unpackRelease } from '../../harness/release.ts';
+import { type Folder, runSideBySide, type Scene, settle, undated } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import type { Daemon } from '../../harness/world.ts';
@@ -131,20 +130,6 @@ runSideBySide('computers', [
       await settle(b, a);
       for (const path of ['plan', 'single'])
         await until(`${path} counts`, async () => (await a.versionsOf(path))[0]!.copies >= (path === 'plan' ? 2 : 1));
-    },
-  },
-  {
-    name: 'a daemon of 0.3.0 that was retired declares its copies again after a login',
-    async run(scene) {
-      const { world, ann } = scene;
-      const bins = unpackRelease('0.3.0', ann.dir);
-      const laptop = await (await startFrom(world, bins, world.daemon(`old-${scene.group}`))).enter();
-      const [a] = await lostLaptop(scene, laptop);
-      await a.ok('computers', '--forget', await idIn(a, laptop));
-      await a.untilTrouble('own', /No computer has its current version/);
-      await logIn(await startFrom(world, bins, laptop));
-      await a.untilHas('own', 'only here');
-      await a.untilHas('plan', 'second');
     },
   },
 ]);

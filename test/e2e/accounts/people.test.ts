@@ -8,7 +8,6 @@ import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import { BINS } from '../../harness/program.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
@@ -93,20 +92,6 @@ test(
     safety.equal(await rolesIn(cat, 'hr'), ['ann owner', 'bob reader', 'cat member']);
     assert.equal(await ann.ok('display_name', '--remove'), { display_name: null });
     assert.is((await cat.mt('display_name', '--user', 'ann')).stdout, '');
-  }, 1),
-);
-
-test(
-  'a tracker of release 0.6.0 makes no invitation to fewer groups than were named',
-  inWorld(async (world) => {
-    world.bins = { ...BINS, trackerd: unpackRelease('0.6.0', world.dir).trackerd };
-    await world.startTrackers();
-    const { ann } = await world.people('ann');
-    for (const group of ['hr', 'sales']) await ann.ok('create_group', group);
-    await ann.fails('PROTOCOL_VERSION', 'invite', 'hr', 'sales');
-    await ann.fails('PROTOCOL_VERSION', 'add_member', 'hr', 'bob');
-    await ann.fails('PROTOCOL_VERSION', 'display_name', 'Ann');
-    assert.equal(await ann.ok('invitations'), { invitations: [] });
   }, 1),
 );
 

@@ -13,8 +13,6 @@ import { basic, Gateway, runTool, type Visitor, whyNo } from '../../harness/gate
 import { connectTracker, type TrackerConnection } from '../../harness/hostile-member.ts';
 import { describe, parseError } from '../../harness/mt.ts';
 import { Phone } from '../../harness/phone.ts';
-import { BINS } from '../../harness/program.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
@@ -330,30 +328,6 @@ run('ten parallel guesses from invented addresses block the right code, until th
   for (let at = 0; at < 9; at++) await guesser.asGateway({ visitor: `198.51.100.${at}` }, other.phone.wrongCode());
   const tenth = await desk.fails('SECOND_FACTOR_NEEDED', 'login', 'eva', passwordOf('eva'), '--otp', phone.wrongCode());
   assert.match(tenth.message, 'are blocked');
-});
-
-run('a daemon or gateway of 0.6.0 is refused with only a password, and logs in with a login code', async () => {
-  await createUser('fay');
-  await turnOn('fay');
-  const code = await loginCode();
-  const atPage = await loginCode();
-  world.bins = unpackRelease('0.6.0', world.dir);
-  try {
-    const [old, oldGateway] = await Promise.all([world.daemon('old').start(), new Gateway(world).start()]);
-    const fay = ['fay', passwordOf('fay')];
-    assert.match((await old.fails('BAD_CREDENTIALS', 'login', ...fay)).suggestion!, 'mt login_code');
-    await desk.fails('BAD_CREDENTIALS', 'login', ...fay);
-    await old.ok('join', code, ...fay);
-    await old.ok('logout');
-    await old.ok('login', ...fay);
-    const visitor = oldGateway.visitor();
-    safety.is(await visitor.status('/dav/', { method: 'PROPFIND', headers: basic('fay', passwordOf('fay')) }), 401);
-    safety.is(await logInAtPage(visitor, 'fay'), 'BAD_CREDENTIALS');
-    assert.is(await logInAtPage(visitor, 'fay', { code: atPage }), 'OK');
-    await Promise.all([old.program.kill(), oldGateway.program.kill()]);
-  } finally {
-    world.bins = BINS;
-  }
 });
 
 run('one code works once: at three trackers at the same time, and after a failover', async () => {

@@ -5,9 +5,7 @@ import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
 import { MULTI_BUFFER_FILE_SIZE_MIN } from '../../../daemon/storage/disk/multi-buffer.ts';
 import { sha1Of } from '../../harness/files.ts';
-import { startFrom } from '../../harness/folders.ts';
 import { WITHOUT_MULTI_BUFFER } from '../../harness/hashing.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
@@ -30,10 +28,9 @@ testOrSkip(
     try {
       await world.startTrackers();
       const { ann, bob } = await world.people('ann', 'bob');
-      const old = await (await startFrom(world, unpackRelease('0.7.0', world.dir), world.daemon('old'))).enter();
       world.env.MT_NO_MULTI_BUFFER = '1';
       const plain = await (await world.daemon('plain').start()).enter();
-      await world.group('lab', ann, bob, old, plain);
+      await world.group('lab', ann, bob, plain);
       assert.match(await hashingOf(ann), /^multi-buffer/);
       assert.match(await hashingOf(plain), 'MT_NO_MULTI_BUFFER is set');
 
@@ -45,8 +42,8 @@ testOrSkip(
           safety.is(sha1Of(receiver.path(name)), sha1);
         }
       };
-      await send('secret', ann, [bob, old, plain]);
-      await send('released', old, [bob]);
+      await send('secret', ann, [bob, plain]);
+      await send('plain', plain, [bob]);
       mkdirSync(ann.path('watched'));
       ann.file('watched/stays', MULTI_BUFFER_FILE_SIZE_MIN);
       await ann.ok('watch', ann.path('watched'), 'lab');

@@ -5,10 +5,9 @@ import { appendFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { formatAddress } from '../../../codec/ids.ts';
-import { Folder, startFrom } from '../../harness/folders.ts';
+import { Folder } from '../../harness/folders.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import { netnsRefusal, withNetns } from '../../harness/netns.ts';
-import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
@@ -63,10 +62,6 @@ async function cutOff(world: World, hub: string, hosts: string[]): Promise<void>
   blackhole(hub, 'add', TRACKERS.slice(1));
   const { ann, bob } = await world.people('ann', 'bob');
   const readers = [bob];
-  for (const release of [LAST_RELEASE, '0.4.0']) {
-    const daemon = await startFrom(world, unpackRelease(release, world.dir), world.daemon(`old-${release}`));
-    readers.push(await daemon.enter());
-  }
   await ann.ok('create_group', 'lab', '--team');
   for (const reader of readers) {
     await reader.ok('join_group', 'lab');

@@ -1,4 +1,4 @@
-// Troubles between releases: those that 0.6.0 has stored, its `mt` beside today's daemon, and data of a later release.
+// Troubles between releases: those that 0.6.0 has stored, and data of a later release.
 // With SHOTS=directory it saves screenshots.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,14 +6,12 @@ import Database from 'better-sqlite3';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { findBrowser } from '../../cli/page/browser.ts';
 import { visit } from '../../cli/page/visit.ts';
-import { type Folder, Scene, settle, startFrom } from '../../harness/folders.ts';
-import { BINS } from '../../harness/program.ts';
-import { unpackRelease } from '../../harness/release.ts';
+import { type Folder, settle } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
+import { sceneOfRelease, upgradeWorld } from '../../harness/upgrade.ts';
 import { inWorld, type World } from '../../harness/world.ts';
 
 const test = suite('causes between releases');
@@ -36,24 +34,17 @@ async function onPage(world: World, { member }: Folder, text: string, then?: (pa
   });
 }
 
-async function storedTroubles(world: World, old: typeof BINS, a: Folder, b: Folder): Promise<void> {
+async function storedTroubles(world: World, a: Folder, b: Folder): Promise<void> {
   b.write({ [LOCK_FILE]: 'bob', 'a\\b.txt': 'x' });
   a.write({ [DOCUMENT]: 'by ann' });
   await b.untilTrouble(DOCUMENT, /open here/);
   await b.untilTrouble('a\\b.txt', /backslash/);
-  const before = (await b.status()).troubles;
   assert.equal(await causesOf(b), [undefined, undefined]);
-  await b.member.program.stop();
-  await b.member.start();
+  await upgradeWorld(world);
   await until('both have a cause', async () => (await causesOf(b)).join() === 'bad_name,document_open', {
     everyMs: 200,
   });
 
-  world.bins = old;
-  const asked = b.member.mt('status', '--json');
-  world.bins = BINS;
-  const { folders } = JSON.parse((await asked).stdout) as { folders: FolderRow[] };
-  assert.equal(folders[0]!.troubles, before);
   await onPage(world, b, `If it is not open, delete ${LOCK_FILE}`);
   for (const name of [LOCK_FILE, 'a\\b.txt']) b.remove(name);
   await settle(b, a);
@@ -113,12 +104,9 @@ async function retirement(world: World, a: Folder, b: Folder): Promise<void> {
 test(
   "stored troubles get their causes, newer data is announced and left alone, and a retired computer's page has its button",
   inWorld(async (world) => {
-    await world.startTracker(1);
-    const ann = await world.person('ann');
-    const old = unpackRelease('0.6.0', world.dir);
-    const bob = await (await startFrom(world, old, world.daemon('bob'))).enter();
-    const [a, b] = await new Scene(world, 'lab', { ann, bob }).pair({ [DOCUMENT]: 'one' }, { team: false });
-    await storedTroubles(world, old, a, b);
+    const scene = await sceneOfRelease(world, '0.6.0');
+    const [a, b] = await scene.pair({ [DOCUMENT]: 'one' }, { team: false });
+    await storedTroubles(world, a, b);
     await newerDatabase(world, a, b);
     await retirement(world, a, b);
   }, 1),

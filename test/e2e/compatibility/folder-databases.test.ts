@@ -1,11 +1,10 @@
-// Folders of releases since 0.3.0 are upgraded in place, and the programs of 0.3.0 work beside today's.
+// Folders of releases since 0.3.0 are upgraded in place.
 import { suite } from 'uvu';
-import * as assert from 'uvu/assert';
-import { contentOf, expectEverywhere, Folder, manyFiles, Scene, settle, startFrom } from '../../harness/folders.ts';
-import { BINS } from '../../harness/program.ts';
+import { settle } from '../../harness/folders.ts';
 import { releasesSince, unpackRelease } from '../../harness/release.ts';
 import { filesOf, restoreFolders, savedWorldOf } from '../../harness/released-folders.ts';
 import { safety } from '../../harness/safety.ts';
+import { upgradeWorld } from '../../harness/upgrade.ts';
 import { inWorld } from '../../harness/world.ts';
 
 const test = suite('folder databases of releases');
@@ -21,8 +20,6 @@ for (const release of releasesSince('0.3.0'))
       const before = folders.map(filesOf);
       world.bins = old;
       await world.startTrackers();
-      world.bins = BINS;
-      // One daemon is upgraded before the tracker, and the others after it.
       await team.member.start();
       await settle(team);
       const stateOf = async () => [
@@ -31,8 +28,7 @@ for (const release of releasesSince('0.3.0'))
         (await team.ok('wait')).revision,
       ];
       const state = await stateOf();
-      await world.trackers.get(1)!.stop();
-      await world.startTrackers();
+      await upgradeWorld(world);
       await Promise.all([bobs, kept].map(({ member }) => member.start()));
       await settle(team, bobs, kept);
       safety.equal(await stateOf(), state);
@@ -58,56 +54,5 @@ for (const release of releasesSince('0.3.0'))
       safety.equal([team.read('build/edited'), (await bobs.status()).conflicts], ['second build', 0]);
     }, savedWorldOf(release)),
   );
-
-test(
-  'beside older trackers and daemons no file leaves, and the status says why; changes made during the upgrade are published',
-  inWorld(async (world) => {
-    const old = unpackRelease('0.3.0', world.dir);
-    world.bins = old;
-    await world.startTrackers();
-    world.bins = BINS;
-    const ann = await (await world.daemon('ann').start()).enter();
-    const bob = await (await startFrom(world, old, world.daemon('bob'))).enter();
-    const stays = { 'video/film': 'frames', ...manyFiles('docs', 3) };
-    const [a, b] = await new Scene(world, 'lab', { ann, bob }).pair({
-      ...stays,
-      old: 'renamed',
-      gone: 'x',
-      'dir/f': 'f',
-      'tree/g': 'g',
-      'tree/deep/h': 'h',
-    });
-    // These trackers cannot list a subdirectory, so it is found in their change feed.
-    await a.ok('download_file', 'tree/', ann.path('tree'));
-    safety.equal(contentOf(ann.path('tree')), { g: 'g', 'deep/h': 'h' });
-    const elsewhere = new Folder(ann, 'lab', ann.path('elsewhere'));
-    elsewhere.write({ 'set/a': 'a', 'set/b': 'b' });
-    await ann.ok('upload_file', elsewhere.path('set'), 'lab');
-    await settle(a, b);
-    await a.ok('sync', '--skip', 'video');
-    await a.untilTrouble('video/film', /trackers run an older release/);
-
-    await world.trackers.get(1)!.stop();
-    await world.startTrackers();
-    await a.untilTrouble('video/film', /others that have it run an older release/);
-    await a.untilSees(b, 'up_to_date');
-    b.write({ 'docs/0': 'by the old daemon' });
-    await a.untilHas('docs/0', 'by the old daemon');
-    a.write({ 'docs/0': 'text 0' });
-    await b.untilHas('docs/0', 'text 0');
-    safety.is(a.read('video/film'), 'frames');
-
-    await settle(b);
-    await bob.program.stop();
-    b.rename('old', 'new');
-    b.rename('dir', 'moved');
-    for (const path of ['gone', 'tree', 'set/b']) b.remove(path);
-    await bob.start();
-    const after = { ...manyFiles('docs', 3), new: 'renamed', 'moved/f': 'f', 'set/a': 'a' };
-    await expectEverywhere([b], { ...stays, ...after });
-    await expectEverywhere([a], after);
-    assert.match((await bob.mt('history', 'lab')).stdout, /bob renamed old to new/);
-  }, 1),
-);
 
 test.run();

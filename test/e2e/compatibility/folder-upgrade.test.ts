@@ -1,9 +1,9 @@
-// Folders of release 0.2.0 are upgraded in place, and its programs work beside today's.
+// Folders of release 0.2.0 are upgraded in place.
 import { copyFileSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
-import { expectEverywhere, Folder, settle, startFrom } from '../../harness/folders.ts';
+import { expectEverywhere, Folder, settle } from '../../harness/folders.ts';
 import { BINS } from '../../harness/program.ts';
 import { unpackRelease } from '../../harness/release.ts';
 import { filesOf, restoreFolders, savedWorldOf } from '../../harness/released-folders.ts';
@@ -17,20 +17,19 @@ const SAVED = savedWorldOf(RELEASE);
 /** Release 0.2.0 left out of a folder what its user shared from elsewhere. It is now copied from there. */
 const FROM_OUTBOX = { 'scans/scan.txt': 'scanned' };
 
-/** What the group's members see of it, through the given `mt`. */
-async function groupState(world: World, bins: Bins, member: Daemon): Promise<unknown[]> {
-  const ask = async (...words: string[]) => {
-    const before = world.bins;
-    world.bins = bins;
-    const asked = member.mt(...words, '--json', '--timeout', '60');
-    world.bins = before;
-    return JSON.parse((await asked).stdout);
-  };
-  const rows = ({ files }: { files: object[] }) => files.map((row) => ({ ...row, seeders: null }));
+/** What the group's members see of it, in the fields that the release has. */
+async function groupState(member: Daemon): Promise<unknown[]> {
+  const ask = async (...words: string[]) => JSON.parse((await member.mt(...words, '--json', '--timeout', '60')).stdout);
+  const rows = ({ files }: { files: Record<string, unknown>[] }) =>
+    files.map(({ file_name, size, sha1, version, publisher }) => [file_name, size, sha1, version, publisher]);
   return [
     rows(await ask('list_files', 'lab')),
     rows(await ask('list_files', 'lab', '--removed')),
-    await ask('history', 'lab'),
+    (await ask('history', 'lab')).events.map(({ at, user_id, file_name }: Record<string, unknown>) => [
+      at,
+      user_id,
+      file_name,
+    ]),
   ];
 }
 
@@ -44,7 +43,7 @@ test(
     world.bins = old;
     await world.startTrackers();
     await Promise.all(members.map((member) => member.start()));
-    const stateBefore = await groupState(world, old, team.member);
+    const stateBefore = await groupState(team.member);
     for (const { program } of members) await program.stop();
     await world.trackers.get(1)!.stop();
     const filesBefore = folders.map(filesOf);
@@ -54,7 +53,7 @@ test(
     await world.startTrackers();
     await Promise.all(members.map((member) => member.start()));
     await settle(team, bobs, kept);
-    safety.equal(await groupState(world, old, team.member), stateBefore);
+    safety.equal(await groupState(team.member), stateBefore);
     safety.equal(
       folders.map((folder) => folder.content()),
       contentBefore.with(0, { ...contentBefore[0], ...FROM_OUTBOX }),
@@ -130,34 +129,6 @@ test(
 );
 
 test(
-  'with old trackers a new daemon pauses its folders and says why, then publishes what changed meanwhile',
-  inWorld(async (world) => {
-    const { team, bobs } = restoreFolders(world, RELEASE);
-    world.bins = unpackRelease(RELEASE, world.dir);
-    await world.startTrackers();
-    world.bins = BINS;
-    team.write({ 'plan.txt': 'edited before the upgrade' });
-    const before = team.content();
-    await team.member.start();
-    await until('it says why', async () =>
-      (await team.status()).troubles.some(({ message }) =>
-        /trackers?\b.*(older|upgrade)|(older|upgrade).*tracker/i.test(message),
-      ),
-    );
-    safety.is.not((await team.status()).status, 'up_to_date');
-    await team.member.fails('PROTOCOL_VERSION', 'create_group', 'other', '--team');
-    safety.ok((await team.listed()).includes('plan.txt'), 'other commands work');
-    safety.equal(team.content(), before);
-
-    await world.trackers.get(1)!.stop();
-    await world.startTrackers();
-    await bobs.member.start();
-    await bobs.untilHas('plan.txt', 'edited before the upgrade');
-    await expectEverywhere([team], { ...before, ...FROM_OUTBOX });
-  }, SAVED),
-);
-
-test(
   'directories, ended shares, edits and an unmounted keeper survive the upgrade',
   inWorld(async (world) => {
     world.bins = unpackRelease(RELEASE, world.dir);
@@ -217,76 +188,6 @@ test(
     out.remove('old');
     await out.ok('restore_file', 'old');
     await kept.untilHas('old/dog', 'woof');
-  }, 1),
-);
-
-test(
-  'an old daemon syncs beside a new one through new trackers, and gets the rest when it is upgraded',
-  inWorld(async (world) => {
-    const old = unpackRelease(RELEASE, world.dir);
-    await world.startTrackers();
-    const { ann } = await world.people('ann');
-    const bob = await (await startFrom(world, old, world.daemon('bob'))).enter();
-    await ann.ok('create_group', 'lab', '--team');
-    await bob.ok('join_group', 'lab');
-    await ann.ok('accept_request', 'lab', 'bob');
-    const a = new Folder(ann, 'lab');
-    const b = new Folder(bob, 'lab');
-    const unseen = { '.hidden/file': 'h', empty: null, [`${'d'.repeat(200)}/${'f'.repeat(200)}`]: 'long' };
-    a.write({ 'docs/plan': 'one', 'docs/gone': 'x', ...unseen });
-    b.write({ 'mine/note': 'by bob', 'mine/gone': 'y' });
-    await a.sync();
-    await b.ok('keep', b.root);
-    await bob.ok('watch', b.root, 'lab');
-    await Promise.all([b.untilHas('docs/plan', 'one'), b.untilHas('docs/gone', 'x'), a.untilHas('mine/gone', 'y')]);
-
-    b.write({ 'docs/plan': 'two' });
-    b.remove('mine/gone');
-    a.remove('docs/gone');
-    await Promise.all([a.untilHas('docs/plan', 'two'), a.untilHas('mine/gone', null), b.untilHas('docs/gone', null)]);
-    a.rename('docs', 'notes');
-    a.write({ 'mine/note': 'by ann' });
-    await Promise.all([
-      b.untilHas('notes/plan', 'two'),
-      b.untilHas('docs/plan', null),
-      b.untilHas('mine/note', 'by ann'),
-    ]);
-    const seen = { 'notes/plan': 'two', 'mine/note': 'by ann' };
-    await until('the old daemon has only what it can represent', () => Object.keys(b.content()).length === 2);
-    await expectEverywhere([a], { ...seen, ...unseen });
-    safety.not.ok('folders' in (await bob.ok('status')), 'mt status works with the old daemon');
-
-    await bob.program.stop();
-    await bob.start();
-    await expectEverywhere([b, a], { ...seen, ...unseen });
-  }, 1),
-);
-
-test(
-  "the old mt's sync, which is a keep and a watch, makes a two-way folder in a new daemon",
-  inWorld(async (world) => {
-    await world.startTrackers();
-    const { ann, bob } = await world.people('ann', 'bob');
-    await world.group('lab', ann, bob);
-    const a = new Folder(ann, 'lab');
-    const b = new Folder(bob, 'lab');
-    a.write({ f: 'of ann' });
-    b.write({ g: 'of bob', gone: 'x' });
-    await a.sync();
-    const old = unpackRelease(RELEASE, world.dir);
-    world.bins = old;
-    await b.sync();
-    world.bins = BINS;
-    await settle(b, a);
-    b.remove('gone');
-    await expectEverywhere([b, a], { f: 'of ann', g: 'of bob' });
-    world.bins = old;
-    safety.equal(await bob.ok('sync'), {
-      synced: [{ group_id: 'lab', path: b.root, state: 'complete', missing: 0, troubles: [] }],
-    });
-    await b.ok('unsync');
-    world.bins = BINS;
-    safety.equal((await bob.ok('status')).folders, []);
   }, 1),
 );
 

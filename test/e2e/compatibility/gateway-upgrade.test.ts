@@ -1,5 +1,5 @@
 // What a release has stored for its gateway opens whole: links, logins, app passwords, spooled and partial uploads, and
-// a backup. Its gateway works with today's tracker.
+// a backup.
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -7,7 +7,7 @@ import { gatewayDataAddresses, gatewayDataOf } from '../../fixtures/folder-data.
 import { expectEverywhere, Folder, settle } from '../../harness/folders.ts';
 import { basic, Gateway, hostIn } from '../../harness/gateway.ts';
 import { BINS } from '../../harness/program.ts';
-import { releasesSince, unpackRelease } from '../../harness/release.ts';
+import { releasesSince } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { restoreWorldAtItsDate } from '../../harness/saved-world.ts';
 import { tus } from '../../harness/tus.ts';
@@ -42,7 +42,7 @@ async function finishNewer(gateway: Gateway, team: Folder, { apps, lockToken, pa
 
 for (const release of releasesSince('0.4.0'))
   test(
-    `${release}: links, a login and the spool work with either gateway, and the backup restores`,
+    `${release}: links, a login and the spool work, and the backup restores`,
     inWorld(
       async (world) => {
         const ann = world.daemon('ann');
@@ -58,21 +58,16 @@ for (const release of releasesSince('0.4.0'))
         renameSync(join(world.dir, `gateway-${hostIn(world, 200)}`), gateway.dataDir);
         const visitor = gateway.visitor();
         const textAt = async (path: string, headers = {}) => (await visitor.send(path, { headers })).text;
-        for (const [name, bins] of Object.entries({ old: unpackRelease(release, world.dir), new: BINS })) {
-          if (gateway.programs.length > 0) await gateway.program.stop();
-          world.bins = bins;
-          await gateway.start();
-          world.bins = BINS;
-          safety.is(await textAt(links.fixed.bytes), 'plan', name);
-          safety.is(await textAt(`${links.newest.bytes}/report.txt`), 'second report', name);
-          safety.is(await textAt(links.guarded.bytes, basic('any', 'sesame')), 'plan', name);
-          safety.equal(
-            { guarded: await visitor.status(links.guarded.bytes), revoked: await visitor.status(links.revoked.bytes) },
-            { guarded: 401, revoked: 404 },
-          );
-          safety.is((await visitor.put(`${links.upload.bytes}/${name}.txt`, name)).status, 201, name);
-          safety.is(await textAt('/api/download?group_id=inbox&path=member.txt', { cookie }), 'by a member', name);
-        }
+        await gateway.start();
+        safety.is(await textAt(links.fixed.bytes), 'plan');
+        safety.is(await textAt(`${links.newest.bytes}/report.txt`), 'second report');
+        safety.is(await textAt(links.guarded.bytes, basic('any', 'sesame')), 'plan');
+        safety.equal(
+          { guarded: await visitor.status(links.guarded.bytes), revoked: await visitor.status(links.revoked.bytes) },
+          { guarded: 401, revoked: 404 },
+        );
+        safety.is((await visitor.put(`${links.upload.bytes}/new.txt`, 'new')).status, 201);
+        safety.is(await textAt('/api/download?group_id=inbox&path=member.txt', { cookie }), 'by a member');
         if (newer) await finishNewer(gateway, team, newer);
         if (job)
           safety.is(await textAt('/snapshots/lab/paper/out/report.txt', basic('', job.password)), 'second report');
@@ -82,7 +77,7 @@ for (const release of releasesSince('0.4.0'))
           'visitor.txt': 'by a visitor',
           ...(newer && { 'resumed.txt': 'two halves' }),
         };
-        await expectEverywhere([inbox], { ...uploads, 'new.txt': 'new', 'old.txt': 'old' });
+        await expectEverywhere([inbox], { ...uploads, 'new.txt': 'new' });
         await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
 
         await tracker.kill();

@@ -1,12 +1,15 @@
 // What a released daemon has kept private stays so after its upgrade, also if the rules change while it is stopped.
-import { runSideBySide, type Scene, startFrom } from '../../harness/folders.ts';
-import { unpackRelease } from '../../harness/release.ts';
+import { suite } from 'uvu';
 import { safety } from '../../harness/safety.ts';
+import { sceneOfRelease, upgradeWorld } from '../../harness/upgrade.ts';
+import { inWorld, type World } from '../../harness/world.ts';
 
-async function upgrade(scene: Scene, release: string): Promise<void> {
-  const { world, group, ann } = scene;
-  const bob = await (await startFrom(world, unpackRelease(release, world.dir), world.daemon(`bob-${group}`))).enter();
-  const [a, b] = await scene.join({ members: [ann, bob] });
+const test = suite('private files of releases');
+
+async function upgrade(world: World, release: string): Promise<void> {
+  const scene = await sceneOfRelease(world, release);
+  const { group, bob } = scene;
+  const [a, b] = await scene.join();
   // Only 0.5.0 records the former patterns for a directory that a rule ignores.
   const unread = release === '0.5.0' ? ['unread/waits'] : [];
   await a.ok('ignore', '--gitignore', 'on');
@@ -21,6 +24,7 @@ async function upgrade(scene: Scene, release: string): Promise<void> {
   await b.untilTrouble('web/waits', /--confirm/);
   if (release === '0.4.0') await b.ok('unsync');
   await bob.program.stop();
+  await upgradeWorld(world);
 
   await a.ok('ignore', '--gitignore', 'off');
   await a.ok('ignore', '!local');
@@ -39,7 +43,10 @@ async function upgrade(scene: Scene, release: string): Promise<void> {
   );
 }
 
-runSideBySide(
-  'private files of releases',
-  ['0.4.0', '0.5.0'].map((release) => ({ name: release, run: (scene) => upgrade(scene, release) })),
-);
+for (const release of ['0.4.0', '0.5.0'])
+  test(
+    `what a daemon of ${release} has kept private stays so`,
+    inWorld((world) => upgrade(world, release), 1),
+  );
+
+test.run();

@@ -1,16 +1,16 @@
-// A cluster of a release becomes one of today, tracker by tracker, while people of both releases work on it. Every
-// program of one release talks to every program of the other on the way, and nothing that was acknowledged is lost.
+// A cluster of the last release becomes one of today, tracker by tracker, while its daemons work. Nothing that was
+// acknowledged is lost.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RULES_VERSION } from '../../../codec/versions.ts';
-import { sha1Of } from '../../harness/files.ts';
 import { expectEverywhere, Scene, startFrom } from '../../harness/folders.ts';
 import { BINS, type Bins } from '../../harness/program.ts';
 import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
+import { sceneOfRelease } from '../../harness/upgrade.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
 
 const test = suite('rolling upgrade');
@@ -41,7 +41,11 @@ function load(daemon: Daemon): () => Promise<string[]> {
 
 async function restartTracker(world: World, number: number, from: Daemon): Promise<void> {
   await world.trackers.get(number)!.stop();
-  await world.startTracker(number);
+  const { bins } = world;
+  world.bins = BINS;
+  const starting = world.startTracker(number);
+  world.bins = bins;
+  await starting;
   await until(
     `tracker ${number} has caught up`,
     async () => {
@@ -50,55 +54,6 @@ async function restartTracker(world: World, number: number, from: Daemon): Promi
     },
     SLOW,
   );
-}
-
-/** One fetches what the other shares. */
-async function exchange(from: Daemon, to: Daemon): Promise<void> {
-  const name = `${from.name}-for-${to.name}`;
-  const { path, sha1 } = from.file(name, 2_000_000);
-  await from.ok('upload_file', path, 'team', '--timeout', '60');
-  await to.ok('download_file', 'team', name, to.path(`got-${name}`), '--timeout', '60');
-  safety.is(sha1Of(to.path(`got-${name}`)), sha1, name);
-}
-
-async function filesOf(daemon: Daemon): Promise<string[]> {
-  const { stdout } = await daemon.mt('list_files', 'team', '--json');
-  return (JSON.parse(stdout) as { files: { file_name: string }[] }).files.map(({ file_name }) => file_name);
-}
-
-/** Old trackers know no versions: the group's file stays what it was. */
-async function cannotReplace(publisher: Daemon, name: string): Promise<void> {
-  const listed = async () => {
-    const { files } = await publisher.ok<{ files: { file_name: string; sha1: string }[] }>('list_files', 'team');
-    return files.map(({ file_name, sha1 }) => `${file_name} ${sha1}`);
-  };
-  const before = await listed();
-  const { path } = publisher.file(name, 2_000_001, 'too early');
-  const { message } = await publisher.fails(
-    'PROTOCOL_VERSION',
-    'upload_file',
-    path,
-    'team',
-    '--replace',
-    '--timeout',
-    '60',
-  );
-  assert.match(message, /tracker/);
-  safety.equal(await listed(), before);
-}
-
-/**
- * A file gets a new version while an old daemon has the first one: that copy stays, and the daemon lists and fetches
- * the new one.
- */
-async function replace(publisher: Daemon, name: string, old: Daemon): Promise<void> {
-  const first = sha1Of(old.path(`got-${name}`));
-  const { path, sha1 } = publisher.file(name, 2_000_002, 'second version');
-  safety.is((await publisher.ok('upload_file', path, 'team', '--replace')).version, 2);
-  const { files } = await old.ok<{ files: { file_name: string; sha1: string }[] }>('list_files', 'team');
-  safety.is(files.find(({ file_name }) => file_name === name)?.sha1, sha1);
-  await old.ok('download_file', 'team', name, old.path(`new-${name}`), '--force');
-  safety.equal([sha1Of(old.path(`got-${name}`)), sha1Of(old.path(`new-${name}`))], [first, sha1]);
 }
 
 /** Starts the trackers of a release, whose programs the world then uses. */
@@ -130,71 +85,20 @@ async function expectWhole(world: World, member: Daemon, made: readonly string[]
 }
 
 test(
-  'a rolling upgrade from release 0.1.0 under load loses nothing',
-  inWorld(async (world) => {
-    const old = await startRelease(world, '0.1.0');
-    const { ann, bob } = await world.people('ann', 'bob');
-    await world.group('team', ann, bob);
-    await exchange(ann, bob);
-
-    // The first tracker is of today. So are a new colleague and everybody's `mt`: old daemons answer it.
-    const ofAnn = load(ann);
-    world.bins = BINS;
-    await restartTracker(world, 1, bob);
-    const { carol } = await world.people('carol');
-    await carol.ok('join_group', 'team');
-    await ann.ok('accept_request', 'team', 'carol');
-    await exchange(ann, carol);
-    await exchange(carol, bob);
-    const shared = await filesOf(ann);
-    safety.ok(shared.length > 0);
-    safety.equal(await filesOf(carol), shared);
-    const early = await carol.mt('invite', '--json');
-    assert.match(early.stdout, /PROTOCOL_VERSION/, 'what old trackers cannot apply is refused, with a sentence');
-    await cannotReplace(carol, 'carol-for-bob');
-
-    // An old tracker that is started again meets the new one, and an old `mt` the new daemon.
-    const ofCarol = load(carol);
-    world.bins = old;
-    await restartTracker(world, 2, bob);
-    safety.equal(await carol.ok('whoami'), { user_id: 'carol' });
-    safety.equal(await filesOf(carol), shared);
-    safety.ok((await carol.ok<{ groups: unknown[] }>('list_groups')).groups.length > 1);
-
-    world.bins = BINS;
-    await restartTracker(world, 2, bob);
-    await restartTracker(world, 3, bob);
-    await until('what is new works', async () => (await carol.mt('invite', '--json')).code === 0, SLOW);
-    await replace(carol, 'carol-for-bob', bob);
-    await exchange(bob, ann);
-
-    // Daemons follow, each when its user likes: they are who they were.
-    await bob.program.stop();
-    await bob.start();
-    safety.equal(await bob.ok('whoami'), { user_id: 'bob' });
-    await exchange(bob, carol);
-
-    await expectWhole(world, bob, [...(await ofAnn()), ...(await ofCarol())]);
-  }),
-);
-
-test(
   `a rolling upgrade from ${LAST_RELEASE} loses nothing under load, while folders of both releases sync`,
   inWorld(async (world) => {
     const old = await startRelease(world, LAST_RELEASE);
-    world.bins = BINS;
-    const ann = await (await startFrom(world, old, world.daemon('ann'))).enter();
-    const { bob } = await world.people('bob');
+    const { ann, bob } = await world.people('ann', 'bob');
     const content: Record<string, string> = { plan: 'before' };
     const [a, b] = await new Scene(world, 'team', { ann, bob }).pair(content);
     const { code } = await bob.ok<{ code: string }>('invite');
-    const loads = [ann, bob].map(load);
+    const stopLoad = load(bob);
     const hasNewRules = () =>
       [...world.trackers.values()].some(({ stderr }) => stderr.includes(`"version":${RULES_VERSION}`));
     const leadWith = async (number: number) => {
       const args = ['transfer-leader', String(number), '--tracker-info', world.trackerInfo];
       const leads = async () =>
-        (await world.leader(bob)) === number || (await world.spawn('transfer', BINS.trackerd, args).exit()).code === 0;
+        (await world.leader(bob)) === number || (await world.spawn('transfer', old.trackerd, args).exit()).code === 0;
       await until(`tracker ${number} leads`, leads, SLOW);
     };
     // Today's tracker leads two old ones, and then an old one leads two of today's.
@@ -211,11 +115,41 @@ test(
       await expectEverywhere([a, b], content);
     }
     await until('the new rules are in force', hasNewRules);
+    await ann.program.stop();
+    await startFrom(world, BINS, ann);
+    b.write({ 'bob/large': 'x'.repeat(3_000_000) });
+    content['bob/large'] = b.read('bob/large')!;
     a.write({ plan: 'after' });
     await expectEverywhere([a, b], { ...content, plan: 'after' });
-    await expectWhole(world, bob, (await Promise.all(loads.map((stop) => stop()))).flat());
+    await expectWhole(world, bob, await stopLoad());
     await ann.ok('logout');
     safety.is((await ann.ok('join', code, 'carol', 'pw-of-carol')).user_id, 'carol');
+  }),
+);
+
+test(
+  'trackers of 0.5.0 are upgraded together, and folders sync while a dead one holds back the newest rules',
+  inWorld(async (world) => {
+    const scene = await sceneOfRelease(world, '0.5.0');
+    const [a, b] = await scene.pair({ plan: 'before' });
+    await Promise.all(
+      [...world.trackers.values(), scene.ann.program, scene.bob.program].map((program) => program.stop()),
+    );
+
+    world.bins = BINS;
+    await Promise.all([world.startTracker(1), world.startTracker(2), scene.ann.start(), scene.bob.start()]);
+    a.write({ plan: 'after', 'new/file': 'x'.repeat(3_000_000) });
+    await expectEverywhere([a, b], a.content());
+    b.rename('new', 'moved');
+    b.remove('plan');
+    await expectEverywhere([b, a], b.content());
+    const notes = async () =>
+      (await world.status(scene.ann)).trackers.map(({ note }) => /new features/.test(note ?? ''));
+    assert.equal(await notes(), [false, false, true]);
+    assert.match((await scene.ann.mt('tracker_status')).stdout.replaceAll(/\s+/g, ' '), 'new features wait');
+
+    await world.startTracker(3);
+    await until('the newest rules are in force', () => world.logs().includes(`"version":${RULES_VERSION}`));
   }),
 );
 

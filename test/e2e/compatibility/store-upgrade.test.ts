@@ -1,4 +1,4 @@
-// A real server of release 0.6.0 that syncs a group gets a store, while a laptop stays on that release.
+// A real server of release 0.6.0 that syncs a group gets a store.
 // A store of release 0.7.0 is upgraded too.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -27,12 +27,6 @@ test(
     const laptop = add('laptop');
     laptop.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
     const released = unpackRelease('0.6.0', world.dir);
-    const onLaptop = <T = Record<string, unknown>>(...words: string[]): Promise<T> => {
-      world.bins = released;
-      return laptop.ok<T>(...words).finally(() => {
-        world.bins = BINS;
-      });
-    };
     const storeWarnings = ({ warnings }: ServerStatus) => warnings.filter(({ code }) => code.includes('STORE'));
 
     world.bins = released;
@@ -53,32 +47,34 @@ test(
     await server.ok('server', 'stop');
 
     world.bins = BINS;
+    await laptop.ok('daemon', 'stop');
     assert.is((await server.ok('server', 'start')).store, null);
     const warning = await until('it warns', async () => storeWarnings(await server.status())[0], { everyMs: 300 });
     safety.match(warning.message, /does not store management,.*--store DIR/);
     await server.ok('server', 'stop');
     await server.ok('server', 'start', '--store', 'Groups');
+    await laptop.ok('daemon', 'start');
     writeFiles(laptop.path('M'), { 'minutes.txt': 'changed' });
-    await onLaptop('wait', 'management', '--everyone');
-    await onLaptop('wait', 'lab', '--everyone');
+    await laptop.ok('wait', 'management', '--everyone');
+    await laptop.ok('wait', 'lab', '--everyone');
 
     safety.is(readFileSync(server.path('Groups/management/minutes.txt'), 'utf8'), 'changed');
     safety.equal(readdirSync(server.path('Groups')).sort(), ['.mt-kept', 'management']);
     assert.equal([storeWarnings(await server.status()), (await server.ok('store', 'lab')).stored], [[], 'waiting']);
     safety.equal(contentOf(server.path('Team')), contentOf(laptop.path('Team')));
     safety.equal([statSync(server.path('Team/plan.txt')).ino, (await server.ok('status')).bytes_downloaded], [ino, 0]);
-    const { members } = await onLaptop<{ members: object[] }>('list_members', 'management');
+    const { members } = await laptop.ok<{ members: object[] }>('list_members', 'management');
     assert.is(members.length, 1);
     const { computers } = await server.ok<{ computers: ComputerRow[] }>('computers', 'lab');
     assert.equal(
       computers.map(({ user_id, kind, version }) => `${user_id} ${kind} ${version}`),
-      ['bob computer null', `server computer ${VERSION}`],
+      [`bob computer ${VERSION}`, `server computer ${VERSION}`],
     );
 
-    // The old laptop gets a file that only the store has.
-    await onLaptop('sync', 'management', '--skip', 'minutes.txt');
+    // The laptop gets a file that only the store has.
+    await laptop.ok('sync', 'management', '--skip', 'minutes.txt');
     await until('the laptop has given it up', () => !existsSync(laptop.path('M/minutes.txt')));
-    await onLaptop('download_file', 'management', 'minutes.txt', 'copy.txt');
+    await laptop.ok('download_file', 'management', 'minutes.txt', 'copy.txt');
     safety.is(readFileSync(laptop.path('copy.txt'), 'utf8'), 'changed');
   }),
 );

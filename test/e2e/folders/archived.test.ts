@@ -1,20 +1,17 @@
 // A group is archived and reopened, with real programs. test/sim/folder/archive-stories.ts varies these cases.
 
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import { ArchivingNotifier } from '../../../cli/desktop/archivings.ts';
 import { arrivalNotices } from '../../../cli/desktop/arrivals.ts';
 import type { TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
-import type { ArchivingReport } from '../../../codec/tracker/archiving-api.ts';
 import type { OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { findBrowser } from '../../cli/page/browser.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
-import { expectEverywhere, Folder, runSideBySide, startFrom } from '../../harness/folders.ts';
+import { expectEverywhere, Folder, runSideBySide } from '../../harness/folders.ts';
 import { basic, Gateway, linkTo } from '../../harness/gateway.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
-import { until } from '../../harness/until.ts';
 
 const FILES = { plan: 'plan', rules: 'rules', 'staff/list': 'list' };
 
@@ -73,45 +70,6 @@ runSideBySide('archived groups', [
       assert.equal(archivedAt(bob), []);
       await ann.member.mt('free', scene.group, '/');
       safety.is(archivedAt(ann).length, 1);
-    },
-  },
-  {
-    name: 'a laptop of 0.7.0 reads only, loses no edit, publishes no deletion, and is named',
-    async run(scene) {
-      const { world } = scene;
-      const daemon = world.daemon('cat');
-      const bins = unpackRelease('0.7.0', daemon.dir);
-      const old = await (await startFrom(world, bins, daemon)).enter();
-      const [ann, cat] = await scene.pair(FILES, { members: [scene.ann, old] });
-      for (const state of ['running', 'stopped']) {
-        const before = ann.content();
-        if (state === 'stopped') await old.program.stop();
-        await ann.ok('archive_group', '--yes');
-        cat.remove('rules');
-        cat.remove('staff');
-        cat.write({ plan: state, letter: state });
-        if (state === 'running') await cat.untilTrouble('plan', /reader/);
-        await expectEverywhere([ann], before);
-        const { computers } = await ann.ok<ArchivingReport>('archive_group', '--off');
-        assert.equal(
-          computers!.map(({ user_id, reason }) => [user_id, reason]),
-          [[old.name, 'older']],
-        );
-        if (state === 'stopped') await startFrom(world, bins, old);
-        await ann.untilHas('plan', state);
-        await expectEverywhere([cat, ann], { ...FILES, plan: state, letter: state });
-        cat.remove('letter');
-        await expectEverywhere([cat, ann], { ...FILES, plan: state });
-      }
-
-      await scene.ann.ok('create_group', 'finished', '--team');
-      await scene.ann.ok('archive_group', 'finished');
-      await old.ok('join_group', 'finished');
-      await scene.ann.ok('accept_request', 'finished', old.name);
-      await old.ok('top_folder', old.path('top'));
-      assert.not(existsSync(old.path('top', 'finished')));
-      await scene.ann.ok('archive_group', 'finished', '--off');
-      await until('the reopened group arrives', () => existsSync(old.path('top', 'finished')));
     },
   },
   {

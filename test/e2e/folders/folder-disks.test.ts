@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, statfsSync, statSync, truncateSync, utimesSync, writeSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
-import { ARCHIVE, Folder, runSideBySide, type Scene, settle, startFrom } from '../../harness/folders.ts';
+import { ARCHIVE, type Folder, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
 import {
   mountRefusal,
   whyNoDisk,
@@ -12,7 +12,6 @@ import {
   withForeignDisk,
   withMount,
 } from '../../harness/mount.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 
@@ -105,25 +104,19 @@ runSideBySide('disks', [
       }),
   },
   {
-    name: 'a time before 1970 arrives, also in a snapshot, and a daemon of 0.3.0 gets 1970',
+    name: 'a time before 1970 arrives, also in a snapshot',
     async run(scene) {
       const [a, b] = await scene.join();
-      const old = await (
-        await startFrom(scene.world, unpackRelease('0.3.0', scene.ann.dir), scene.world.daemon('old'))
-      ).enter();
-      await scene.admit(a.member, old);
-      const c = new Folder(old, a.group);
       const date = new Date('1955-11-05T06:00:00.250Z');
       a.write({ letter: 'text' });
       utimesSync(a.path('letter'), date, date);
-      await settle(await a.sync(), await b.sync(), await c.sync());
+      await settle(await a.sync(), await b.sync());
       await a.ok('snapshot', 's');
       await b.ok('download_snapshot', 's', b.member.path('copy'));
-      await c.ok('download_snapshot', 's', c.member.path('copy'));
-      const times = [a.path('letter'), b.path('letter'), b.member.path('copy/letter'), c.path('letter')];
+      const times = [a.path('letter'), b.path('letter'), b.member.path('copy/letter')];
       assert.equal(
         times.map((path) => statSync(path).mtime.getTime()),
-        [+date, +date, +date, 0],
+        [+date, +date, +date],
       );
       await a.ok('list_files');
       assert.is((await b.member.mt('cat', b.group, 'letter')).stdout, 'text');

@@ -3,17 +3,8 @@
 
 import { existsSync, renameSync } from 'node:fs';
 import * as assert from 'uvu/assert';
-import {
-  type Content,
-  expectEverywhere,
-  Folder,
-  manyFiles,
-  runSideBySide,
-  Scene,
-  startFrom,
-} from '../../harness/folders.ts';
+import { type Content, expectEverywhere, Folder, manyFiles, runSideBySide, Scene } from '../../harness/folders.ts';
 import { BINS } from '../../harness/program.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 
@@ -81,34 +72,6 @@ runSideBySide('own actions', [
       safety.equal((await ann.listed()).includes('second'), false);
       await cat.member.ok('watch', watched.root, scene.group);
       await ann.untilHas('second', 'second');
-    },
-  },
-  {
-    name: 'a daemon of 0.7.0 publishes no deletion when its user is added again, is named, and goes on syncing',
-    hasOwnCluster: true,
-    async run(scene) {
-      const { world } = scene;
-      const daemon = world.daemon('cat');
-      const bins = unpackRelease('0.7.0', daemon.dir);
-      const old = await (await startFrom(world, bins, daemon)).enter();
-      const [ann, cat] = await scene.pair(FILES, { members: [scene.ann, old] });
-      const limits = ['limits', '--registration', 'invited', '--tracker-info', world.trackerInfo];
-      await world.spawn('operator', BINS.trackerd, limits).exit();
-      for (const state of ['running', 'stopped']) {
-        if (state === 'stopped') await old.program.stop();
-        await ann.ok('remove_member', old.name);
-        cat.remove('rules');
-        cat.remove('staff');
-        const added = await ann.ok<{ older_computers: string[] }>('add_member', old.name);
-        assert.is(added.older_computers.length, 1);
-        if (state === 'stopped') await startFrom(world, bins, old);
-        await expectEverywhere([cat, ann], FILES);
-        cat.remove('plan');
-        await expectEverywhere([cat, ann], { rules: 'rules', 'staff/list': 'list' });
-        cat.write({ plan: 'plan' });
-        await expectEverywhere([cat, ann], FILES);
-      }
-      assert.not('older_computers' in (await ann.ok<object>('add_member', scene.bob.name)));
     },
   },
   {

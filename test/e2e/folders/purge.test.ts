@@ -12,9 +12,7 @@ import {
   runSideBySide,
   type Scene,
   settle,
-  startFrom,
 } from '../../harness/folders.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import type { Daemon } from '../../harness/world.ts';
@@ -46,11 +44,6 @@ async function removeAndPurge(owner: Folder, path: string): Promise<PurgeResult>
   return owner.ok<PurgeResult>('purge', path, '--yes');
 }
 
-async function releasedMember({ world, group }: Scene, release: string): Promise<Daemon> {
-  const daemon = world.daemon(`old-${group}`);
-  return (await startFrom(world, unpackRelease(release, daemon.dir), daemon)).enter();
-}
-
 /** The folder of a new member, with a copy of another folder's files. */
 async function restoredFrom(scene: Scene, { root }: Folder, member: Daemon): Promise<Folder> {
   const restored = new Folder(member, scene.group);
@@ -66,15 +59,6 @@ async function leak(scene: Scene, member: Daemon): Promise<[Folder, Folder]> {
   await settle(a, b);
   safety.is(tracesOf(b).length, 2);
   return [a, b];
-}
-
-async function requireUpgrade(owner: Folder, old: Folder): Promise<void> {
-  const { older } = await owner.ok<PurgeResult>('purge', 'keys', '--yes');
-  safety.equal([older.map(({ user_id }) => user_id), tracesOf(old).length], [[old.member.name], 1]);
-  assert.match((await old.member.mt('history', old.group)).stdout, 'ann purged keys');
-  await old.member.program.stop();
-  await old.member.start();
-  await untilClean(old);
 }
 
 runSideBySide('purge', [
@@ -260,31 +244,6 @@ runSideBySide('purge', [
       await until('only the plan waits', async () => !JSON.stringify(await b.status()).includes('conf/keys'));
       await b.ok('sync', '--confirm');
       await expectEverywhere([a, b], { 'conf/plan': 'old', own: 'new' });
-    },
-  },
-  {
-    name: 'a daemon of 0.3.0 does not republish a purged file, and keeps it in its archive until its upgrade',
-    async run(scene) {
-      const [a] = await leak(scene, scene.bob);
-      const b = await restoredFrom(scene, a, await releasedMember(scene, '0.3.0'));
-      await removeAndPurge(a, 'keys');
-      await expectEverywhere([await b.sync(), a], { plan: 'stays' });
-      await requireUpgrade(a, b);
-    },
-  },
-  {
-    name: 'a keeper of 0.2.0 cannot republish a purged file, and keeps it in its archive until its upgrade',
-    async run(scene) {
-      const [a, b] = await scene.join({ members: [scene.ann, await releasedMember(scene, '0.2.0')] });
-      a.write({ keys: secretOf(scene), plan: 'stays' });
-      await a.sync();
-      await b.ok('keep', b.root);
-      await b.untilHas('keys', secretOf(scene));
-      await removeAndPurge(a, 'keys');
-      await b.untilHas('keys', null);
-      writeFileSync(b.member.path('keys'), secretOf(scene));
-      await b.member.fails('FORBIDDEN', 'upload_file', b.member.path('keys'), b.group);
-      await requireUpgrade(a, b);
     },
   },
 ]);

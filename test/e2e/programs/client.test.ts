@@ -11,12 +11,11 @@ import { publicApi } from '../../../codec/control/public-api.ts';
 import type { LinkRow } from '../../../codec/tracker/link-api.ts';
 import { mt, whyNoTerminal } from '../../cli/run-mt.ts';
 import { failsWith } from '../../harness/fails-with.ts';
-import { Folder, startFrom } from '../../harness/folders.ts';
+import { Folder } from '../../harness/folders.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import { checkClientExamples, exampleOf, unpackInto } from '../../harness/manual-examples.ts';
 import { resultOf } from '../../harness/mt.ts';
 import { PROJECT } from '../../harness/program.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
@@ -283,18 +282,12 @@ testOrSkip(
   },
 );
 
-test('mt changes refuses a bad cursor, a stranger and an older daemon', async () => {
+test('mt changes refuses a bad cursor and a stranger', async () => {
   await world.group('closed', ann);
   const { cursor } = await ann.ok<Changes>('changes', 'closed');
   await ann.fails('INVALID_ARGUMENT', 'changes', 'lab', '--after', cursor);
   await ann.fails('INVALID_ARGUMENT', 'changes', 'lab', '--after', 'r71', '--follow');
   await bob.fails('NOT_MEMBER', 'changes', 'closed', '--after', cursor);
-
-  const old = await startFrom(world, unpackRelease('0.8.0', world.dir), world.daemon('old'));
-  await old.fails('DAEMON_VERSION', 'changes', 'lab');
-  const newer = connect({ socket: old.socket });
-  const { message } = await failsWith('DAEMON_VERSION', newer.call('list_files', {}).finally(newer.close));
-  assert.match(message, 'group_id');
 });
 
 test("mt changes --follow continues without a reset through a failover and its daemon's restart", async () => {

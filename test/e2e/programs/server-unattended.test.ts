@@ -59,10 +59,9 @@ run('an upgrade is noticed, systemd keeps the server, and backups go only to the
   world.bins = unpackRelease('0.5.0', world.dir);
   await server.ok('server', 'start', '--backup', disk);
   const first = await until('there is a backup', () => backups()[0]);
+  await server.ok('server', 'start', '--at-login');
   world.bins = BINS;
-  const old = await server.ok<ServerStatus>('server', 'start', '--at-login');
-  assert.match(warningOf(old, 'OTHER_VERSION')!, 'tracker 0.5.0, daemon 0.5.0, gateway 0.5.0');
-  assert.not.ok(warningOf(old, 'BACKUP'));
+  assert.match(await server.fails('DAEMON_VERSION', 'server', 'status'), 'mt server stop');
 
   await server.ok('server', 'stop');
   assert.match(await server.fails('INVALID_ARGUMENT', 'server', 'start', '--spool', 'much'), '--spool');

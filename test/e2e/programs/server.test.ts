@@ -243,7 +243,7 @@ run(
 );
 
 run(
-  'it takes over a set-up of release 0.4.0, and gives it back',
+  'it takes over a set-up of release 0.4.0',
   null,
   withComputers(async (add, world) => {
     const server = add('server');
@@ -283,11 +283,10 @@ run(
     assert.match(said, /replaces the entry of the tracker and of the gateway\.\n.*loginctl enable-linger/);
     assert.match(said, new RegExp(`changed from http://${host}:8081\\..* If mt gateway ran here with options`));
     assert.match(said, 'the server still runs: daemon 0.4.0.');
-    assert.not.match(said, 'create_group');
     assert.is((await server.program('daemon')).pid, pid);
-    assert.match(await server.text('list_members', 'lab', '--timeout', '60'), 'ann');
-    process.kill(pid, 'SIGKILL');
+    await server.ok('daemon', 'stop');
     await server.program('daemon', (now) => now.state === 'running' && now.pid !== pid);
+    assert.match(await server.text('list_members', 'lab', '--timeout', '60'), 'ann');
     await server.ok('server', 'stop');
 
     const units = server.path('.config/systemd/user/default.target.wants');

@@ -2,8 +2,7 @@
 // tunnel.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CELLS, PASSWORD } from '../../harness/anywhere.ts';
-import { unpackRelease } from '../../harness/release.ts';
+import { CELLS } from '../../harness/anywhere.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import { findingOf, isInCi, testCell, testIn, usesTunnel } from './anywhere-cells.ts';
@@ -61,28 +60,6 @@ testIn(
       SLOWLY,
     );
     assert.match(finding.advice!, 'the tunnel is off');
-  },
-);
-
-testIn(
-  test,
-  ['rented', 'guest'],
-  "release 0.5.0 meets a tunnelled daemon at the relay's own port",
-  async ({ server, desk, laptop, internet, world }) => {
-    internet.run('server', 'nft add rule inet filter inside tcp dport 5453 accept');
-    const { code } = await server.ok<{ code: string }>('invite', 'lab');
-    const { mt } = unpackRelease('0.5.0', world.dir);
-    const old = async (...words: string[]): Promise<void> => {
-      const result = await desk.run(desk.path('node'), mt, ...words, '--timeout', '60');
-      assert.is(result.code, 0, result.stderr);
-    };
-    await desk.ok('daemon', 'stop');
-    await old('join', code, 'desk', PASSWORD, '--data-dir', desk.state('old'));
-    await Promise.all([old('sync', 'lab', 'Team'), laptop.ok('sync', 'lab', 'Team')]);
-    await Promise.all([
-      desk.receives('Team/new', laptop.write('Team/new', 900)),
-      laptop.receives('Team/old', desk.write('Team/old', 900)),
-    ]);
   },
 );
 

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { STAGED_TREE } from '../../../daemon/tree-downloads/fetch/stage-snapshot.ts';
-import { type Content, contentOf, Folder, runSideBySide, type Scene, startFrom } from '../../harness/folders.ts';
+import { type Content, contentOf, Folder, runSideBySide, type Scene } from '../../harness/folders.ts';
 import {
   mountRefusal,
   whyNoDisk,
@@ -15,9 +15,10 @@ import {
   withMount,
 } from '../../harness/mount.ts';
 import { resultOf } from '../../harness/mt.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
+import { sceneOfRelease, upgradeWorld } from '../../harness/upgrade.ts';
+import { inWorld } from '../../harness/world.ts';
 
 interface Answer {
   destination: string;
@@ -603,11 +604,8 @@ runSideBySide('destinations', [
   },
   {
     name: 'the copies that release 0.8.0 wrote are recognised, and get a record',
-    async run(scene) {
-      const [a] = await scene.join();
-      const old = await startFrom(scene.world, unpackRelease('0.8.0', scene.ann.dir), scene.world.daemon('old'));
-      await scene.admit(a.member, await old.enter());
-      const copy = new Folder(old, a.group);
+    run: inWorld(async (world) => {
+      const [a, copy] = await (await sceneOfRelease(world, '0.8.0')).join();
       const snapshot = beside(copy, '-snapshot');
       a.write({ 'set/small': 'one', 'set/large': large('one'), 'set/latest': 'monday', single: 'one' });
       relink(a, 'set/link', 'small');
@@ -615,9 +613,7 @@ runSideBySide('destinations', [
       await get(copy);
       await getSnapshot(snapshot, 'one');
       await copy.ok('download_file', 'single');
-      await old.fails('DAEMON_VERSION', 'download_file', a.group, 'set/', copy.root, '-T');
-      await old.program.stop();
-      await old.start();
+      await upgradeWorld(world);
 
       a.rename('set/latest', 'set/monday');
       await a.ok('wait');
@@ -630,6 +626,6 @@ runSideBySide('destinations', [
         safety.equal([copy.content(), snapshot.content()], [contentOf(a.path('set')), a.content()]);
         await get(beside(copy, `-${name}`));
       }
-    },
+    }, 1),
   },
 ]);

@@ -4,11 +4,12 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
-import { Folder, runSideBySide, type Scene, startFrom } from '../../harness/folders.ts';
+import { Folder, runSideBySide, type Scene } from '../../harness/folders.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
+import { sceneOfRelease, upgradeWorld } from '../../harness/upgrade.ts';
+import { inWorld } from '../../harness/world.ts';
 
 interface Answer {
   warning: string | null;
@@ -178,15 +179,11 @@ runSideBySide('every copy', [
   },
   {
     name: 'a directory that release 0.9.0 shared with OS metadata keeps its hash',
-    async run(scene) {
-      const [, b] = await scene.join();
-      const dee = await startFrom(scene.world, unpackRelease('0.9.0', scene.ann.dir), scene.world.daemon('dee'));
-      await scene.admit(scene.ann, await dee.enter());
-      const a = new Folder(dee, b.group, dee.path('files'));
+    run: inWorld(async (world) => {
+      const [a, b] = await (await sceneOfRelease(world, '0.9.0')).join();
       for (const folder of [a, b]) folder.write({ 'set/a': 'one', 'set/.DS_Store': 'old' });
       await a.upload(a.path('set'));
-      await dee.program.stop();
-      await dee.start();
+      await upgradeWorld(world);
       await b.upload(b.path('set'));
 
       a.write({ 'set/Thumbs.db': 'new' });
@@ -197,7 +194,7 @@ runSideBySide('every copy', [
       assert.is((await replace(a, 'set')).version, 2);
       await get(b, 'set', '--update');
       assert.equal(fs.readdirSync(b.path('set')), ['a']);
-    },
+    }, 1),
   },
   {
     name: 'an uploaded directory leaves out OS metadata, and stays shared when that is rewritten',

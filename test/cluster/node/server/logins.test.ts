@@ -88,16 +88,14 @@ test('a generated password logs in for a week, and a computer that is logged in 
   assert.equal(await together(trackers, 'login', { ...bob, password: 'his own' }), ['ok']);
 });
 
-test('a short session ends after 12 hours, and earlier log rules ignore the request', async () => {
-  for (const version of [7, 8]) {
-    const world = StateWorld.ofToday(version).people('ann');
-    const short = { ...ANN, browser: { ...browserOf('browser', 'short'), is_short: true } };
-    await together(new Trackers(world), 'browser_login', { ...ANN, browser: browserOf('browser', 'long') }, short);
-    world.passHours(11);
-    assert.equal(browserNames(world), ['long', 'short']);
-    world.passHours(1);
-    safety.equal(browserNames(world), version === 8 ? ['long'] : ['long', 'short']);
-  }
+test('a short session ends after 12 hours', async () => {
+  const world = StateWorld.ofToday().people('ann');
+  const short = { ...ANN, browser: { ...browserOf('browser', 'short'), is_short: true } };
+  await together(new Trackers(world), 'browser_login', { ...ANN, browser: browserOf('browser', 'long') }, short);
+  world.passHours(11);
+  assert.equal(browserNames(world), ['long', 'short']);
+  world.passHours(1);
+  safety.equal(browserNames(world), ['long']);
 });
 
 /** Logs Ann in, and returns a function that sends the same change of her password each time. */

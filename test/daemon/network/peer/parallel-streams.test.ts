@@ -13,8 +13,8 @@ import {
   peerPayloadMax,
   welcomeSchema,
 } from '../../../../codec/peer/peer-messages.ts';
+import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import { FrameParser } from '../../../../codec/wire/frames.ts';
-import { OWN_VERSIONS } from '../../../../codec/wire/hello.ts';
 import { until } from '../../../harness/until.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
 
@@ -60,7 +60,8 @@ async function enter(
   const connection = await connect(context, identity);
   connection.socket.write(
     encodePeerHello({
-      versions: OWN_VERSIONS,
+      // The oldest admitted release gets every optional feature too.
+      versions: { min: 1, max: PROTOCOL_VERSION_MIN },
       group_id: GROUP,
       file_name: 'file',
       manifest_hash: world.files.get('file')!.hash,
