@@ -169,6 +169,8 @@ export const RULES_SINCE = {
   recordedGateways: 12,
   /** A guest restores nothing that was retired before they joined. */
   guestHistory: 12,
+  /** A snapshot voids the confirmations that editable folders gave before it. */
+  snapshotProofs: 12,
   /** An account records the end of its suspension, so that its folders publish nothing from that time. */
   resumptions: 12,
   /** A receiving folder's commit ends the records of its daemon's other receiving folders of the group. */

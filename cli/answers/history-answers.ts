@@ -27,6 +27,7 @@ export const HISTORY_ANSWERS = {
       restored: texts,
       links: texts,
       directories: texts,
+      refused: v.optional(texts),
       ...suspendedLinksField,
     }),
   },

@@ -21,7 +21,7 @@ export default class RestoreFile extends BaseCommand<'restore_file'> {
   static override description =
     `Brings back an earlier version of a file, or a removed file. For a directory, it brings back all files, links and empty directories that were removed from it, and for a slash alone all of the group. In a synced folder you can also give the path on disk.
 
-The publisher of the file, the owner and admins can do this, as long as somebody still has the content. It becomes the newest version, which members fetch as usual. Only in synced and kept directories does a file on a disk change.`;
+The publisher of the file, the owner and admins can do this, while a computer that has the content is online. It becomes the newest version, which members fetch as usual. Only in synced and kept directories does a file on a disk change.`;
   static override examples = [
     { description: 'Bring back what was removed:', command: 'mt restore_file lab report.pdf' },
     { description: 'Bring back a deleted directory:', command: 'mt restore_file lab notes/' },
@@ -106,13 +106,17 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     if (directories.length > 0) counts.push(plural(directories.length, 'empty directory', 'empty directories'));
     if (counts.length === 0) return false;
 
-    if (refused)
-      this.warning(`${plural(refused.count, 'file')} did not come back. The first reason: ${refused.first_reason}`);
+    if (refused) {
+      const names = refused.paths.map((left) => `\n  ${escapeForTerminal(left)}`).join('');
+      this.warning(
+        `${plural(refused.count, 'file')} did not come back. The first reason: ${refused.first_reason}${names}`,
+      );
+    }
     const what = links.includes(path)
       ? `the link ${escapeForTerminal(path)} in ${group_id}`
       : `${new Intl.ListFormat('en-GB').format(counts)} of ${placeOf(group_id, path)}`;
     await this.#report(
-      { group_id, restored: files.map(fileNameOfPath), links, directories },
+      { group_id, restored: files.map(fileNameOfPath), links, directories, ...(refused && { refused: refused.paths }) },
       path,
       `Restored ${what}.`,
     );

@@ -25,7 +25,7 @@ export default class Rewind extends BaseCommand<'rewind'> {
   static override description =
     `Returns a group's files, or one directory, to an earlier moment. It undoes edits, deletions, renames and new files, for every member.
 
-It shows what it will do and asks first. It adds new versions and erases no history, so you can undo it. A file stays as it is if no computer has its earlier content. If it is interrupted, run it again.`;
+It shows what it will do and asks first. It adds new versions and erases no history, so you can undo it. A file stays as it is if no computer that is online has its earlier content. If it is interrupted, run it again.`;
   static override examples = [
     { description: 'See what would change:', command: 'mt rewind lab --to 2h --dry-run' },
     { description: 'Return one directory to a snapshot:', command: 'mt rewind lab data --to submitted' },
@@ -152,7 +152,7 @@ function describe(scope: Scope, result: RewindResult, stage: 'preview' | 'done')
     lines.push(`Rewinding ${target} will ${effectOf(result)}.`, ...section('', changes, restored + removed).slice(1));
 
   lines.push(
-    ...section('Unavailable, since no computer has the earlier content:', result.unavailable),
+    ...section('Unavailable, since no computer that is online has the earlier content:', result.unavailable),
     ...section('Left alone, since they were changed later:', result.skipped),
     ...section('The exact version was thinned out, so these get an older one:', result.thinned),
   );

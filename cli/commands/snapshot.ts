@@ -1,4 +1,6 @@
 import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { requireSecured } from '../../codec/control/snapshot-text.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -13,11 +15,16 @@ export default class Snapshot extends BaseCommand<'snapshot'> {
   static override description =
     `Names the group's files as they are now. The members' computers retain these versions for as long as the snapshot exists.
 
-It first publishes what was saved in this computer's folder, for up to 10 seconds or a longer --timeout. It names what is still unpublished or ignored. An edit in place destroys the editor's own copy of a version: another computer must have received it.`;
+It first publishes what was saved in this computer's folder, for up to 10 seconds or a longer --timeout. It names what is still unpublished or ignored.
+
+A file that no second computer has is copied to the folder's archive. If that is not possible, the command waits as long again for another computer to fetch it. The snapshot is always taken, but the exit code is 9 while one edit would destroy a file of it.`;
   static override examples = ['mt snapshot lab submitted'];
   static override args = {
     group_id: groupArg,
     name: Args.string({ required: true, ignoreStdin: true, description: 'A name for the snapshot' }),
+  };
+  static override flags = {
+    yes: Flags.boolean({ description: 'Succeed even if one edit would destroy a file of it' }),
   };
   static override errors = [
     ...CHANGE_ERRORS,
@@ -26,11 +33,12 @@ It first publishes what was saved in this computer's folder, for up to 10 second
     'NOT_MEMBER',
     'FORBIDDEN',
     'SNAPSHOT_EXISTS',
+    'NEEDS_ATTENTION',
   ] as const;
   static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(Snapshot);
+    const { args, flags } = await this.parseLine(Snapshot);
     const group_id = requireId('group', args.group_id);
     const name = requireSnapshotName(args.name);
     if (REVISION_OR_AGE.test(name)) {
@@ -40,13 +48,17 @@ It first publishes what was saved in this computer's folder, for up to 10 second
         'Choose another name.',
       );
     }
-    const row = await this.rpc('snapshot', { group_id, name, timeout_ms: this.timeoutMs }, { unbounded: true });
+    // The daemon's refusal would leave out what else the snapshot lacks.
+    const request = { group_id, name, yes: true, timeout_ms: this.timeoutMs };
+    const row = await this.rpc('snapshot', request, { unbounded: true });
+    if (row.unsecured && !flags.yes) {
+      for (const line of snapshotWarnings({ ...row, unsecured: undefined })) this.warning(escapeForTerminal(line));
+      requireSecured(group_id, row);
+    }
+
     const contents = `${plural(row.files, 'file')}, ${formatSize(row.size)}, ${plural(row.copies, 'complete copy', 'complete copies')}`;
     this.done(row, `Took the snapshot ${name} of ${group_id} at r${row.revision}: ${contents}.`);
     for (const line of snapshotWarnings(row)) this.warning(escapeForTerminal(line));
     for (const line of snapshotNotes(row)) this.note(escapeForTerminal(line));
-    if (row.files > 0 && row.copies < 2) {
-      this.note('Until a second computer has these files, editing one in place destroys its version in the snapshot.');
-    }
   }
 }

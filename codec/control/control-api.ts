@@ -370,7 +370,8 @@ export const controlApi = {
     }),
   ),
   ...proxyApi,
-  stop_share: change(publicFileFields),
+  /** Without `yes`, it fails with NEEDS_ATTENTION if a snapshot would lose a file. */
+  stop_share: change({ ...publicFileFields, yes: v.optional(v.boolean()) }),
   /**
    * Lists shares. `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of
    * folders.

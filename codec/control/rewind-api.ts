@@ -20,6 +20,9 @@ const snapshotGapsSchema = v.strictObject({
   ignored_count: v.optional(countSchema),
   /** The directories of folders that could not be scanned. */
   unscanned: v.optional(pathsSchema),
+  /** The files that the snapshot has, but would lose with one edit. */
+  unsecured: v.optional(pathsSchema),
+  unsecured_count: v.optional(countSchema),
 });
 export type SnapshotGaps = v.InferOutput<typeof snapshotGapsSchema>;
 
@@ -36,7 +39,7 @@ const rewoundSchema = v.strictObject({
   examples: v.array(
     v.strictObject({ action: v.picklist(['restore', 'remove']), path: v.string(), from: v.nullable(v.string()) }),
   ),
-  /** No computer has the earlier content, so the present file stays. */
+  /** No computer has confirmed a copy of the earlier content, so the present file stays. */
   unavailable: pathsSchema,
   /** Left alone because of a later change. */
   skipped: pathsSchema,
@@ -76,12 +79,16 @@ export const rewindApi = {
       directories: pathsSchema,
       /** Nothing came back, because what was deleted at `path` has moved with its directory to this path. */
       moved_to: v.optional(v.string()),
-      refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string() })),
+      refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string(), paths: pathsSchema })),
     }),
   ),
   /** Sets the archive's size limit. null restores the default. */
   limit_archive: change({ ...groupFields, bytes: v.nullable(countSchema) }),
-  snapshot: change(snapshotFields, v.strictObject({ ...snapshotRowSchema.entries, ...snapshotGapsSchema.entries })),
+  /** Takes a snapshot in any case. Without `yes`, it then fails with NEEDS_ATTENTION if a file is `unsecured`. */
+  snapshot: change(
+    { ...snapshotFields, yes: v.optional(v.boolean()) },
+    v.strictObject({ ...snapshotRowSchema.entries, ...snapshotGapsSchema.entries }),
+  ),
   /** Returns the request's arrival time in Unix ms, by the leader's clock, which dates all changes. */
   tracker_time: read({}, v.strictObject({ now: countSchema })),
   /** Lists only the names. Unlike `list_snapshots`, it does not read the snapshots. */

@@ -93,6 +93,21 @@ const snapshotEntrySchema = v.strictObject({
 });
 export type SnapshotEntry = v.InferOutput<typeof snapshotEntrySchema>;
 
+/** What a restore names: a revert, or the fields of `restore_file`. */
+const restoreTargetSchema = v.union([
+  revertSchema,
+  v.strictObject({ file_name: fileNameSchema, version: v.nullable(countSchema) }),
+]);
+export type RestoreTarget = v.InferOutput<typeof restoreTargetSchema>;
+
+const unsecuredFileSchema = v.strictObject({
+  path: groupPathSchema,
+  hash: sha256Schema,
+  /** How many computers have it. `awaited`: too few, but a folder that is online may be fetching it. */
+  copies: v.picklist(['several', 'awaited', 'too_few']),
+});
+export type UnsecuredFile = v.InferOutput<typeof unsecuredFileSchema>;
+
 const groupFields = { session: tokenSchema, group_id: idSchema };
 /** Pass `next` as `after` until it is null. */
 const cursor = v.nullable(groupPathSchema);
@@ -141,5 +156,20 @@ export const rewindReads = {
   list_snapshot_entries: {
     params: v.strictObject({ ...groupFields, name: idSchema, after: cursor }),
     result: v.strictObject({ revision: countSchema, entries: v.array(snapshotEntrySchema), next: cursor }),
+  },
+  /** Lists a snapshot's files of which no keeper, store or archive is known to have a copy. */
+  list_unsecured: {
+    params: v.strictObject({ ...groupFields, name: idSchema, after: cursor }),
+    result: v.strictObject({ files: v.array(unsecuredFileSchema), next: cursor }),
+  },
+  /** Returns for each target the content that it would bring back, or null if it needs no fresh proof. */
+  list_restored_contents: {
+    params: v.strictObject({ ...groupFields, targets: v.pipe(v.array(restoreTargetSchema), v.maxLength(REVERTS_MAX)) }),
+    result: v.strictObject({ hashes: v.array(v.nullable(sha256Schema)) }),
+  },
+  /** Lists the snapshots that would lose a file with the caller's `stop_share`. */
+  plan_stop_share: {
+    params: v.strictObject({ ...groupFields, file_name: fileNameSchema }),
+    result: v.strictObject({ snapshots: v.array(idSchema) }),
   },
 } as const satisfies Api;

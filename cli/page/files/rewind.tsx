@@ -130,7 +130,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
   const [gaps, setGaps] = useState<readonly string[]>([]);
   const take = async () => {
     await attempt(async () => {
-      const taken = await rpc('snapshot', { group_id, name: name! });
+      const taken = await rpc('snapshot', { group_id, name: name!, yes: true });
       setGaps([...snapshotWarnings(taken), ...snapshotNotes(taken)]);
       setName(null);
     });

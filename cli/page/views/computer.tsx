@@ -5,7 +5,7 @@ import type { ControlApi, ShareRow } from '../../../codec/control/control-api.ts
 import type { Params, Result } from '../../../codec/wire/rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
-import { rpc } from '../api/server.ts';
+import { RequestError, rpc } from '../api/server.ts';
 import { DriveSwitch } from '../folder/drive.tsx';
 import { LocalFolders } from '../folder/local-folders.tsx';
 import { TopFolderSettings } from '../folder/top-folder.tsx';
@@ -18,10 +18,10 @@ import { computer, refreshDaemon, status, userId } from '../state/page-state.ts'
 import { sharePath } from '../transfers/share.tsx';
 import { CardList } from '../widgets/card-list.tsx';
 import { PathChooser } from '../widgets/chooser.tsx';
-import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { ConfirmButton, Dialog, FormDialog } from '../widgets/dialog.tsx';
 import { Fact } from '../widgets/fact.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { ChangePassword } from '../widgets/passwords.tsx';
 import { AtLoginSwitch } from './program.tsx';
 import { ProxyButton } from './proxy.tsx';
@@ -117,18 +117,35 @@ function stateOf({ note, state }: ShareRow): string {
 
 function Shares() {
   const { data, problem, refresh } = useQuery('show_shares', { singles: true }, SHARES_MS);
+  const [refused, setRefused] = useState<{ file: ShareRow; why: string } | null>(null);
   if (data === null) return <Loading problem={problem} />;
   const { shares } = data;
   if (shares.length === 0) return null;
 
-  const stop = ({ group_id, file_name }: ShareRow) =>
-    attempt(
-      () => rpc('stop_share', { group_id, file_name }),
-      `${pathOf(file_name)} is no longer shared from here.`,
-    ).then(refresh);
+  const stop = (file: ShareRow, yes = false) =>
+    attempt(async () => {
+      try {
+        await rpc('stop_share', { group_id: file.group_id, file_name: file.file_name, yes });
+        setRefused(null);
+        showNotice(`${pathOf(file.file_name)} is no longer shared from here.`);
+      } catch (error) {
+        if (!(error instanceof RequestError) || error.code !== 'NEEDS_ATTENTION') throw error;
+        setRefused({ file, why: error.message });
+      }
+    }).then(refresh);
   return (
     <>
       <h2>Single files shared from here ({shares.length})</h2>
+      {refused && (
+        <FormDialog
+          title={`Stop sharing ${pathOf(refused.file.file_name)}`}
+          action="Stop anyway"
+          onSubmit={() => stop(refused.file, true)}
+          onClose={() => setRefused(null)}
+        >
+          <p>{refused.why}.</p>
+        </FormDialog>
+      )}
       <CardList rows={shares}>
         {(file) => (
           <li key={`${file.group_id}/${file.file_name}`}>

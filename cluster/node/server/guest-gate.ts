@@ -23,7 +23,8 @@ const GUEST_READS = [
   'changes', 'check_past', 'list_past', 'check_contents', 'check_folder', 'check_purged', 'list_spooled',
   'history', 'list_activity', 'list_recent', 'list_versions', 'list_deleted', 'list_removed',
   'list_large_deletions', 'plan_undo', 'resolve_moment', 'list_differences',
-  'list_snapshot_names', 'describe_snapshot', 'list_snapshot_entries',
+  'list_snapshot_names', 'describe_snapshot', 'list_snapshot_entries', 'list_unsecured',
+  'list_restored_contents', 'plan_stop_share',
   'list_contents', 'count_copies', 'list_seeders', 'list_holders', 'locate_holders',
   'locate_file', 'locate_batch', 'get_manifest', 'check_holders', 'report_peer', 'call_peer',
 ] as const satisfies (keyof TrackerApi)[];

@@ -3,10 +3,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { rewindReads, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
+import { requireSession } from '../../state/access/guards.ts';
 import type { TreeSnapshot } from '../../state/model/tree-records.ts';
+import { snapshotsLostWithShare } from '../../state/queries/losses.ts';
+import { listRestoredContents } from '../../state/queries/restored-contents.ts';
 import { listDifferences, requireSnapshot, resolveMoment } from '../../state/queries/timeline-queries.ts';
 import { requireSyncedGroup } from '../../state/queries/tree-queries.ts';
 import { listSnapshotEntries } from '../../state/rules/files/tree-snapshots.ts';
+import { listUnsecured } from '../../state/rules/files/unsecured.ts';
 import type { Handler, HandlerTable } from './context.ts';
 import { rowOfSnapshot } from './snapshot-rows.ts';
 import { treeQueryHandler, withCompatibleTimes } from './tree.ts';
@@ -47,6 +51,13 @@ export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
     names: requireSyncedGroup(state(), actor, group_id).tree?.snapshots.map(({ name }) => name) ?? [],
   })),
   describe_snapshot: describeSnapshot,
+  list_unsecured: treeQueryHandler(({ state }, actor, params) => listUnsecured(state(), actor, params)),
+  list_restored_contents: treeQueryHandler(({ state }, actor, params) => listRestoredContents(state(), actor, params)),
+  plan_stop_share: treeQueryHandler(({ state, leases }, actor, { group_id, file_name }) => {
+    const { daemon } = requireSession(state(), actor);
+    const departure = { group: requireSyncedGroup(state(), actor, group_id), own: [daemon] };
+    return { snapshots: snapshotsLostWithShare(state(), departure, file_name, leases) };
+  }),
   list_snapshot_entries: async (context, caller, params, call) => {
     const read = treeQueryHandler(({ state }, actor) => listSnapshotEntries(state(), actor, params));
     const page = await read(context, caller, params, call);

@@ -148,7 +148,7 @@ export class Folder extends StateRecord implements FolderKey {
   state: FolderState | null = null;
   /** Earlier versions of each file that it keeps without a time limit. */
   versions = 0;
-  /** The log index of its latest eviction on proof. */
+  /** The log index of its latest eviction on proof, or of a later snapshot if its files may be edited. */
   evictedAt = 0;
   isWriteBack = false;
   isFull = false;

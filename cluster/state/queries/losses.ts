@@ -12,6 +12,7 @@ import type { TreeSnapshot } from '../model/tree-records.ts';
 import { LIMIT } from '../storage/database.ts';
 import { isInSnapshot } from '../tree/confirmers.ts';
 import { isFolderMissing } from '../tree/folders.ts';
+import { ownEarlierVersions } from '../tree/versions.ts';
 import {
   type DamagedIn,
   type Holders,
@@ -141,6 +142,33 @@ export function otherLosses(state: State, departures: readonly Departure[], view
 
   const total = losses.snapshot_count + losses.trash_files + losses.offsite_groups.length + losses.downloaded_files;
   return total > 0 || losses.is_partial || losses.editable_count || losses.write_back_files ? { losses } : {};
+}
+
+/** Returns the names of the snapshots that lose a file if the departing daemon stops sharing only this name. */
+export function snapshotsLostWithShare(state: State, departure: Departure, name: string, viewer: LossViewer): string[] {
+  const { group, own } = departure;
+  const file = state.entries.file(group, name);
+  const snapshots = group.tree?.snapshots ?? [];
+  if (!file || snapshots.length === 0) return [];
+
+  const holders = holdersIn(state, departure);
+  const isOwn = ({ sharers }: File): boolean => own.some((daemon) => sharers.get(daemon)?.complete);
+  const withdrawn = [file, ...ownEarlierVersions(state, file)].filter(isOwn);
+  const keepsCopy = (twin: File): boolean => {
+    const damaged = damagedHolders(twin, departure, viewer);
+    const isIntactHere = isOwn(twin) && !own.some((daemon) => damaged.includes(daemon));
+    const counts = (other: Daemon): boolean => holders.counts(other) && !damaged.includes(other);
+    return (isIntactHere && twin.name !== name) || hasOtherCopy(twin.sharers, { ...holders, counts });
+  };
+
+  const lost = new Set<TreeSnapshot>();
+  for (const hash of new Set(withdrawn.map(({ content }) => content.manifestHash))) {
+    const twins = [...samplesWith(state, group, hash)];
+    if (twins.some(keepsCopy)) continue;
+    const pins = state.spans.pinsOf(group, hash);
+    for (const snapshot of snapshots) if (isInSnapshot(snapshot, twins, pins)) lost.add(snapshot);
+  }
+  return [...lost].map((snapshot) => snapshot.name);
 }
 
 /**

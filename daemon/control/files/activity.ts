@@ -1,15 +1,15 @@
-// Control methods of the page's Home and History. They need only the trackers, so a gateway offers them too.
+// Control methods of the page's Home and History. They need no folder, so a gateway offers them too.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { searchGroups } from '../../folder/browse/search.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { undo } from '../../folder/rewind/undo.ts';
-import type { TrackerClient } from '../../network/trackers/client.ts';
+import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { callOptions } from '../base/context.ts';
 
 /** Returns the control handlers for recent changes, moves, history, undo, and search across groups. */
 export function activityHandlers(
-  client: TrackerClient,
+  context: ProofContext,
 ): Pick<
   Handlers<ControlApi>,
   | 'list_recent'
@@ -20,6 +20,7 @@ export function activityHandlers(
   | 'undo_change'
   | 'follow_path'
 > {
+  const { client } = context;
   return {
     follow_path: async ({ timeout_ms, ...query }, { signal }) => {
       const { path, revision } = await client.read('follow_path', query, callOptions({ timeout_ms }, signal));
@@ -41,7 +42,7 @@ export function activityHandlers(
       client.read('list_activity', query, callOptions({ timeout_ms }, signal)),
     undo_change: async ({ group_id, key, at, dry_run, ...rest }, { signal }) => {
       const plan = await client.read('plan_undo', { group_id, key, at }, callOptions(rest, signal));
-      if (!dry_run) await undo(trackersOfGroup(client, group_id, callOptions(rest)), plan);
+      if (!dry_run) await undo(trackersOfGroup(context, group_id, callOptions(rest)), plan);
       return { effect: plan.effect, path: plan.revert.path };
     },
   };

@@ -9,13 +9,16 @@ import { listEntries } from '../../folder/browse/listing.ts';
 import { restoreTrashRow, TrashLister } from '../../folder/browse/trash.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
+import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { activityHandlers } from './activity.ts';
 
 /** The number of removals in flight. The trackers commit concurrent commands together. */
 const REMOVALS_AT_ONCE = 32;
 
-export function browseHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof browseApi> {
+export function browseHandlers(
+  context: ControlContext,
+): Pick<Handlers<ControlApi>, keyof typeof browseApi | 'restore_file'> {
   const { client, folders } = context;
   const findEdits = async (groupId: string): Promise<Engine['edits'] | undefined> =>
     (await folders.active()).find(({ record }) => record.groupId === groupId && record.mode === 'two-way')?.engine
@@ -56,8 +59,8 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
       });
       return { kept };
     },
-    ...trashHandlers(client),
-    ...activityHandlers(client),
+    ...trashHandlers(context),
+    ...activityHandlers(context),
   };
 }
 
@@ -65,18 +68,21 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
 const listers = new WeakMap<ControlContext['client'], TrashLister>();
 
 export function trashHandlers(
-  client: ControlContext['client'],
-): Pick<Handlers<ControlApi>, 'list_trash' | 'restore_deleted'> {
+  context: ProofContext,
+): Pick<Handlers<ControlApi>, 'list_trash' | 'restore_deleted' | 'restore_file'> {
+  const { client } = context;
   const lister = listers.get(client) ?? new TrashLister();
   listers.set(client, lister);
   return {
     list_trash: ({ group_id, limit, inside, partial_total, ...rest }, { signal }) => {
-      const trackers = trackersOfGroup(client, group_id, callOptions(rest, signal));
+      const trackers = trackersOfGroup(context, group_id, callOptions(rest, signal));
       return lister.list(trackers, { limit, inside, isTotalPartial: partial_total });
     },
+    restore_file: ({ group_id, file_name, version, ...rest }) =>
+      trackersOfGroup(context, group_id, callOptions(rest)).restoreFile(file_name, version),
     restore_deleted: async ({ group_id, path, since, at, user_id, ...rest }) => ({
       restored: await restoreTrashRow(
-        trackersOfGroup(client, group_id, callOptions(rest)),
+        trackersOfGroup(context, group_id, callOptions(rest)),
         { path, since, at },
         user_id,
       ),

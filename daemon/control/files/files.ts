@@ -2,6 +2,8 @@
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type FilesPage, fromFilesPage } from '../../../codec/control/control-versions.ts';
+import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
 import { HISTORY_LATEST_EVENTS, listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Columns, packColumns, type Row } from '../../../codec/wire/columns.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
@@ -98,10 +100,32 @@ export function fileHandlers({
 
     stop_share: async (params) => {
       const file = fileRefOf(params);
+      if (!params.yes) await requireSnapshotsIntact(client, params);
       await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
       return {};
     },
   };
+}
+
+/**
+ * Refuses a `stop_share` that takes a file from a snapshot. A share can end without the trackers, so only their answer
+ * refuses it.
+ * @throws MtError NEEDS_ATTENTION
+ */
+async function requireSnapshotsIntact(
+  client: ControlContext['client'],
+  params: { group_id: string; file_name: string; timeout_ms?: number | undefined },
+): Promise<void> {
+  if (!client.tracker && client.connectionError) return;
+  const { group_id, file_name } = params;
+  const plan = await client.read('plan_stop_share', { group_id, file_name }, callOptions(params)).catch(nullOn());
+  if (!plan?.snapshots.length) return;
+  const snapshots = `snapshot${plan.snapshots.length > 1 ? 's' : ''} ${plan.snapshots.join(', ')}`;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `The ${snapshots} would lose a version of "${pathOfFileName(file_name)}", because no other computer is known to keep it`,
+    withCommand('Nothing was changed. Let another computer sync or keep the group first, or add ', '--yes'),
+  );
 }
 
 type ListedColumns = Columns<Row<typeof listedFile>>;

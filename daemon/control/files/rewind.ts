@@ -3,14 +3,16 @@
 import { realpath } from 'node:fs/promises';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { rewindApi } from '../../../codec/control/rewind-api.ts';
+import { requireSecured } from '../../../codec/control/snapshot-text.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
 import type { SnapshotEntry, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
-import { type Deleted, restoreDirectory } from '../../folder/rewind/restore.ts';
+import { type Deleted, restoreDirectory, withOthers } from '../../folder/rewind/restore.ts';
 import { rewind } from '../../folder/rewind/rewind.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
+import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { joinWarnings, totalSize, treeError } from '../../tree-downloads/base/write-subtree.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../tree-downloads/download-snapshot.ts';
 import { reportReplaced } from '../../tree-downloads/install/last-copies.ts';
@@ -18,6 +20,7 @@ import { excluding } from '../../tree-downloads/plan/compare-snapshot.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
 import { publishForSnapshot } from '../base/local-changes.ts';
+import { secureSnapshot } from '../base/secure-snapshot.ts';
 
 /** Returns the control handlers for rewinds, restores from the trash and named snapshots. */
 export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
@@ -35,16 +38,16 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
   };
   return {
     rewind: ({ group_id, ...request }, { signal }) =>
-      rewind(trackersOfGroup(client, group_id, callOptions(request, signal)), request),
+      rewind(trackersOfGroup(context, group_id, callOptions(request, signal)), request),
     restore_directory: async ({ group_id, path, ...rest }, { signal }) => {
-      const { restored, refusals, movedTo } = await restoreDirectory(
-        trackersOfGroup(client, group_id, callOptions(rest, signal)),
+      const { restored, refusals, refusedPaths, movedTo } = await restoreDirectory(
+        trackersOfGroup(context, group_id, callOptions(rest, signal)),
         path,
       );
       const [first] = refusals;
-      if (first && restored.length === 0) throw first;
+      if (first && restored.length === 0) throw withOthers(first, refusedPaths);
       const pathsOf = (kind: Deleted['kind']) => restored.flatMap((entry) => (entry.kind === kind ? entry.path : []));
-      const refused = first ? { count: refusals.length, first_reason: first.message } : null;
+      const refused = first ? { count: refusals.length, first_reason: first.message, paths: refusedPaths } : null;
       const moved = movedTo !== undefined && { moved_to: movedTo };
       return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused, ...moved };
     },
@@ -53,7 +56,7 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       await modes.requireReceiver(group_id).engine.store({ archiveLimitBytes: bytes ?? undefined });
       return {};
     },
-    ...snapshotHandlers(client, folders),
+    ...snapshotHandlers(context),
     tracker_time: async (params, { signal }) => {
       const wait = callOptions(params, signal);
       const requestedAtMs = performance.now();
@@ -104,9 +107,9 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
 }
 
 export function snapshotHandlers(
-  client: ControlContext['client'],
-  folders?: ControlContext['folders'],
+  context: ProofContext & Partial<Pick<ControlContext, 'folders'>>,
 ): Pick<Handlers<ControlApi>, 'snapshot' | 'list_snapshots'> {
+  const { client, folders } = context;
   const describe = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotRow> => {
     for (;;) {
       const { snapshot } = await client.read('describe_snapshot', { group_id, name }, wait);
@@ -115,7 +118,7 @@ export function snapshotHandlers(
   };
 
   return {
-    snapshot: async ({ group_id, name, ...rest }, { signal }) => {
+    snapshot: async ({ group_id, name, yes, ...rest }, { signal }) => {
       // A daemon that has just started may not have opened its folders yet.
       const unstarted = (await folders?.unstarted())?.records.filter(({ groupId }) => groupId === group_id) ?? [];
       const engines = folders?.of(group_id).map(({ engine }) => engine) ?? [];
@@ -124,7 +127,10 @@ export function snapshotHandlers(
       if (signal.aborted) throw new MtError('CANCELLED', 'No snapshot was taken');
 
       await client.command('create_snapshot', { group_id, name }, callOptions(rest));
-      return { ...(await describe(group_id, name, callOptions(rest, signal))), ...gaps };
+      const wait = callOptions(rest, signal);
+      const unsecured = await secureSnapshot(context, folders?.receiver(group_id)?.engine, { group_id, name }, wait);
+      if (!yes) requireSecured(group_id, { name, ...unsecured });
+      return { ...(await describe(group_id, name, wait)), ...gaps, ...unsecured };
     },
 
     list_snapshots: async ({ group_id, ...rest }, { signal }) => {

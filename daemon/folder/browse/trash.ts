@@ -10,6 +10,7 @@ import {
   listDeleted,
   type RestoreTrackers,
   restore,
+  withOthers,
 } from '../rewind/restore.ts';
 
 /**
@@ -146,9 +147,9 @@ export async function restoreTrashRow(
     const advice = 'Somebody may have restored it. If it was deleted again, restore that later deletion.';
     throw new MtError('NO_SUCH_FILE', `${path || 'What was deleted then'} is no longer in the trash`, advice);
   }
-  const { restored, refusals } = await restore(trackers, deleted);
+  const { restored, refusals, refusedPaths } = await restore(trackers, deleted);
   const [first] = refusals;
   if (!first) return restored.filter(({ kind }) => kind !== 'directory').length;
   const count = deleted.length === 1 ? '' : `${refusals.length} of ${deleted.length} files could not be restored. `;
-  throw new MtError(first.code, prefixReason(count, first.reason), first.advice);
+  throw new MtError(first.code, prefixReason(count, withOthers(first, refusedPaths).reason), first.advice);
 }

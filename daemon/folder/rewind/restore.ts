@@ -2,7 +2,7 @@
 // trackers know by entry id what was deleted and what only moved, and each entry comes back through the same reverts as
 // in a rewind.
 
-import { withCause } from '../../../codec/causes/causes.ts';
+import { prefixReason, withCause } from '../../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
@@ -10,6 +10,7 @@ import { type Reverter, sendReverts } from './reverts.ts';
 
 /** The trackers commit concurrent commands together. */
 const RESTORES_AT_ONCE = 32;
+const NAMED_MAX = 10;
 
 /** A file, symlink or empty directory in a group's trash. */
 export type Deleted = (DeletedFile & { readonly kind: 'file' }) | DeletedEntry;
@@ -17,6 +18,8 @@ export type Deleted = (DeletedFile & { readonly kind: 'file' }) | DeletedEntry;
 interface Restored {
   readonly restored: readonly Deleted[];
   readonly refusals: readonly MtError[];
+  /** The paths of `refusals`. */
+  readonly refusedPaths: string[];
   /** There was nothing to restore, because it has moved with its directory to this path. */
   readonly movedTo?: string | undefined;
 }
@@ -62,7 +65,7 @@ export function entriesOf({ files, others = [] }: DeletedPage): Deleted[] {
 export async function restoreDirectory(trackers: RestoreTrackers, path: string): Promise<Restored> {
   const deleted = await listDeleted(trackers, path);
   if (deleted.length === 0)
-    return { restored: [], refusals: [], movedTo: (await trackers.deleted(path, null)).moved_to };
+    return { restored: [], refusals: [], refusedPaths: [], movedTo: (await trackers.deleted(path, null)).moved_to };
   const below = deleted.filter((item) => item.path !== path);
   return restore(trackers, below.length > 0 ? below : deleted);
 }
@@ -92,7 +95,19 @@ export async function restore(trackers: RestoreTrackers, deleted: readonly Delet
       refusals.set(file, error);
     }
   });
-  return { restored: deleted.filter((item) => !refusals.has(item)), refusals: [...refusals.values()] };
+  return {
+    restored: deleted.filter((item) => !refusals.has(item)),
+    refusals: [...refusals.values()],
+    refusedPaths: [...refusals.keys()].map(({ path }) => path),
+  };
+}
+
+/** Adds the paths of a restore's other refusals to the error of its first. */
+export function withOthers(first: MtError, refusedPaths: readonly string[]): MtError {
+  if (refusedPaths.length === 1) return first;
+  const more = refusedPaths.length > NAMED_MAX ? ` and ${refusedPaths.length - NAMED_MAX} more` : '';
+  const prefix = `Not restored: ${refusedPaths.slice(0, NAMED_MAX).join(', ')}${more}. `;
+  return new MtError(first.code, prefixReason(prefix, first.reason), first.advice);
 }
 
 /** Converts the trackers' reason for refusing a restore into an error for the user. */
@@ -106,6 +121,12 @@ export function refusalOf(reason: string, path: string): MtError {
       );
     case 'unavailable':
       return new MtError('NO_SEEDERS', `No computer has the content of "${path}" any more`);
+    case 'unconfirmed':
+      return new MtError(
+        'NO_SEEDERS',
+        `"${path}" was not restored, because no computer that is online has confirmed a copy of that version`,
+        'Try again when a computer that has it is online and not paused.',
+      );
     case 'limit':
       return new MtError(
         'FORBIDDEN',

@@ -27,6 +27,8 @@ type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: num
 
 /** The tracker calls of a rewind, for one group. All calls throw MtError. */
 export interface RewindTrackers extends Reverter {
+  /** Returns the reverts that `revert` would refuse for lack of fresh proof. It changes nothing. */
+  prove: Reverter['revert'];
   resolve(
     moment: Moment,
   ): Promise<Pick<RewindResult, 'revision' | 'history_since'> & { current: number; by_entry?: true | undefined }>;
@@ -60,7 +62,7 @@ export async function rewind(trackers: RewindTrackers, request: RewindRequest): 
     revertOf(planned, by_entry === true),
   )) {
     const { path, now, before } = item.difference;
-    if (reason !== 'stale' && reason !== 'unavailable') throw refusedBy(reason, path, current);
+    if (!['stale', 'unavailable', 'unconfirmed'].includes(reason)) throw refusedBy(reason, path, current);
     undone.add(keyOf(item.difference));
     const isUsedDirectory = before === null && now!.kind === 'directory';
     if (!isUsedDirectory) (reason === 'stale' ? skipped : unavailable).push(path);
@@ -73,6 +75,17 @@ async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPla
   const differences: Difference[] = [];
   for await (const page of pagesOf((after) => trackers.differences({ ...scope, after })))
     differences.push(...page.differences);
+
+  // Only a plan shows which files just move back, and so need no content.
+  const plan = planRewind(differences);
+  const restores = plan.reverts.filter(({ difference }) => difference.before?.kind === 'file');
+  const unproven = new Set<Difference>();
+  const byEntry = scope.by_entry === true;
+  for await (const { item } of sendReverts({ revert: trackers.prove }, restores, (one) => revertOf(one, byEntry)))
+    unproven.add(item.difference);
+  if (unproven.size === 0) return { ...plan, differences };
+
+  for (const difference of unproven) difference.verdict = 'unavailable';
   return { ...planRewind(differences), differences };
 }
 

@@ -16,6 +16,7 @@ export async function undo(trackers: Reverter, { revert }: UndoPlan): Promise<vo
     case 'forbidden':
       throw new MtError('FORBIDDEN', `You may not change "${path}"`, 'Ask the group’s owner to undo this.');
     case 'unavailable':
+    case 'unconfirmed':
     case 'limit':
       throw refusalOf(refusal.reason, path);
     default:

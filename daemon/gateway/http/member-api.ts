@@ -1,5 +1,5 @@
-// The allow-list of control methods about files and links that the page may call at a gateway. Each is served from the
-// trackers alone, under the browser's own session.
+// The allow-list of control methods about files and links that the page may call at a gateway. Each is served without a
+// folder, under the browser's own session.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
@@ -21,6 +21,9 @@ import { linkHandlers } from '../../control/links/links.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { IgnoreRules } from '../../folder/rules/ignore.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import type { ProofContext } from '../../transfers/proof/find-copies.ts';
+import { requestProof } from '../../transfers/proof/requester.ts';
+import type { Browser } from '../access/browser.ts';
 import { boundedRewind } from './rewinds.ts';
 
 /** The maximum number of events in a response. A group's history may have millions. */
@@ -33,9 +36,13 @@ type MemberMethod =
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
   | `${`${'create' | 'revoke' | 'preview' | 'resume'}_link` | 'allow_links'}`;
 
-export function memberHandlers(client: TrackerClient, userId: string): Pick<Handlers<ControlApi>, MemberMethod> {
+export function memberHandlers({ client, userId, access }: Browser): Pick<Handlers<ControlApi>, MemberMethod> {
+  const proof: ProofContext = {
+    client,
+    dataPlane: { requestProof: (...request) => requestProof(access.fetching, ...request) },
+  };
   const { list_groups, list_members } = groupHandlers({ client });
-  const { restore_file, resume_link, allow_links, remove_snapshot } = commandHandlers({ client });
+  const { resume_link, allow_links, remove_snapshot } = commandHandlers({ client });
   const edit = async (group_id: string, path: string, to: string | null, wait: CallSettings) => {
     const problem = pathProblem(path) ?? pathProblem(to ?? path);
     if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
@@ -48,7 +55,6 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
   return {
     list_groups,
     list_members,
-    restore_file,
     resume_link,
     allow_links,
     ...linkHandlers({ client }),
@@ -102,12 +108,12 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
       }
       return { events, cursor };
     },
-    ...trashHandlers(client),
-    ...activityHandlers(client),
-    ...snapshotHandlers(client),
+    ...trashHandlers(proof),
+    ...activityHandlers(proof),
+    ...snapshotHandlers(proof),
     remove_snapshot,
     rewind: ({ group_id, ...request }, { signal }) =>
-      boundedRewind(trackersOfGroup(client, group_id, callOptions(request, signal)), userId, request),
+      boundedRewind(trackersOfGroup(proof, group_id, callOptions(request, signal)), userId, request),
     make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, callOptions(rest)),
     move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, callOptions(rest)),
     delete_entry: async ({ group_id, path, ...rest }, call) => {

@@ -134,7 +134,7 @@ export class MemberRoutes {
   readonly #callMethod: Route = async (exchange, browser) => {
     const { client, userId } = browser;
     const handlers = {
-      ...memberHandlers(client, userId),
+      ...memberHandlers(browser),
       ...groupSettingHandlers(client),
       ...accountHandlers(browser, this.#context.url),
     };

@@ -177,14 +177,14 @@ test('an indexer gets only what is on this computer', async () => {
 
 test('a snapshot stays as it was, and its directory is entered but not listed', async () => {
   await ann.publish('f', 'first');
-  await ann.call('snapshot', { group_id, name: 'v1' });
+  await ann.call('snapshot', { group_id, name: 'v1', yes: true });
   await ann.publish('later', 'second');
   assert.equal(await drive.list(''), ['f', 'later']);
   assert.equal(await drive.walk('.mt-snapshots'), ['v1/f']);
   safety.is(await text('.mt-snapshots/v1/f'), 'first');
   await ann.call('remove_snapshot', { group_id, name: 'v1' });
   assert.is(await failureOf(drive.stat('.mt-snapshots/v1')), 'ENOENT');
-  await ann.call('snapshot', { group_id, name: 'v1' });
+  await ann.call('snapshot', { group_id, name: 'v1', yes: true });
   safety.equal(await drive.list('.mt-snapshots/v1'), ['f', 'later']);
 });
 
@@ -231,7 +231,7 @@ test('groups come and go in a drive of all groups', async () => {
 
 test('WebDAV clients get the same groups and snapshots', async () => {
   await ann.publish('f', 'first');
-  await ann.call('snapshot', { group_id, name: 'v1' });
+  await ann.call('snapshot', { group_id, name: 'v1', yes: true });
   await ann.publish('later', 'second');
   const daemon = new DaemonClient(bob.daemon.socket, 60_000);
   const tree = new WebDavTree(daemon, { kind: 'all' });

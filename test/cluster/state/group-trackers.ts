@@ -14,6 +14,7 @@ export function trackersOf(world: StateWorld, daemon: string, group_id = 'g'): R
     differences: async (scope) => listDifferences(world.state, world.actor(daemon), { group_id, ...scope }),
     deleted: async (path, from, order) =>
       listDeleted(world.state, world.actor(daemon), { group_id, path, from, ...order }),
+    prove: async () => ({ refused: [] }),
     revert: async (reverts) =>
       (ok(world.run(daemon, 'revert', { group_id, reverts })).reply as { result: { refused: [] } }).result,
     restoreVersion: async (path, version) => {

@@ -8,6 +8,7 @@ import { changes, checkContents, listDevices } from '../../../cluster/state/quer
 import type { Commit, CommitResult, Cursor, FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import { stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
+import { safety } from '../../harness/safety.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { hashHex, ok, refused, restoreFrom, StateWorld, snapshotOf } from './world.ts';
 
@@ -67,6 +68,17 @@ test('an eviction counts only the daemons that it names, and each must hold the 
   assert.equal(alice.copies('a'), ['v1:2']);
   assert.ok(evicts(world, alice, 'a', [bob]));
   assert.equal(alice.copies('a'), ['v1:1']);
+});
+
+test('a snapshot voids an earlier confirmation by a two-way folder', () => {
+  const { world, alice, bob } = team(RULES_SINCE.snapshotProofs);
+  alice.commit([alice.put('a')]);
+  bob.commit([], { hold: ['a'] });
+  ok(attempt(world, bob, {}));
+  const asked_at = world.index;
+  ok(world.run('bob', 'create_snapshot', { ...G, name: 's' }));
+  safety.is(evicts(world, alice, 'a', [bob], { asked_at }), false);
+  assert.ok(evicts(world, alice, 'a', [bob]));
 });
 
 test('an earlier version goes without proof, unless a snapshot has it', () => {

@@ -432,7 +432,7 @@ downloading('--delete keeps the last copy of a file that is current elsewhere, o
   const publish = (path: string, content: string) => ann.publish(fileNameOfPath(path), content);
   const remove = (name: string) => ann.call('remove_file', file(fileNameOfPath(`site/${name}`)));
   await publish('site/pinned', 'pinned');
-  await ann.call('snapshot', { ...group(), name: 'first' });
+  await ann.call('snapshot', { ...group(), name: 'first', yes: true });
   for (const name of ['index', 'moved', 'held', 'removed']) await publish(`site/${name}`, name);
   await download();
 

@@ -265,7 +265,7 @@ runSideBySide('folder projects', [
       const { warning } = await b.ok('download_file', 'proj/', `${b.root}/`);
       assert.match(String(warning), /Left out 6 paths.*\.git is never written/);
       safety.equal(b.content(), { 'proj/a.txt': 'proj∕a.txt' });
-      await a.ok('snapshot', 'all');
+      await a.ok('snapshot', 'all', '--yes');
       await b.member.fails('FORBIDDEN', 'download_snapshot', b.group, 'all', b.path('all'));
     },
   },

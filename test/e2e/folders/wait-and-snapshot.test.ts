@@ -41,7 +41,8 @@ runSideBySide('wait and snapshot', [
       await anns.ok('sync', '--resume');
       await anns.ok('wait');
       renameSync(anns.root, `${anns.root}-away`);
-      assert.equal((await snapshot('missing')).unscanned, [anns.root]);
+      await ann.fails('NEEDS_ATTENTION', 'snapshot', group, 'lost');
+      assert.equal((await ann.ok<SnapshotGaps>('snapshot', group, 'missing', '--yes')).unscanned, [anns.root]);
     },
   },
 ]);

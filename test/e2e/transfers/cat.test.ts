@@ -53,7 +53,7 @@ runSideBySide('mt cat', [
       await (await a.sync('--skip', 'bundle')).ok('wait');
       // Its archive will have the earlier versions.
       await (await keeper.sync('--skip', 'bundle')).ok('wait');
-      await a.ok('snapshot', 'before');
+      await a.ok('snapshot', 'before', '--yes');
       a.write({ 'd/digits': 'new' });
       a.remove('d/gone');
       await settle(a, keeper);

@@ -53,7 +53,7 @@ const refuseSnapshot = (b: Folder, name: string, ...flags: string[]) =>
 
 async function publish(a: Folder, snapshot: string): Promise<void> {
   await (await a.sync()).ok('wait');
-  await a.ok('snapshot', snapshot);
+  await a.ok('snapshot', snapshot, '--yes');
 }
 
 /** Starts a download into `b.root`, and follows its progress lines. */
@@ -245,11 +245,11 @@ scenario(
   async (a, b) => {
     a.write({ 'item/a': 'old', 'item/b': 'b' });
     await a.upload(a.path('item'));
-    await a.ok('snapshot', 'one');
+    await a.ok('snapshot', 'one', '--yes');
     await fetchSnapshot(b, 'one');
     a.write({ 'item/a': 'newer' });
     await a.upload(a.path('item'), '--replace');
-    await a.ok('snapshot', 'two');
+    await a.ok('snapshot', 'two', '--yes');
     fs.symlinkSync('a', b.path('item/link'));
     await refuseSnapshot(b, 'two', '--update');
     b.remove('item/link');

@@ -56,6 +56,7 @@ function portOf({ trackers }: Sim): RewindTrackers {
   return {
     resolve: async (moment) => resolveMoment(world.state, world.actor('owner'), { ...G, moment }),
     differences: async (scope) => listDifferences(world.state, world.actor('owner'), { ...G, ...scope }),
+    prove: async () => ({ refused: [] }),
     revert: async (reverts) => {
       const { reply } = ok(world.run('owner', 'revert', { ...G, reverts }));
       trackers.onChanged();

@@ -6,6 +6,8 @@ import { replay } from './shrink.ts';
 import { parseStory } from './story.ts';
 
 const STORIES = {
+  'a snapshot of the only folder survives an edit in place':
+    'ann sync path=Team; ann write path=Team/a n=1; ann snapshot_and_edit label=s path=Team/a n=2',
   'files and an item that only a bucket has are served after its faults and a restart of the store':
     'ann sync path=Team; ann store_on bucket; ann bucket_fails count=6; ann write path=Team/a n=1; ann write path=Team/b n=2 large; bob publish_item path=src/i/a n=3; ann free name=a; ann store_restart; ann bucket_loses n=0',
   'both versions of an item count when its directory has only gained a file':

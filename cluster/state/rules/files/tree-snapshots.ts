@@ -4,12 +4,14 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { isGroupManager, requireTreeRules } from '../../access/guards.ts';
-import type { Rules } from '../../access/transaction.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import type { Actor } from '../../log/types.ts';
 import { startJob } from '../../model/jobs.ts';
+import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { TreeSnapshot } from '../../model/tree-records.ts';
 import { PINNED_SPANS_MAX } from '../../old-rules/count-limits.ts';
@@ -64,6 +66,7 @@ export const snapshotRules = {
 
     const tree = ensureTree(state, group);
     addSnapshot(state, new TreeSnapshot(tree, name, tree.revision, state.stamp));
+    if (state.version >= RULES_SINCE.snapshotProofs) voidConfirmations(tx, group);
     return {};
   },
 
@@ -86,6 +89,21 @@ export const snapshotRules = {
     return {};
   },
 } satisfies Partial<Rules>;
+
+/**
+ * Voids the pending proofs that rely on a folder whose files may be edited. Such a copy secures no snapshot, whose
+ * maker may be counting on the copy that is about to be evicted.
+ */
+function voidConfirmations({ state, index }: Transaction, group: Group): void {
+  const folders = [...group.members.values()]
+    .flatMap(({ user }) => user.daemons.items())
+    .flatMap(({ folders }) => folders);
+  for (const folder of folders) {
+    if (folder.group !== group || folder.mode === 'receive' || folder.state === null) continue;
+    state.records.update(folder);
+    folder.evictedAt = index;
+  }
+}
 
 /** Adds a snapshot. No span may contain its revision yet. */
 export function addSnapshot(state: State, snapshot: TreeSnapshot): void {

@@ -1,6 +1,6 @@
-// Copies of the files that a fixed link shows. A user edits a file in place, so without a copy the linked version would
-// be gone with the first edit. A copy is an ordinary archived version, and this file only remembers for which links it
-// was made: once those are expired or revoked and the folder's file still equals it, the copy is redundant.
+// Copies of the files that a fixed link shows or a snapshot has. A user edits a file in place, so without a copy that
+// version would be gone with the first edit. A copy is an ordinary archived version, and this file only remembers for
+// which links or snapshots it was made: once those have ended and the folder's file still equals it, it is redundant.
 
 import { isMtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
@@ -28,7 +28,7 @@ export interface LinkCopyDeps {
   readonly destroyer: Destroyer;
 }
 
-/** Copies the files of one link, a batch at a time. */
+/** Copies the files of one link or snapshot, a batch at a time. */
 export class LinkCopier {
   readonly #deps: LinkCopyDeps;
   readonly #linkId: string;
@@ -155,6 +155,7 @@ export async function dropEndedLinkCopies({ workspace, holdings, destroyer }: Li
   const isInFolder = ({ path, diskPath, local }: Holding): boolean =>
     path !== null && isIntact(trees.get(path)) && holdings.isUnchanged(diskPath, local);
 
+  const inSnapshots = new Set<string>();
   for (let start = 0; start < ended.length; start += BATCH_ITEMS_MAX) {
     const files = ended.slice(start, start + BATCH_ITEMS_MAX).flatMap((name) => archived.get(name) ?? []);
     const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
@@ -167,13 +168,14 @@ export async function dropEndedLinkCopies({ workspace, holdings, destroyer }: Li
       const isWanted = trees.pathsWanting(file.local.content).length > 0;
       const isLinkEnded = !isWanted && [...holdings.find(file.local.content)].some(isInFolder);
       const isPinned = pinned[index]! || Boolean(located?.snapshots?.[index]);
+      if (isPinned && retired_at[index] === null) inSnapshots.add(file.name);
       if (isLinkEnded && retired_at[index] === null)
         destroyer.destroy(file, { retiredAtMs: null, isPinned, isLinkEnded });
       if (clock.isSliceOver()) await workspace.pause();
     }
   }
 
-  records.deleteIf((_names, id) => !alive.has(id));
+  records.deleteIf((names, id) => !alive.has(id) && !names.some((name) => inSnapshots.has(name)));
 }
 
 /**

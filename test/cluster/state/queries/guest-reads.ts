@@ -21,6 +21,7 @@ import { planUndo } from '../../../../cluster/state/queries/undo-plan.ts';
 import { history } from '../../../../cluster/state/queries/version-queries.ts';
 import { listLocks } from '../../../../cluster/state/rules/files/locks.ts';
 import { listSnapshotEntries } from '../../../../cluster/state/rules/files/tree-snapshots.ts';
+import { listUnsecured } from '../../../../cluster/state/rules/files/unsecured.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import type { PastPosition } from '../../../../codec/tracker/tree-rpc.ts';
 import { eventsIn } from '../rows.ts';
@@ -34,6 +35,7 @@ type WithoutPaths =
   | `list_${'versions' | 'seeders' | 'holders' | 'snapshot_names'}`
   | `${'report' | 'call'}_peer`
   | ('operator_role' | 'heartbeat' | 'goodbye' | 'dial_back' | 'find_display_name' | 'directory_totals')
+  | ('list_restored_contents' | 'plan_stop_share')
   | ('resolve_moment' | 'describe_snapshot' | 'count_copies' | 'get_manifest');
 /** Reads that name only what the group has at that moment. */
 type OfThePresent =
@@ -94,6 +96,9 @@ export function readEverything(world: StateWorld, user: string, { paths, revisio
     ),
     list_snapshot_entries: tree.snapshots.map(({ name }) =>
       pages((after) => listSnapshotEntries(state, actor, { ...G, name, after })),
+    ),
+    list_unsecured: tree.snapshots.map(({ name }) =>
+      pages((after) => listUnsecured(state, actor, { ...G, name, after })),
     ),
     browse: pages((from) => browse(state, actor, { ...search, from })),
     list_files: listFiles(state, actor, { ...G, ...ALL }),

@@ -1,9 +1,12 @@
 // Removing, restoring, rewinding and purging, and snapshots.
 import { checkTree, withTree } from '../oracles/answers.ts';
+import { checkSnapshot } from '../oracles/snapshots.ts';
+import type { Computer } from '../world/computer.ts';
 import { isWithin } from '../world/disks.ts';
 import { fileNamed, IN_GROUP } from '../world/group.ts';
+import type { World } from '../world/world.ts';
 import { prepareDestination } from './downloads.ts';
-import { type StepKinds, step, waitMsFor, withOne } from './step-kind.ts';
+import { ownFiles, type StepKinds, step, waitMsFor, withOne } from './step-kind.ts';
 
 export const HISTORY_STEPS: StepKinds = {
   remove: step({
@@ -82,9 +85,24 @@ export const HISTORY_STEPS: StepKinds = {
     weight: 3,
     keepsFiles: true,
     draw: ({ world: { group }, n }) => group.files.size > 0 && group.snapshots.size < 4 && { label: `s${n}` },
-    async run(world, me, { label }) {
-      const [result, tree] = await withTree(world, () => world.run(me, 'snapshot', { ...IN_GROUP, name: label }));
-      if (result) world.group.snapshots.set(label, tree);
+    run: (world, me, { label }) => takeSnapshot(world, me, label),
+  }),
+
+  snapshot_and_edit: step({
+    feature: 'snapshots',
+    weight: 3,
+    draw(draw) {
+      const { world, me, random, n } = draw;
+      const current = new Set(world.group.tree().values());
+      const paths = ownFiles(draw).filter((path) => current.has(world.disks.at(me.name, path)!.hash));
+      return world.group.snapshots.size < 4 && withOne(random, paths, (path) => ({ label: `s${n}`, path, n }));
+    },
+    async run(world, me, { label, path, n }) {
+      const { result, tree } = await takeSnapshot(world, me, label);
+      const edited = world.disks.at(me.name, path)?.hash;
+      if (!edited) return;
+      world.byHand(me, [path], () => world.disks.write(me, path, { n, inPlace: true }));
+      if (result && !result.unsecured && tree) await checkSnapshot(world, label, tree);
     },
   }),
 
@@ -116,3 +134,11 @@ export const HISTORY_STEPS: StepKinds = {
     },
   }),
 };
+
+/** Takes a snapshot. It exists even if the user interrupts the wait for a second copy. */
+async function takeSnapshot(world: World, me: Computer, name: string) {
+  const [result, tree] = await withTree(world, () => world.run(me, 'snapshot', { ...IN_GROUP, name, yes: true }));
+  const { names } = await world.eve.call('list_snapshot_names', IN_GROUP);
+  if (names.includes(name) && !world.group.snapshots.has(name)) world.group.snapshots.set(name, tree);
+  return { result, tree };
+}

@@ -63,7 +63,7 @@ export const SHARE_STEPS: StepKinds = {
       const { downloads } = await me.call('show_downloads', {});
       world.counts.release((share) => share.who === me.name && share.name === name);
       const hashes = (await world.eve.ownContentsOf(fileNamed(name)).catch(nullOn('NO_SUCH_FILE'))) ?? [];
-      const isStopped = await world.run(me, 'stop_share', fileNamed(name));
+      const isStopped = await world.run(me, 'stop_share', { ...fileNamed(name), yes: true });
       if (isStopped && downloads.every(({ state }) => state === 'complete'))
         world.counts.onStopped(me.name, name, hashes);
     },

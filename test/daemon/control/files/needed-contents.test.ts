@@ -1,0 +1,153 @@
+// Snapshots, restores, `stop_share` and `keep` leave no content that the group needs without a copy.
+import '../../../harness/cheap-scrypt.cjs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { MtError } from '../../../../codec/errors.ts';
+import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
+import { safety } from '../../../harness/safety.ts';
+import { until } from '../../../harness/until.ts';
+import { type LocalMember, LocalTeam } from '../../local-team.ts';
+
+speedUpSchedules(20);
+
+const team = await LocalTeam.start();
+const ann = await team.member('ann');
+const bob = await team.member('bob');
+test.before.each(() => team.nextGroup());
+test.after(() => team.close());
+
+const group = () => ({ group_id: team.groupId });
+const file = (file_name = 'a') => ({ ...group(), file_name });
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'ok',
+    (error: MtError) => error.code,
+  );
+
+function untilCopies(version: number, count: number, name = 'a'): Promise<unknown> {
+  return until(`version ${version} of ${name} has ${count} copies`, async () => {
+    const listed = await ann.call('list_versions', file(name)).catch(() => null);
+    return listed?.versions.find((row) => row.version === version)?.copies === count;
+  });
+}
+
+async function sync(member: LocalMember): Promise<void> {
+  await member.call('sync', { ...group(), path: member.path() });
+}
+
+function archivedOn(member: LocalMember): string[] {
+  const archive = member.path(`.mt-kept/${team.groupId}`);
+  return readdirSync(archive, { withFileTypes: true })
+    .filter((entry) => entry.isFile() && !entry.name.startsWith('.'))
+    .map(({ name }) => readFileSync(join(archive, name), 'latin1'));
+}
+
+/** Runs `work` while Bob is logged out. The trackers go on listing his copies. */
+async function withoutBob(work: () => Promise<void>): Promise<void> {
+  await bob.call('logout', {});
+  await work().finally(() => bob.login());
+}
+
+test('a snapshot of the only folder can be fetched after an edit in place', async () => {
+  ann.write('a', 'first');
+  await sync(ann);
+  await untilCopies(1, 1);
+  await ann.call('snapshot', { ...group(), name: 's' });
+  ann.write('a', 'second');
+  await untilCopies(2, 1);
+  safety.equal(archivedOn(ann), ['first']);
+  await bob.call('download_snapshot', { ...group(), name: 's', directory: bob.path('out') });
+  safety.is(bob.read('out/a'), 'first');
+});
+
+test('a snapshot copies a file only if no second computer confirms it', async () => {
+  ann.write('a', 'first');
+  await Promise.all([sync(ann), sync(bob)]);
+  await untilCopies(1, 2);
+  await ann.call('snapshot', { ...group(), name: 'confirmed' });
+  assert.equal(archivedOn(ann), []);
+  await withoutBob(async () => {
+    await ann.call('snapshot', { ...group(), name: 'alone' });
+    safety.equal(archivedOn(ann), ['first']);
+  });
+});
+
+test('a snapshot that the archive has no room for is taken, and fails without yes', async () => {
+  ann.write('a', 'first');
+  await sync(ann);
+  await untilCopies(1, 1);
+  await ann.call('limit_archive', { ...group(), bytes: 1 });
+  safety.is(await codeOf(ann.call('snapshot', { ...group(), name: 's' })), 'NEEDS_ATTENTION');
+  assert.equal((await ann.call('snapshot', { ...group(), name: 't', yes: true })).unsecured, ['a']);
+  assert.equal((await ann.call('list_snapshot_names', group())).names, ['s', 't']);
+});
+
+test("a single share's snapshot fails alone, and succeeds once a keeper has fetched the file", async () => {
+  await ann.publish('a', 'first');
+  safety.is(await codeOf(ann.call('snapshot', { ...group(), name: 's' })), 'NEEDS_ATTENTION');
+  await bob.call('keep', { ...group(), path: bob.path(), room: null, copies: null, versions: 0 });
+  await ann.publish('b', 'other');
+  await ann.call('snapshot', { ...group(), name: 't' });
+  safety.is(bob.read('b'), 'other');
+});
+
+test('stop_share needs yes only for the last copy of a file in a snapshot', async () => {
+  for (const name of ['a', 'shared']) await ann.publish(name, name);
+  await bob.download('shared');
+  await untilCopies(1, 2, 'shared');
+  await ann.call('snapshot', { ...group(), name: 's', yes: true });
+  await ann.publish('later', 'later');
+
+  safety.is(await codeOf(ann.call('stop_share', file())), 'NEEDS_ATTENTION');
+  await untilCopies(1, 1);
+  for (const name of ['shared', 'later']) await ann.call('stop_share', file(name));
+  await ann.call('stop_share', { ...file(), yes: true });
+});
+
+test('no restore, undo or rewind brings back a version whose only holder is offline', async () => {
+  for (const name of ['a', 'gone']) await ann.publish(name, `first ${name}`);
+  for (const name of ['a', 'gone']) await bob.download(name);
+  await untilCopies(1, 2, 'gone');
+  await ann.call('snapshot', { ...group(), name: 's' });
+  await ann.publish('a', 'second');
+  await ann.publish('new', 'new');
+  await ann.call('remove_file', file('gone'));
+  rmSync(ann.path('gone'));
+  const rewind = { ...group(), path: null, to: { snapshot: 's' }, by: null, until: null };
+
+  await withoutBob(async () => {
+    safety.is(await codeOf(ann.call('restore_file', { ...file(), version: 1 })), 'NO_SEEDERS');
+    safety.is(await codeOf(ann.call('restore_directory', { ...group(), path: '' })), 'NO_SEEDERS');
+    const deletion = { ...group(), path: 'gone', since: 0, at: Date.now() + 60_000 };
+    safety.is(await codeOf(ann.call('restore_deleted', deletion)), 'NO_SEEDERS');
+    for (const dry_run of [true, false]) {
+      const { unavailable, restored, removed } = await ann.call('rewind', { ...rewind, dry_run });
+      safety.equal({ unavailable, restored, removed }, { unavailable: ['a', 'gone'], restored: 0, removed: 1 });
+    }
+  });
+
+  await until('the rewind restores both', async () => {
+    return (await ann.call('rewind', { ...rewind, dry_run: true })).restored === 2;
+  });
+  assert.is((await ann.call('rewind', { ...rewind, dry_run: false })).restored, 2);
+});
+
+test("a restore relies on this computer's own copy, and a rewind moves a file back without any", async () => {
+  bob.write('moved', 'moved');
+  await bob.call('watch', { ...group(), path: bob.path() });
+  await untilCopies(1, 1, 'moved');
+  await ann.publish('a', 'first');
+  await ann.call('snapshot', { ...group(), name: 's', yes: true });
+  await ann.call('remove_file', file());
+  await ann.daemon.context.client.command('edit_tree', { ...group(), path: 'moved', to: 'there' });
+  await withoutBob(async () => {
+    await ann.call('restore_file', { ...file(), version: null });
+    const rewind = { ...group(), path: null, to: { snapshot: 's' }, by: null, until: null, dry_run: false };
+    const { unavailable, restored } = await ann.call('rewind', rewind);
+    assert.equal({ unavailable, restored }, { unavailable: [], restored: 1 });
+  });
+});
+
+test.run();
