@@ -117,18 +117,6 @@ runSideBySide('folder last copies', [
     },
   },
   {
-    name: 'a directory that two groups sync takes no selection and no quota',
-    async run(scene) {
-      const [a] = await scene.pair(CONTENT);
-      const other = `${a.group}-other`;
-      await a.member.ok('create_group', other);
-      await a.member.fails('INVALID_ARGUMENT', 'keep', other, a.root, '--room', '1M');
-      await a.member.ok('sync', other, a.root);
-      await a.member.fails('INVALID_ARGUMENT', 'sync', other, '--skip', 'docs');
-      await expectEverywhere([a], CONTENT);
-    },
-  },
-  {
     name: 'a shared directory brings no .git into a synced folder',
     async run(scene) {
       const [a, b] = await scene.join();

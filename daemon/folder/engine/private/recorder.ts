@@ -19,11 +19,14 @@ import {
   readPrivateRecord,
 } from '../../rules/private-record.ts';
 import type { FolderContext } from '../base/folder-context.ts';
+import { PathRecords } from '../database/path-records.ts';
 import { type Cover, coverAt, mergeCovers, SEEN, UNREAD } from './mark.ts';
 import type { MarkTable } from './mark-table.ts';
 import type { WaitingEntries } from './waiting-entries.ts';
 
 export class Recorder {
+  /** The paths that `mt stop_share` has withdrawn. One counts while its row has the mark `stopped`. */
+  readonly stopped: PathRecords<true>;
   readonly #workspace: FolderContext;
   readonly #table: MarkTable;
   readonly #waiting: WaitingEntries;
@@ -35,6 +38,7 @@ export class Recorder {
   #isForeign = false;
 
   constructor(workspace: FolderContext, table: MarkTable, waiting: WaitingEntries) {
+    this.stopped = new PathRecords(workspace.db, 'stopped');
     this.#workspace = workspace;
     this.#table = table;
     this.#waiting = waiting;
@@ -42,6 +46,7 @@ export class Recorder {
 
   /** Has the record read again, as after a rollback. */
   reload(): void {
+    this.stopped.reload();
     this.#stamp = undefined;
   }
 
@@ -114,7 +119,8 @@ export class Recorder {
 
   /** Returns a text that changes whenever the record's content may. */
   #version(): string {
-    return JSON.stringify([this.#table.changeCount, this.#waiting.changeCount, this.#ownRules()]);
+    const counts = [this.#table, this.#waiting, this.stopped].map(({ changeCount }) => changeCount);
+    return JSON.stringify([counts, this.#ownRules()]);
   }
 
   /** The rules that only this daemon knows. They cover the files that are created after its last scan. */
@@ -136,9 +142,11 @@ export class Recorder {
       directories.push({ path, identity, names, patterns });
     }
 
+    const { trees } = this.#workspace;
+    const stopped = [...this.stopped.all.keys()].filter((path) => trees.get(path).marks.stopped);
     const waiting = new Map<string, RecordedDirectory>();
-    for (const path of this.#waiting.paths()) {
-      const isDirectory = this.#workspace.trees.get(path).local?.kind === 'directory';
+    for (const path of [...this.#waiting.paths(), ...stopped]) {
+      const isDirectory = ['directory', 'bundle'].includes(trees.get(path).local?.kind ?? '');
       const { names } = getOrInsert(waiting, parentOf(path), () => ({ ...atRoot([]), path: parentOf(path) }));
       names.push(isDirectory ? `${leafName(path)}/` : leafName(path));
     }

@@ -158,6 +158,48 @@ test('two groups share a directory only as two watches or two keepers', async ()
   safety.equal(allowed, ['keep keep: ok', 'watch watch: ok']);
 });
 
+test('a pair from an earlier release goes on, without evictions and without a new publisher', async () => {
+  const path = bob.path();
+  await sync(bob, lab, path);
+  const { folders, modes } = bob.daemon.context;
+  const { record, view } = folders.receiver(lab)!;
+  const group = await modes.settingsOf(sales, {});
+  const keeper = { groupId: sales, path, inode: record.inode, mode: 'receive', groupMadeAt: group.created_at } as const;
+  await folders.serialized(() => folders.add(keeper, group, view.inheritable()));
+  await START.sync(bob, lab, path);
+  await START.keep(bob, sales, path);
+  safety.is(await codeOf(START.sync(bob, sales, path)), 'INVALID_ARGUMENT');
+  const withQuota = { group_id: sales, path, room: 1_000_000, copies: null, versions: 0 };
+  safety.is(await codeOf(bob.call('keep', withQuota)), 'INVALID_ARGUMENT');
+});
+
+test('a file that stop_share has withdrawn is not published again by a reinstall', async () => {
+  const first = await install();
+  bob.write('mistake', 'secret');
+  await sync(first, lab, bob.path());
+  await first.call('stop_share', { group_id: lab, file_name: 'mistake' });
+  await settle(first, lab);
+  await installations.pop()!.daemon.close();
+  await sync(bob, lab, bob.path());
+  safety.equal(await listed(lab), []);
+  safety.is(bob.read('mistake'), 'secret');
+});
+
+test('a backup that is copied into a running folder brings the record along', async () => {
+  const first = await install();
+  const backup = `${bob.path()}-backup`;
+  await sync(first, lab, backup);
+  await ignoreLocally(first, 'diary');
+  writeFileSync(join(backup, 'diary'), 'secret');
+  await settle(first, lab);
+  await installations.pop()!.daemon.close();
+  await sync(bob, lab, bob.path());
+  cpSync(backup, bob.path(), { recursive: true });
+  await settle(bob, lab);
+  safety.equal(await listed(lab), []);
+  assert.equal(waiting(bob, lab), ['diary']);
+});
+
 test("no group publishes a directory inside another's folder, or around its watch", async () => {
   for (const path of ['Clients/list', 'build/output']) bob.write(path, path);
   await sync(bob, lab, bob.path());
