@@ -15,6 +15,7 @@ const DATA_PLANE = 'daemon/data-plane-guards';
 const ADMISSION = 'daemon/network/peer/auth/admission';
 const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
 const LAST_COPIES = 'daemon/tree-downloads/last-copies';
+const PRIVACY = 'daemon/folder/service/privacy';
 const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const BUCKET = 'sim/bucket/seeds';
@@ -27,6 +28,56 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: "isSameComputer(found, own) ? 'ended' : 'unknown'",
     replace: "'ended'",
     test: ['codec/system/process/directory-claim', 'does not admit a second computer'],
+  },
+  // Privacy of a directory.
+  {
+    name: 'privacy: a new installation disregards the record',
+    file: 'daemon/folder/engine/private/recorder.ts',
+    find: 'if (isForeign && isActive) this.#mark(found, groupId);',
+    replace: '',
+    test: [PRIVACY, 'wait after a reinstall'],
+  },
+  {
+    name: "privacy: another group's record is disregarded",
+    file: 'daemon/folder/engine/private/recorder.ts',
+    find: 'isStarting ? groupsIn(disk) : ',
+    replace: '',
+    test: [PRIVACY, 'another group syncs or watches'],
+  },
+  {
+    name: 'privacy: a resumed account publishes its changes',
+    file: 'daemon/folder/engine/round/feed.ts',
+    find: '    noteResumption(workspace, page);\n',
+    replace: '',
+    test: [PRIVACY, 'after a suspension'],
+  },
+  {
+    name: 'privacy: two groups share a directory',
+    file: 'daemon/folder/service/pairing.ts',
+    find: 'if (root === wanted.path) return publishers;',
+    replace: 'if (root === wanted.path) return [];',
+    test: [PRIVACY, 'only as two watches'],
+  },
+  {
+    name: "privacy: a group publishes a part of another's folder",
+    file: 'daemon/folder/service/pairing.ts',
+    find: 'takesFiles(wanted) ? publishers : []',
+    replace: 'false ? publishers : []',
+    test: [PRIVACY, "inside another's folder"],
+  },
+  {
+    name: "privacy: another daemon's marker is disregarded",
+    file: 'daemon/folder/service/pairing.ts',
+    find: 'if (!before) requireNoForeignFolder(',
+    replace: 'if (false) requireNoForeignFolder(',
+    test: [PRIVACY, 'until its marker is deleted'],
+  },
+  {
+    name: 'privacy: a logout fails a command with INTERNAL',
+    file: 'daemon/folder/service/folders.ts',
+    find: 'this.#closing !== before && ',
+    replace: 'false && ',
+    test: [PRIVACY, 'a logout interrupts'],
   },
   // A folder's copies.
   {
