@@ -60,7 +60,8 @@ test(
     safety.is(await visitor.status(version, { headers: { range: 'bytes=2-' } }), 410);
     await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
 
-    for (const check of [checkRights, checkContent, checkSecrets, checkSnapshots]) await check(gateway, a);
+    for (const check of [checkRights, checkContent, checkSecrets, checkSnapshots, checkRestores])
+      await check(gateway, a);
 
     await ann.program.stop();
     await until('the archive names what is missing', async () =>
@@ -143,6 +144,20 @@ async function checkSnapshots(gateway: Gateway, a: Folder): Promise<void> {
   assert.is(await statusWith(['--snapshots']), 200);
   safety.is(await statusWith([]), 403);
   safety.is(await statusWith(['--snapshots'], 'DELETE'), 405);
+}
+
+/** The page restores a file only once its holder confirms it. */
+async function checkRestores(gateway: Gateway, a: Folder): Promise<void> {
+  const browser = await gateway.browserOf(a.member);
+  a.write({ 'old.txt': 'old' });
+  await a.ok('wait');
+  await a.ok('remove_file', 'old.txt');
+  await a.ok('wait');
+  const restore = () => browser.ask('restore_file', { group_id: 'lab', file_name: 'old.txt', version: null });
+  await a.ok('sync', '--pause');
+  safety.is((await restore()).error?.code, 'NO_SEEDERS');
+  await a.ok('sync', '--resume');
+  assert.is((await restore()).error, undefined);
 }
 
 test.run();

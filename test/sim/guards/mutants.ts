@@ -16,6 +16,7 @@ const ADMISSION = 'daemon/network/peer/auth/admission';
 const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
 const LAST_COPIES = 'daemon/tree-downloads/last-copies';
 const PRIVACY = 'daemon/folder/service/privacy';
+const NEEDED = 'daemon/control/files/needed-contents';
 const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const BUCKET = 'sim/bucket/seeds';
@@ -78,6 +79,42 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'this.#closing !== before && ',
     replace: 'false && ',
     test: [PRIVACY, 'a logout interrupts'],
+  },
+  // Snapshots and restores.
+  {
+    name: "a snapshot's file is not copied",
+    file: 'daemon/control/base/secure-snapshot.ts',
+    find: 'await copier?.keep(hashesOf(single))',
+    replace: 'new Set(hashesOf(single))',
+    test: [NEEDED, 'after an edit in place'],
+  },
+  {
+    name: "a snapshot's second holder need not confirm",
+    file: 'daemon/transfers/proof/find-copies.ts',
+    find: '? 1 : 2',
+    replace: '? 0 : 2',
+    test: [NEEDED, 'no second computer confirms'],
+  },
+  {
+    name: "a snapshot's unsecured file is no failure",
+    file: 'daemon/control/files/rewind.ts',
+    find: 'if (!yes) requireSecured',
+    replace: 'if (yes === false) requireSecured',
+    test: [NEEDED, 'has no room for'],
+  },
+  {
+    name: 'a restore trusts the listed holders',
+    file: 'daemon/folder/rewind/trackers.ts',
+    find: 'missing.has(hash) ? {',
+    replace: 'missing.has("") ? {',
+    test: [NEEDED, 'only holder is offline'],
+  },
+  {
+    name: 'stop_share ignores snapshots',
+    file: 'daemon/control/files/files.ts',
+    find: 'if (!params.yes) await',
+    replace: 'if (params.yes === false) await',
+    test: [NEEDED, 'stop_share needs yes'],
   },
   // A folder's copies.
   {
