@@ -1,5 +1,5 @@
-// Writes the X.509 certificates of trackers and daemons (RFC 5280, RFC 8410). They all have one shape, and @peculiar/x509
-// would add 27 ms to a start, and 8 MiB for as long as the program runs. Nothing is parsed here.
+// Writes the X.509 certificates of trackers and daemons (RFC 5280, RFC 8410). They all have one shape, and
+// @peculiar/x509 would add 27 ms to a start, and 8 MiB for as long as the program runs. Nothing is parsed here.
 import { type KeyObject, randomBytes, sign } from 'node:crypto';
 
 export interface CertificateFields {

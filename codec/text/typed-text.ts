@@ -1,5 +1,5 @@
-// Decodes text that people saved or piped, in all programs: UTF-8, or UTF-16 with a byte order mark, which `>` writes in
-// Windows PowerShell 5. Any other encoding is refused, because a wrong guess would change a password or a path.
+// Decodes text that people saved or piped, in all programs: UTF-8, or UTF-16 with a byte order mark, which `>` writes
+// in Windows PowerShell 5. Any other encoding is refused, because a wrong guess would change a password or a path.
 import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { MtError } from '../errors.ts';
 import { orNull } from '../or-null.ts';
