@@ -58,10 +58,15 @@ const MERELY_VALID = 10;
  * @returns null if the bytes are not text.
  */
 export function decodeText(bytes: Uint8Array, isCut: boolean, chosen?: string): DecodedText | null {
-  const encoding = chosen ?? getBOMEncoding(bytes) ?? unmarkedEncodingOf(bytes, isCut);
-  const text = new TextDecoder(encoding).decode(bytes, { stream: isCut });
-  const isBinary = text.includes('\0') || (text.match(CONTROL)?.length ?? 0) > text.length * CONTROL_SHARE_MAX;
-  return isBinary && !chosen ? null : { encoding, text };
+  const decode = (encoding: string): string => new TextDecoder(encoding).decode(bytes, { stream: isCut });
+  const marked = getBOMEncoding(bytes);
+  if (!chosen && isBinary(decode(marked ?? 'windows-1252'))) return null;
+  const encoding = chosen ?? marked ?? unmarkedEncodingOf(bytes, isCut);
+  return { encoding, text: decode(encoding) };
+}
+
+function isBinary(text: string): boolean {
+  return text.includes('\0') || (text.match(CONTROL)?.length ?? 0) > text.length * CONTROL_SHARE_MAX;
 }
 
 function unmarkedEncodingOf(bytes: Uint8Array, isCut: boolean): string {
