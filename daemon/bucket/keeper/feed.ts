@@ -1,10 +1,12 @@
 // Learns from the trackers which contents the group has: the current ones from the change feed, and the earlier ones
 // from the listing of versions.
+
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../codec/group-path.ts';
 import { FILES_LISTED_MAX } from '../../../codec/limits.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { listingOf } from '../../folder/core/retention.ts';
 import type { ListedVersion } from '../../folder/ports/trackers.ts';
 import { type Content, type ContentChange, NEVER } from '../index/contents.ts';
 import { isRetained } from '../plan/verdict.ts';
@@ -91,7 +93,10 @@ function applyVersion({ group, ports }: GroupContext, version: ListedVersion): v
   const { hash, sizeBytes: size, isCurrent, isCounted, retiredAtMs } = version;
   const known = contents.get(hash);
   const path = pathOfFileName(version.fileName);
-  const isWanted = isRetained({ retiredAtMs, isPinned: version.inSnapshot === true }, retentionOf(ports));
+  const isWanted = isRetained(
+    { listing: listingOf(retiredAtMs), isPinned: version.inSnapshot === true },
+    retentionOf(ports),
+  );
 
   if (known === undefined || known.path === null) {
     if (!known && !isCounted && (isCurrent || !isWanted)) return;

@@ -1,6 +1,6 @@
 // Compares contents with the trackers, and records each one's standing and the intent to delete it.
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
-import { VERSIONS_PER_FILE_MAX } from '../../folder/core/retention.ts';
+import { listingOf, VERSIONS_PER_FILE_MAX } from '../../folder/core/retention.ts';
 import { hashBytesOf } from '../../folder/ports/trackers.ts';
 import { type Content, PAGE_ROWS } from '../index/contents.ts';
 import { isBucketError, isLoss } from '../objects/storage.ts';
@@ -45,8 +45,8 @@ async function readFacts(context: GroupContext, contents: readonly Content[]): P
     const purges = new Map(unknown.map(({ hash }, index) => [hash, verdicts[index]]));
 
     for (const [index, { hash }] of page.entries()) {
-      const retiredAtMs = retired_at[index] ?? null;
-      facts.push({ retiredAtMs, isPinned: pinned[index]!, isLost: lost[index]!, purge: purges.get(hash) });
+      const listing = listingOf(retired_at[index]);
+      facts.push({ listing, isPinned: pinned[index]!, isLost: lost[index]!, purge: purges.get(hash) });
     }
   }
   return facts;
@@ -61,12 +61,12 @@ function record({ index, group: { contents }, ports }: GroupContext, all: readon
       const verdict = judge(content, facts[at]!, retention);
       const isLost = facts[at]!.isLost && content.state !== 'stored' ? 1 : 0;
       // A deletion that has begun goes on. Without an intent the content is stored again afterwards.
-      const isGone = content.state === 'deleting' && facts[at]!.retiredAtMs !== null;
+      const isGone = content.state === 'deleting' && facts[at]!.listing.state !== 'current';
       const intent = isGone ? (content.intent ?? verdict.intent) : verdict.intent;
       // The eviction may have been applied, or the trackers have learned of the content since its claim.
       const isSpared = content.intent !== null && intent === null;
       const isListed = content.standing === 'unlisted' && verdict.standing !== 'unlisted';
-      const isUncounted = facts[at]!.isLost && facts[at]!.retiredAtMs !== 0 && content.state === 'stored';
+      const isUncounted = facts[at]!.isLost && facts[at]!.listing.state !== 'unknown' && content.state === 'stored';
       const isClaimDue = isSpared || isListed || isUncounted ? 1 : content.isClaimDue;
 
       const change = { ...verdict, intent, isLost, isClaimDue, isReviewDue: 0 } as const;

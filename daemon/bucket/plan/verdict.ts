@@ -1,13 +1,12 @@
 // Decides what a content is to its group, and whether it may be deleted. It is pure, and adds only unlisted contents
 // to the rules of a folder's archive.
 import type { PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
-import { chooseThinned, destroyReason, isPurged } from '../../folder/core/retention.ts';
+import { chooseThinned, destroyReason, isPurged, type Listing } from '../../folder/core/retention.ts';
 import type { Content, Intent, Standing } from '../index/contents.ts';
 
 /** What the trackers have just said about a content. */
 export interface Facts {
-  /** null for a current version, 0 for an unknown content, and otherwise when it was replaced or removed. */
-  readonly retiredAtMs: number | null;
+  readonly listing: Listing;
   readonly isPinned: boolean;
   readonly isLost?: boolean;
   readonly purge?: PurgeVerdict | undefined;
@@ -30,8 +29,8 @@ export interface Verdict {
 type Judged = Pick<Content, 'hasObjects' | 'intent' | 'retiredAtMs' | 'versionAtMs'>;
 
 export function judge(content: Judged, facts: Facts, { undoDays, wallMs, lowerBoundMs }: Retention): Verdict {
-  if (facts.retiredAtMs === null) return { standing: 'current', retiredAtMs: null, intent: null };
-  const isKnown = facts.retiredAtMs !== 0 || facts.isPinned;
+  if (facts.listing.state === 'current') return { standing: 'current', retiredAtMs: null, intent: null };
+  const isKnown = facts.listing.state === 'retired' || facts.isPinned;
   const isUnlisted = !isKnown && content.retiredAtMs === null;
   const retiredAtMs = isUnlisted ? null : (content.retiredAtMs ?? Math.max(wallMs, lowerBoundMs));
   const standing = isUnlisted ? 'unlisted' : 'retired';
@@ -41,7 +40,7 @@ export function judge(content: Judged, facts: Facts, { undoDays, wallMs, lowerBo
   const isForgotten = isUnlisted && content.intent === 'forgotten';
   const reason = destroyReason(
     {
-      retiredAtMs: facts.retiredAtMs,
+      listing: facts.listing,
       isPinned: facts.isPinned,
       isPurged: isForgotten || (facts.purge !== undefined && isPurged(version, facts.purge)),
       isThinned: !isKnown && !isUnlisted && (facts.isThinned === true || content.intent === 'thinned'),
@@ -69,7 +68,7 @@ export function withThinning(versions: readonly Content[], facts: readonly Facts
     fromMs: versionAtMs ?? 0,
     untilMs: retiredAtMs ?? nowMs,
   }));
-  const optional = lifetimes.filter(({ retiredAtMs, isPinned }) => retiredAtMs !== null && !isPinned);
+  const optional = lifetimes.filter(({ listing, isPinned }) => listing.state !== 'current' && !isPinned);
   const thinned = new Set(chooseThinned(optional, nowMs));
   return lifetimes.map((version) => ({ ...version, isThinned: thinned.has(version) }));
 }

@@ -12,7 +12,7 @@ import { rankEvenly } from '../../../codec/thinning.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
 import { type ContentSize, diskUsageOf, peakDiskUsageOf } from './disk-usage.ts';
-import { isLongTerm } from './retention.ts';
+import { isLongTerm, listingOf } from './retention.ts';
 import type { Neighbours, TenantReport } from './shared-disk.ts';
 
 /**
@@ -228,7 +228,7 @@ function rankLongTerm({ contents, options, nowMs }: PlanInput<Content>): Map<Con
     const last = all.some(({ isCurrent }) => isCurrent) ? undefined : held.at(-1);
 
     // A keeper knows only when a version was replaced.
-    const longTerm = held.filter((content) => isLongTerm(content, nowMs));
+    const longTerm = held.filter((content) => isLongTerm(listingOf(content.retiredAtMs), nowMs));
     const ofFile = rankEvenly(longTerm, ({ retiredAtMs }) => ({ fromMs: retiredAtMs!, untilMs: retiredAtMs! }));
     for (const [content, rank] of ofFile) ranks.set(content, content === last ? Number.MAX_SAFE_INTEGER : rank);
   }

@@ -18,13 +18,22 @@ const MIB = 2 ** 20;
 export type DestroyReason =
   'expired' | 'over the limit' | 'thinned' | 'held elsewhere' | 'duplicate' | 'purged' | 'link ended';
 
+/** What a content is to the trackers. `unknown`: they have never had it, or have forgotten it. */
+export type Listing =
+  { readonly state: 'current' } | { readonly state: 'retired'; readonly atMs: number } | { readonly state: 'unknown' };
+
+export const CURRENT: Listing = { state: 'current' };
+export const UNKNOWN: Listing = { state: 'unknown' };
+
+/** Converts a `retired_at` of the trackers, which is null for a current content, and 0 for an unknown one. */
+export function listingOf(retiredAt: number | null | undefined): Listing {
+  if (retiredAt === null || retiredAt === undefined) return CURRENT;
+  return retiredAt === 0 ? UNKNOWN : { state: 'retired', atMs: retiredAt };
+}
+
 /** An archived content's status in the group and under the archive's policy. An absent flag is false. */
 export interface RetentionStatus {
-  /**
-   * From `check_contents`: null for a current version, 0 if the trackers do not know the content, else when it was
-   * replaced.
-   */
-  readonly retiredAtMs: number | null;
+  readonly listing: Listing;
   /** A snapshot needs the content. */
   readonly isPinned?: boolean;
   /** `mt keep --versions` covers the content. */
@@ -69,19 +78,21 @@ export interface ArchivedFacts extends RetentionStatus {
  * @returns null if the file must stay.
  */
 export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason | null {
-  const { retiredAtMs, isOverLimit } = file;
+  const { listing, isOverLimit } = file;
+  const isCurrent = listing.state === 'current';
   // Such a file may have, or may still get, bytes that exist nowhere else.
   if (!file.isVerified || file.handle === 'write') return null;
 
   if (file.isPurged) return 'purged';
   if (file.hasDuplicate && file.handle === null) return 'duplicate';
-  if (file.isLinkEnded && retiredAtMs === null && !file.isPinned) return 'link ended';
-  if (file.isFreed && file.isProven && retiredAtMs !== 0 && !file.isKeptVersion) return 'held elsewhere';
+  if (file.isLinkEnded && isCurrent && !file.isPinned) return 'link ended';
+  if (file.isFreed && file.isProven && listing.state !== 'unknown' && !file.isKeptVersion) return 'held elsewhere';
 
-  const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > retentionMsOf(file);
-  if (retiredAtMs === null || file.isPinned) {
+  const keptSinceMs = listing.state === 'retired' ? Math.max(file.archivedAtMs, listing.atMs) : file.archivedAtMs;
+  const isOld = nowMs - keptSinceMs > retentionMsOf(file);
+  if (isCurrent || file.isPinned) {
     // The group needs a current or pinned version, so this copy goes only with proof of another.
-    const isLeftOver = retiredAtMs === null && (file.disposition === 'evicted' || (isOld && !file.isPinned));
+    const isLeftOver = isCurrent && (file.disposition === 'evicted' || (isOld && !file.isPinned));
     return (isOverLimit || isLeftOver) && file.isProven ? 'held elsewhere' : null;
   }
 
@@ -93,14 +104,14 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
 }
 
 /** Returns how long an archived file stays. A longer undo period covers only versions that the group has retired. */
-export function retentionMsOf(file: Pick<ArchivedFacts, 'disposition' | 'retiredAtMs' | 'undoDays'>): number {
-  const { retiredAtMs, undoDays = UNDO_DAYS_MIN } = file;
-  return (retiredAtMs === null || isUnreceived(file) ? UNDO_DAYS_MIN : undoDays) * DAY_MS;
+export function retentionMsOf(file: Pick<ArchivedFacts, 'disposition' | 'listing' | 'undoDays'>): number {
+  const { listing, undoDays = UNDO_DAYS_MIN } = file;
+  return (listing.state === 'current' || isUnreceived(file) ? UNDO_DAYS_MIN : undoDays) * DAY_MS;
 }
 
 /** Reports whether a version was retired before the default undo period. */
-export function isLongTerm({ retiredAtMs }: Pick<RetentionStatus, 'retiredAtMs'>, nowMs: number): boolean {
-  return Boolean(retiredAtMs) && nowMs - retiredAtMs! > UNDO_DAYS_MIN * DAY_MS;
+export function isLongTerm(listing: Listing, nowMs: number): boolean {
+  return listing.state === 'retired' && nowMs - listing.atMs > UNDO_DAYS_MIN * DAY_MS;
 }
 
 /**
@@ -124,11 +135,8 @@ export function isPurged(
 }
 
 /** Reports whether the group never received the content or has lost it. Limits and thinning spare such a content. */
-export function isUnreceived({
-  disposition,
-  retiredAtMs,
-}: Pick<ArchivedFacts, 'disposition' | 'retiredAtMs'>): boolean {
-  return disposition === 'unreceived' && retiredAtMs === 0;
+export function isUnreceived({ disposition, listing }: Pick<ArchivedFacts, 'disposition' | 'listing'>): boolean {
+  return disposition === 'unreceived' && listing.state === 'unknown';
 }
 
 /** Returns the space that a folder leaves free: 1 % of its disk, within bounds. */
@@ -143,7 +151,7 @@ export function diskReserveOf(capacityBytes: number): number {
 export function chooseThinned<T extends Lifetime & RetentionStatus>(versions: readonly T[], nowMs: number): T[] {
   if (versions.length <= VERSIONS_PER_FILE_MAX) return [];
   const older = versions.toSorted((a, b) => a.untilMs - b.untilMs).slice(0, -LATEST_KEPT);
-  const isKnown = ({ retiredAtMs }: T): number => Number(retiredAtMs !== 0);
+  const isKnown = ({ listing }: T): number => Number(listing.state !== 'unknown');
   const lifetimeOf = ({ fromMs, untilMs }: T): number => untilMs - fromMs;
   older.sort(
     (a, b) =>

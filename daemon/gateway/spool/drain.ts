@@ -10,7 +10,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
 import { unlessAborted } from '../../base/system/unless-aborted.ts';
-import { type DestroyReason, destroyReason } from '../../folder/core/retention.ts';
+import { type DestroyReason, destroyReason, type Listing, listingOf } from '../../folder/core/retention.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { gatherProof, type Proof } from '../../transfers/proof/gather.ts';
 import type { requestProof } from '../../transfers/proof/requester.ts';
@@ -251,13 +251,9 @@ export class Drain {
   }
 }
 
-/** Whether a content is a file's version in the group. `retired`: it was replaced or deleted. */
-type VersionState =
-  { readonly state: 'unknown' } | { readonly state: 'current' } | { readonly state: 'retired'; readonly atMs: number };
-
 /** What the trackers know about a content. */
 interface Standing {
-  readonly version: VersionState;
+  readonly version: Listing;
   readonly pinned: boolean;
   readonly purged: boolean;
   /** They list this gateway or another computer as having it. */
@@ -274,18 +270,7 @@ interface SpooledContent extends Standing {
 const UNKNOWN: Standing = { version: { state: 'unknown' }, pinned: false, purged: false, hasHolder: false };
 
 export function standingOf({ retired_at, pinned, purged, copies, paths }: Checked['contents'][number]): Standing {
-  return { version: versionStateOf(retired_at), pinned, purged, hasHolder: copies + paths.length > 0 };
-}
-
-function versionStateOf(retiredAt: number | null): VersionState {
-  if (retiredAt === null) return { state: 'current' };
-  return retiredAt === 0 ? { state: 'unknown' } : { state: 'retired', atMs: retiredAt };
-}
-
-/** The inverse of `versionStateOf`, since `destroyReason` takes the trackers' encoding. */
-function retiredAtOf(version: VersionState): number | null {
-  if (version.state === 'current') return null;
-  return version.state === 'unknown' ? 0 : version.atMs;
+  return { version: listingOf(retired_at), pinned, purged, hasHolder: copies + paths.length > 0 };
 }
 
 function isUnknown({ version, purged }: Standing): boolean {
@@ -309,7 +294,7 @@ export function spoolDeletionReason(
   if (isPublished && !purged && !isProven) return null;
 
   const facts = {
-    retiredAtMs: retiredAtOf(version),
+    listing: version,
     isPinned: pinned,
     isPurged: purged,
     isProven,

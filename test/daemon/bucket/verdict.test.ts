@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { DAY_MS, MINUTE_MS } from '../../../codec/time.ts';
 import type { Content } from '../../../daemon/bucket/index/contents.ts';
 import { type Facts, judge, withThinning } from '../../../daemon/bucket/plan/verdict.ts';
-import { VERSIONS_PER_FILE_MAX } from '../../../daemon/folder/core/retention.ts';
+import { listingOf, VERSIONS_PER_FILE_MAX } from '../../../daemon/folder/core/retention.ts';
 
 const NOW_MS = 1_000 * DAY_MS;
 const test = suite("a bucket's retention");
@@ -24,14 +24,14 @@ function intentsOf(factsOf: (retiredAtMs: number) => Facts): unknown[] {
 
 test('the versions over the limit are thinned, if the trackers have forgotten them', () => {
   assert.equal(
-    intentsOf(() => ({ retiredAtMs: 0, isPinned: false })),
+    intentsOf(() => ({ listing: listingOf(0), isPinned: false })),
     Array(10).fill('thinned'),
   );
 });
 
 test('a version that the trackers know, or that a snapshot needs, is not thinned', () => {
-  const known = intentsOf((retiredAtMs) => ({ retiredAtMs, isPinned: false }));
-  const pinned = intentsOf(() => ({ retiredAtMs: 0, isPinned: true }));
+  const known = intentsOf((retiredAtMs) => ({ listing: listingOf(retiredAtMs), isPinned: false }));
+  const pinned = intentsOf(() => ({ listing: listingOf(0), isPinned: true }));
   assert.equal({ known, pinned }, { known: [], pinned: [] });
 });
 

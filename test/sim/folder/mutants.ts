@@ -147,7 +147,7 @@ export const MUTANTS: readonly Mutant[] = [
     start: 439,
     file: `${FOLDER}/core/retention.ts`,
     find: 'if (isOld && !file.isKeptVersion)',
-    replace: 'if (retiredAtMs === 0 || (isOld && !file.isKeptVersion))',
+    replace: 'if (listing.state === "unknown" || (isOld && !file.isKeptVersion))',
   },
   {
     name: 'a rename to a refused name is a deletion',

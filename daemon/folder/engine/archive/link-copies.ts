@@ -9,7 +9,7 @@ import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { hashBytes, withManifestHash } from '../../../storage/disk/hash-bytes.ts';
 import { isIntact, type Local, mtimeMsOf } from '../../core/entries.ts';
-import { ARCHIVE_SHARE_DEFAULT, diskReserveOf } from '../../core/retention.ts';
+import { ARCHIVE_SHARE_DEFAULT, CURRENT, diskReserveOf } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { ArchivedFile } from '../database/archive-table.ts';
 import { PathRecords } from '../database/path-records.ts';
@@ -170,7 +170,7 @@ export async function dropEndedLinkCopies({ workspace, holdings, destroyer }: Li
       const isPinned = pinned[index]! || Boolean(located?.snapshots?.[index]);
       if (isPinned && retired_at[index] === null) inSnapshots.add(file.name);
       if (isLinkEnded && retired_at[index] === null)
-        destroyer.destroy(file, { retiredAtMs: null, isPinned, isLinkEnded });
+        destroyer.destroy(file, { listing: CURRENT, isPinned, isLinkEnded });
       if (clock.isSliceOver()) await workspace.pause();
     }
   }

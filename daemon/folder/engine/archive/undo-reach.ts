@@ -48,5 +48,5 @@ export function undoReachOf({ db, clock, settings }: WorkspacePart, { coverage }
 /** Counts the versions beyond the default period, if the folder has a longer one. */
 export function countLongTerm({ settings, clock }: WorkspacePart, versions: readonly RetentionStatus[]): number {
   const nowMs = clock.lowerBoundMs();
-  return undoDaysOf(settings) > UNDO_DAYS_MIN ? versions.filter((version) => isLongTerm(version, nowMs)).length : 0;
+  return undoDaysOf(settings) > UNDO_DAYS_MIN ? versions.filter(({ listing }) => isLongTerm(listing, nowMs)).length : 0;
 }

@@ -12,7 +12,7 @@ import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { diskUsageOf, peakDiskUsageOf } from '../../core/disk-usage.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import { type KeeperPlan, planKeep } from '../../core/keeper-plan.ts';
-import { longTermPauseMs } from '../../core/retention.ts';
+import { listingOf, longTermPauseMs } from '../../core/retention.ts';
 import type { SharedDisk, Tenant } from '../../core/shared-disk.ts';
 import { hashBytesOf, type ListedVersion, PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
 import type { Quota } from '../../rules/policy.ts';
@@ -270,7 +270,8 @@ export class Keeper {
     this.#wasDormant = isDormant;
     this.#workspace.wake();
     this.#followUpCount = 0;
-    const counts = { all: listing.length, longTerm: countLongTerm(this.#workspace, listing) };
+    const versions = listing.map(({ retiredAtMs }) => ({ listing: listingOf(retiredAtMs) }));
+    const counts = { all: listing.length, longTerm: countLongTerm(this.#workspace, versions) };
     const usualMs = Math.min(ROUTINE_PAUSE.maxMs, (counts.all - counts.longTerm) * ROUTINE_PAUSE.msPerVersion);
     const routineMs = usualMs + longTermPauseMs(ARCHIVED_COST * Math.max(usualMs, IDLE_MS), counts);
     this.#routineAtMs = clock.monotonicMs() + routineMs * (this.#lacksRetired ? LACKING_PAUSE_SHARE : 1);
@@ -384,7 +385,7 @@ export class Keeper {
     const answer = await workspace.trackers.checkContents(batch.map(({ content }) => hashBytesOf(content.hash)));
     const evictions = batch.flatMap(({ content, others, isExpired }, index) => {
       const standing = {
-        retiredAtMs: answer.retired_at[index] ?? null,
+        listing: listingOf(answer.retired_at[index]),
         isPinned: answer.pinned[index]!,
         isOverLimit: !isExpired,
       };

@@ -4,8 +4,15 @@
 import type { Lifetime } from '../../../../codec/thinning.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { mtimeMsOf } from '../../core/entries.ts';
-import type { RetentionStatus } from '../../core/retention.ts';
-import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } from '../../core/retention.ts';
+import {
+  ARCHIVE_SHARE_DEFAULT,
+  CURRENT,
+  chooseEvicted,
+  chooseThinned,
+  isUnreceived,
+  listingOf,
+  type RetentionStatus,
+} from '../../core/retention.ts';
 import { selectsNothing } from '../../core/selection.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { isRecovered } from '../archive/archive.ts';
@@ -33,7 +40,7 @@ export async function collectArchive(deps: Deps): Promise<void> {
 
   // Recovered files share one path, and are not versions of one file.
   const isOptional = (candidate: Candidate): boolean =>
-    candidate.retiredAtMs !== null && !candidate.isPinned && !isRecovered(candidate.file);
+    candidate.listing.state !== 'current' && !candidate.isPinned && !isRecovered(candidate.file);
   const kept = new Set<Candidate>();
   const thinned = new Set<Candidate>();
   for (const versions of Map.groupBy(all.filter(isOptional), ({ file }) => file.path).values()) {
@@ -45,7 +52,8 @@ export async function collectArchive(deps: Deps): Promise<void> {
   // A keeper's planner decides about the versions that the trackers know, and about its quota.
   const own = quota
     ? all.filter(
-        ({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.disposition === 'evicted'),
+        ({ listing, file }) =>
+          listing.state === 'unknown' || (listing.state === 'current' && file.disposition === 'evicted'),
       )
     : all;
   const { lostInArchive } = workspace.db.progress;
@@ -73,9 +81,9 @@ export async function collectArchive(deps: Deps): Promise<void> {
  * know may be private.
  */
 function claimRecovered({ workspace: { contents } }: Deps, all: readonly Candidate[]): void {
-  for (const { file, retiredAtMs } of all) {
+  for (const { file, listing } of all) {
     const hash = file.local.content;
-    if (!isRecovered(file) || !file.isVerified || retiredAtMs === 0) continue;
+    if (!isRecovered(file) || !file.isVerified || listing.state === 'unknown') continue;
     if (!contents.isClaimed(hash) && contents.get(hash)) contents.claim(hash);
   }
 }
@@ -92,11 +100,11 @@ async function readCandidates({ workspace, archive }: Deps): Promise<Candidate[]
     archive.check(files);
     for (const [index, file] of files.entries()) {
       const { local, archivedAtMs: untilMs } = file;
-      const retiredAtMs = answer.retired_at[index] ?? null;
-      workspace.archived.setOrphan(file, retiredAtMs === 0);
+      const listing = listingOf(answer.retired_at[index]);
+      workspace.archived.setOrphan(file, listing.state === 'unknown');
       candidates.push({
         file,
-        retiredAtMs,
+        listing,
         isPinned: answer.pinned[index]! || inSnapshot.has(local.content),
         sizeBytes: local.size,
         // A bundle's mtime is a digest.
@@ -128,9 +136,7 @@ async function withoutDuplicates(
       archive.check([file]);
     const first = twins.length > 1 ? twins.toSorted((a, b) => b.untilMs - a.untilMs).find(isSafe) : undefined;
     const gone = first
-      ? twins.filter(
-          (twin) => twin !== first && destroyer.destroy(twin.file, { retiredAtMs: null, hasDuplicate: true }),
-        )
+      ? twins.filter((twin) => twin !== first && destroyer.destroy(twin.file, { listing: CURRENT, hasDuplicate: true }))
       : [];
     left.push(...twins.filter((twin) => twin !== first && !gone.includes(twin)));
     if (!first) continue;
@@ -166,9 +172,9 @@ function chooseOverLimit<T extends Candidate>(
   const limitBytes =
     db.progress.archiveLimitBytes ?? (capacityBytes ?? Number.POSITIVE_INFINITY) * ARCHIVE_SHARE_DEFAULT;
   const unpinned = files.filter(({ isPinned }) => !isPinned);
-  const current = unpinned.filter(({ retiredAtMs }) => retiredAtMs === null);
+  const current = unpinned.filter(({ listing }) => listing.state === 'current');
   const earlier = unpinned.filter(
-    ({ retiredAtMs, file }) => retiredAtMs !== null && !isUnreceived({ ...file, retiredAtMs }),
+    ({ listing, file }) => listing.state !== 'current' && !isUnreceived({ ...file, listing }),
   );
 
   // The disk's reserve counts allocated blocks, whereas the limit counts the files' sizes.

@@ -5,7 +5,7 @@ import { join, pathProblem } from '../../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
-import { isPurged } from '../../core/retention.ts';
+import { isPurged, UNKNOWN } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { inPurgedBundles } from '../bundles/origins.ts';
 import type { ArchivedFile } from '../database/archive-table.ts';
@@ -51,7 +51,7 @@ async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promis
   for (const file of purged) {
     // An unverified file may have an edit that nobody has purged.
     const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(deps, file, partly.get(file) ?? []);
-    if (isReady) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
+    if (isReady) destroyer.destroy(file, { listing: UNKNOWN, isPurged: true });
     workspace.relyOn(archive.diskPathOf(file));
     if (!clock.isSliceOver()) continue;
     await workspace.pause();

@@ -7,6 +7,7 @@ import {
   chooseThinned,
   destroyReason,
   diskReserveOf,
+  listingOf,
 } from '../../../../daemon/folder/core/retention.ts';
 
 const test = suite('retention');
@@ -15,22 +16,22 @@ const daysAgo = (days: number) => NOW_MS - days * DAY_MS;
 
 const REPLACED: ArchivedFacts = {
   archivedAtMs: daysAgo(29),
-  retiredAtMs: daysAgo(29),
+  listing: listingOf(daysAgo(29)),
   disposition: 'retired',
   isVerified: true,
   handle: null,
 };
-const OLD = { archivedAtMs: daysAgo(31), retiredAtMs: daysAgo(31) };
-const CURRENT = { retiredAtMs: null };
+const OLD = { archivedAtMs: daysAgo(31), listing: listingOf(daysAgo(31)) };
+const CURRENT = { listing: listingOf(null) };
 const EVICTED = { ...CURRENT, disposition: 'evicted' } as const;
-const FORGOTTEN = { retiredAtMs: 0 };
+const FORGOTTEN = { listing: listingOf(0) };
 const UNRECEIVED = { ...FORGOTTEN, disposition: 'unreceived' } as const;
 const UNWANTED = { isOverLimit: true, isThinned: true };
 
 const CASES: readonly (readonly [string, Partial<ArchivedFacts>, string | null])[] = [
   ['replaced or deleted 29 days ago', {}, null],
   ['replaced or deleted 31 days ago', OLD, 'expired'],
-  ['replaced long ago, and archived lately', { retiredAtMs: daysAgo(90) }, null],
+  ['replaced long ago, and archived lately', { listing: listingOf(daysAgo(90)) }, null],
   ['archived long ago, and replaced lately', { archivedAtMs: daysAgo(90) }, null],
   ['forgotten by the trackers', FORGOTTEN, null],
   ['forgotten, and old', { ...OLD, ...FORGOTTEN }, 'expired'],
@@ -50,7 +51,7 @@ const CASES: readonly (readonly [string, Partial<ArchivedFacts>, string | null])
   ['current, old and unwanted', { ...OLD, ...CURRENT, ...UNWANTED }, null],
   ['freed with its group, without proof', { isFreed: true }, null],
   ['freed with its group, on proof', { isFreed: true, isProven: true }, 'held elsewhere'],
-  ['freed, and unknown to the trackers', { isFreed: true, isProven: true, retiredAtMs: 0 }, null],
+  ['freed, and unknown to the trackers', { isFreed: true, isProven: true, listing: listingOf(0) }, null],
   ['evicted without proof', EVICTED, null],
   ['evicted on proof', { ...EVICTED, isProven: true }, 'held elsewhere'],
   ['evicted on proof, and open for writing', { ...EVICTED, isProven: true, handle: 'write' }, null],
@@ -73,7 +74,7 @@ test('thinning starts above 200 versions, takes forgotten ones first, and spares
   const versions = Array.from({ length: 202 }, (_, at) => ({
     fromMs: at,
     untilMs: at + 1,
-    retiredAtMs: [50, 60, 201].includes(at) ? 0 : 1,
+    listing: listingOf([50, 60, 201].includes(at) ? 0 : 1),
   }));
   assert.equal(chooseThinned(versions.slice(2), NOW_MS), []);
   assert.equal(new Set(chooseThinned(versions, NOW_MS).map(({ fromMs }) => fromMs)), new Set([50, 60]));
