@@ -76,6 +76,7 @@ export const FOLDER_ANSWERS = {
     'With only a group': v.strictObject({ links: resultOf('list_links').entries.links, ...ignoredUploadsField }),
     'With `--revoke`': v.strictObject(linkFields),
     'With `--extend`': v.strictObject({ ...linkFields, expires_at: countSchema }),
+    'With `--change`': v.strictObject({ ...linkFields, shows_hidden: v.boolean() }),
     'With `--resume`': v.strictObject({
       ...linkFields,
       path: v.string(),

@@ -38,6 +38,7 @@ import {
   audienceOf,
   describeDownloads,
   describeIgnoredUploads,
+  describeLeftOutFiles,
   describeLink,
   describeLinkProblem,
   describeReceived,
@@ -77,19 +78,20 @@ const OF_NEW_LINK = [
   'note',
   'qr',
 ] as const;
-const WITHOUT_PATH = ['revoke', 'resume', 'extend', 'allow'] as const;
+const WITHOUT_PATH = ['revoke', 'resume', 'extend', 'change', 'allow'] as const;
 
 type LinkFlags = ParsedLine<typeof Link>['flags'];
 
 export default class Link extends BaseCommand<'link'> {
   static override description = `Makes a link for somebody without an account.
 
-The link shows a file or a directory as it is now, to anybody who has its address. It needs a gateway (mt gateway), and a computer with the content must be online. The address is printed once. Without a path, the command lists the group's links.`;
+The link shows a file or a directory as it is now, to anybody who has its address. It leaves out names that begin with a dot, and files that are deleted later. It needs a gateway (mt gateway), and a computer with the content must be online. The address is printed once. Without a path, the command lists the group's links.`;
   static override examples = [
     'mt link lab report.pdf',
     { description: 'Always the newest files, for a month:', command: 'mt link lab Results/ --live --days 30' },
     { description: 'For sending files in:', command: 'mt link lab Inbox/ --upload --title "Your drawings"' },
     { description: 'Extend a link to 30 days from now:', command: 'mt link lab --extend 3f2a9c01b7de --days 30' },
+    { description: 'Let a link show hidden files too:', command: 'mt link lab --change 3f2a9c01b7de --hidden' },
     { description: 'Revoke a link:', command: 'mt link lab --revoke 3f2a9c01b7de' },
   ];
   static override args = { group_id: groupArg, path: optionalPathArg('The file or directory; / is the whole group') };
@@ -101,6 +103,11 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     newest: Flags.boolean({ description: 'Always show the newest version', exclusive: ['upload'] }),
     live: Flags.boolean({
       description: 'As --newest or --upload, but it follows renames, and a deletion only suspends it',
+    }),
+    hidden: Flags.boolean({
+      description: 'Also show names that begin with a dot, such as .env',
+      allowNo: true,
+      exclusive: ['upload'],
     }),
     'password-stdin': Flags.boolean({ description: 'Read a password for the link from stdin' }),
     upload: Flags.boolean({ description: 'Visitors add files to the directory, and see none' }),
@@ -139,6 +146,11 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       dependsOn: ['days'],
       exclusive: ['allow', 'resume', 'revoke'],
     }),
+    change: Flags.string({
+      description: 'Apply --hidden or --no-hidden to the link with this id or address',
+      helpValue: 'LINK_ID',
+      exclusive: ['allow', 'resume', 'revoke', 'extend'],
+    }),
     yes: Flags.boolean({ description: 'Do not ask before --resume' }),
     allow: Flags.string({
       description: "Who may make links in the group. The others' links end",
@@ -164,6 +176,13 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       throw new MtError('USAGE', message, withCommand('See: ', 'mt link --help'));
     }
 
+    if (args.path === undefined && (flags.change === undefined) !== (flags.hidden === undefined)) {
+      const message =
+        flags.change === undefined ? '--hidden needs a path, or --change' : '--change needs --hidden or --no-hidden';
+      throw new MtError('USAGE', message, withCommand('See: ', 'mt link --help'));
+    }
+
+    if (flags.change !== undefined) return await this.#change(group_id, linkIdOf(group_id, flags.change), flags.hidden);
     if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
     if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
     if (flags.extend !== undefined) return await this.#extend(group_id, linkIdOf(group_id, flags.extend), flags.days!);
@@ -194,10 +213,10 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.note(`${audienceOf(link, password !== null)} can ${may} until ${formatTime(link.expires_at)}.`);
     for (const line of reachNotes(link)) this.note(line);
     for (const line of await whyUnreachable(link.url)) this.warning(line);
-    if (terms.mode !== 'upload') this.#disclose(link);
+    if (terms.mode !== 'upload') this.#disclose(group_id, link);
     this.note(`To end it sooner: mt link ${group_id} --revoke ${link.link_id}`);
     if (terms.mode === 'fixed' && terms.life_ms > VERSION_RETENTION_MS) {
-      this.warning('a file that is changed or deleted leaves this link 30 days later. --newest follows changes.');
+      this.warning('a file that is changed leaves this link 30 days later. --newest follows changes.');
     }
   }
 
@@ -216,11 +235,14 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     );
   }
 
-  #disclose(link: CreatedLink): void {
+  #disclose(group_id: string, link: CreatedLink): void {
     const { files, size } = link;
     if (files === undefined || size === undefined) {
       this.warning('its files were neither listed nor kept. That needs a daemon and trackers of 0.5.0 that answer.');
     } else this.note(`It shows ${describeSize({ files, size })}.`);
+    const leftOut = describeLeftOutFiles(link);
+    if (leftOut)
+      this.note(`${escapeForTerminal(leftOut)} To show them: mt link ${group_id} --change ${link.link_id} --hidden`);
     for (const line of disclosureWarnings(link)) this.warning(escapeForTerminal(line));
   }
 
@@ -261,6 +283,12 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.done({ group_id, link_id }, `The link ${link_id} has ended.`);
   }
 
+  async #change(group_id: string, link_id: string, hidden: boolean): Promise<void> {
+    await this.rpc('set_link_hidden', { group_id, link_id, hidden });
+    const effect = `${hidden ? 'shows' : 'leaves out'} names that begin with a dot`;
+    this.done({ group_id, link_id, shows_hidden: hidden }, `The link ${link_id} now ${effect}.`);
+  }
+
   async #extend(group_id: string, link_id: string, days: string): Promise<void> {
     const life_ms = parseDays('--days', days, LINK_TTL_MS_MAX);
     const link = (await this.rpc('list_links', { group_id })).links.find((row) => row.link_id === link_id);
@@ -269,7 +297,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.done({ group_id, link_id, expires_at }, `The link ${link_id} now lasts until ${formatTime(expires_at)}.`);
     if (link.state === 'suspended')
       this.warning(`it is still suspended. To resume it: mt link ${group_id} --resume ${link_id}`);
-    if (!link.newest && !link.upload) this.note('A file that is changed or deleted leaves this link 30 days later.');
+    if (!link.newest && !link.upload) this.note('A file that is changed leaves this link 30 days later.');
   }
 
   async #resume(group_id: string, link_id: string, isConfirmed: boolean): Promise<void> {
@@ -315,6 +343,7 @@ function termsOf(flags: LinkFlags) {
   const terms = {
     mode: flags.upload ? 'upload' : flags.newest || flags.live ? 'newest' : 'fixed',
     ...(flags.live && { live: true as const }),
+    ...(flags.hidden && { hidden: true }),
     life_ms: parseDays('--days', days, LINK_TTL_MS_MAX),
     files_max: parseCount('--max-files', files, { max: LINK_UPLOAD_FILES_MAX }),
     bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseQuota('--max-size', size, UPLOAD_BARE_BYTES_MIN),

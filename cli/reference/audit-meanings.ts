@@ -36,7 +36,7 @@ export const AUDIT_TYPES: Readonly<Record<string, readonly [meaning: string, ...
   invitation_made: ['An invitation was made', 'invitation_id', 'group_ids', 'uses', 'role', 'for_guests'],
   invitation_ended: ['An invitation ended', 'invitation_id', 'group_ids'],
 
-  link_made: ['A link was made or resumed', 'link_id', 'path', 'resumed'],
+  link_made: ['A link was made, resumed or changed', 'link_id', 'path', 'resumed', 'hidden'],
   link_extended: ['A link was extended', 'link_id', 'path', 'expires_at'],
   link_ended: ['A link ended or was suspended', 'link_id', 'path', 'reason'],
   links_allowed: ['Who may make links was changed', 'allow'],
@@ -110,6 +110,7 @@ export const AUDIT_DETAILS: Readonly<Record<string, readonly [type: string, mean
   removed: ['boolean', 'Somebody else removed the member'],
   requires_second_factor: ['boolean', ''],
   restored_to: ['number', "The backup's last change, in Unix ms"],
+  hidden: ['boolean', 'The link was changed to show hidden files, or to leave them out'],
   resumed: ['`true`', 'The link had been suspended'],
   role: ['string', 'The role that is given, such as `reader`'],
   snapshot: ['string or null', 'The snapshot from which it was downloaded; null outside your own groups'],

@@ -132,6 +132,7 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'create_link.params.mode':
     '`fixed` (the default) shows the present content, `newest` later changes too, and `upload` takes files',
   'create_link.params.live': 'The link follows its entry through moves. Not with `fixed`',
+  'create_link.params.hidden': 'Visitors also see names that begin with a dot',
   'create_link.params.life_ms': `The time until the link expires. Default: ${LINK_DAYS_DEFAULT} days`,
   'create_link.params.files_max': `The most files that an upload link takes. Default: ${LINK_UPLOAD_FILES_DEFAULT}`,
   'create_link.params.bytes_max': `The most bytes that an upload link takes. Default: ${LINK_UPLOAD_BYTES_DEFAULT / 2 ** 30} GiB`,

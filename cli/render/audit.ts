@@ -90,7 +90,10 @@ const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
   invitation_made: ({ group, detail }) =>
     `made ${detail.for_guests ? "a guest's" : 'an'} invitation${detail.group_ids || group ? ` to ${listOfNames(String(detail.group_ids ?? group).split(' '))}` : ''}${detail.role ? ` for ${plural(Number(detail.uses), String(detail.role))}` : ''}`,
   invitation_ended: ({ user, isOwn }) => (isOwn ? 'ended one of their invitations' : `ended an invitation of ${user}`),
-  link_made: ({ path, detail }) => `${detail.resumed ? 'resumed' : 'made'} the link ${detail.link_id} to ${path}`,
+  link_made: ({ path, detail }) => {
+    const change = `${detail.hidden ? 'showed' : 'withheld'} the hidden files of`;
+    return `${'hidden' in detail ? change : detail.resumed ? 'resumed' : 'made'} the link ${detail.link_id} to ${path}`;
+  },
   link_extended: ({ path, detail }) => `extended the link ${detail.link_id} to ${path}${until(detail)}`,
   link_ended: ({ path, detail }) =>
     `${detail.reason === 'suspended' ? 'suspended' : 'ended'} the link ${detail.link_id} to ${path}`,

@@ -17,6 +17,7 @@ const SUSPENSIONS: Readonly<Record<LinkSuspension, string>> = {
   replaced: 'something else took its name',
   retired: 'a computer was retired, or an account was reset, suspended or removed',
   recovered: 'the trackers were restored',
+  merged: "a member's own directory of the same name was merged into it",
 };
 /** The most paths that are listed. The rest are only counted. */
 const LISTED_MAX = 10;
@@ -27,10 +28,10 @@ export function withKindAndState(row: LinkRow): LinkRow {
 }
 
 /** Returns a short label for a public link's kind, such as "upload, password". */
-export function describeLink({ upload, newest, has_password, kind }: LinkRow): string {
+export function describeLink({ upload, newest, has_password, shows_hidden, kind }: LinkRow): string {
   const what = upload ? 'upload' : newest ? 'newest' : 'as it was';
   const shown = kind !== 'live' ? what : upload ? 'live upload' : 'live';
-  return has_password ? `${shown}, password` : shown;
+  return [shown, has_password && 'password', shows_hidden && 'hidden files'].filter(Boolean).join(', ');
 }
 
 /** Describes how much of its quota an upload link has used. @returns '' for other links. */
@@ -44,11 +45,14 @@ export function describeLinkProblem({
   state,
   suspension,
   gone_files = 0,
+  deleted_files = 0,
   partly_checked,
   incomplete,
 }: LinkRow): string | null {
   if (state === 'suspended') return suspension ? `suspended: ${SUSPENSIONS[suspension]}` : 'suspended';
   if (state === 'gone') return 'gone: no computer has its content';
+  if (gone_files === 0 && deleted_files > 0)
+    return `${partly_checked ? 'at least ' : ''}${filesText(deleted_files)} deleted, and left out`;
   if (gone_files === 0) return incomplete ? 'changed files are gone' : null;
   return `${partly_checked || incomplete ? 'at least ' : ''}${filesText(gone_files)} gone`;
 }
@@ -62,6 +66,14 @@ export function describeIgnoredUploads(groupId: string, uploads: readonly Ignore
 
 export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>): string {
   return `${filesText(files)} (${formatSize(size)})`;
+}
+
+/** Names the hidden files that a link leaves out. The result contains untrusted paths. @returns null without any. */
+export function describeLeftOutFiles({
+  left_out = [],
+  left_out_count = 0,
+}: Pick<Disclosure, 'left_out' | 'left_out_count'>): string | null {
+  return left_out_count === 0 ? null : `It leaves out hidden files: ${named(left_out, left_out_count)}.`;
 }
 
 /** Returns what a link's creator should know about its files. The result contains untrusted paths. */

@@ -475,12 +475,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ...(['text', 'text', 'text', 'text', 'text', 'text', 'flag', 'text', 'count'] as const),
       ...(['count', 'count', 'count', 'count', 'count', 'count'] as const),
       ...(['count', 'count', 'count', 'text', 'text'] as const),
-      ...(['text', 'flag', 'text', 'text', 'flag', 'count', 'text', 'text', 'text'] as const),
+      ...(['text', 'flag', 'text', 'text', 'flag', 'count', 'text', 'text', 'text', 'flag'] as const),
     ],
     (resolver, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
       const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash, ...later] = more;
       const [computer = '', isLive = false, loss, doubt, isPartial = false, purged = 0, ...texts] = later;
-      const [directories, title = '', note = ''] = texts;
+      const [directories, title = '', note = '', showsHidden = false] = texts;
       const link = new Link({
         id,
         group: resolver.group(group),
@@ -498,6 +498,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
         isLive,
         title,
         note,
+        showsHidden,
         mode: requireRecord(linkModeSchema.options.find((known) => known === mode)),
         password: n === 0 ? null : { n, r, p, salt, hash, version: 0 },
       });

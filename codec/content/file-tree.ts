@@ -45,22 +45,33 @@ export const treeNodeSchema = v.variant('kind', [
 /** A file or directory of a `FileTree`. */
 export type TreeNode = v.InferOutput<typeof treeNodeSchema>;
 
+/** The numbers of entries that a link withholds from a listing. A directory counts as one. */
+export const leftOutSchema = v.strictObject({ hidden: countSchema, deleted: countSchema });
+export type LeftOut = v.InferOutput<typeof leftOutSchema>;
+
+/** Returns a sentence for a link's visitor, or '' if nothing is left out. */
+export function describeLeftOut({ hidden, deleted }: LeftOut): string {
+  const kinds = [hidden > 0 && `${hidden} hidden`, deleted > 0 && `${deleted} deleted`].filter(Boolean).join(' and ');
+  return kinds && `${kinds} ${hidden + deleted === 1 ? 'entry is' : 'entries are'} left out.`;
+}
+
 /** Where a listing continues. All of its pages show the same revision. */
 export const listCursorSchema = v.strictObject({ revision: countSchema, from: pathTextSchema });
 export type ListCursor = v.InferOutput<typeof listCursorSchema>;
 
 export const treePageSchema = v.strictObject({ nodes: v.array(treeNodeSchema), next: v.nullable(listCursorSchema) });
 /** One page of a directory's children. */
-export type TreePage = v.InferOutput<typeof treePageSchema>;
+export type TreePage = PageOf<TreeNode>;
 
 /** A node of an exact copy, in which a symlink is not replaced by its target. */
 export type ExactNode =
   TreeNode | { readonly kind: 'link'; readonly path: string; readonly changed_at: number; readonly target: string };
 
-/** As `TreePage`, for any kind of node. */
 export interface PageOf<Node> {
   readonly nodes: Node[];
   readonly next: ListCursor | null;
+  /** Only through a link. */
+  readonly left_out?: LeftOut | undefined;
 }
 
 export interface ByteRange {

@@ -11,9 +11,12 @@ import { change, read } from './control-method.ts';
 const disclosureEntries = {
   files: countSchema,
   size: countSchema,
-  /** Files with a hidden or ignored name, or in such a directory. */
+  /** Files that visitors can read, with a hidden or ignored name or in such a directory. */
   hidden: v.array(pathTextSchema),
   hidden_count: countSchema,
+  /** Files that the link leaves out, since their names are hidden. Absent if there are none. */
+  left_out: v.optional(v.array(pathTextSchema)),
+  left_out_count: v.optional(countSchema),
   /**
    * Files of a fixed link that neither a keeper nor this computer's archive has, so that an edit may take them out of
    * the link.

@@ -75,11 +75,12 @@ export function centralRecord(entry: ZipEntry, crc: number): Buffer {
 }
 
 /** Encodes the end record, after the ZIP64 end record and locator if those are needed (§4.3.14 to §4.3.16). */
-export function endRecords(total: { count: number; entryBytes: number; directoryBytes: number }): Buffer {
+export function endRecords(total: { count: number; entryBytes: number; directoryBytes: number }, comment = ''): Buffer {
   const { count, entryBytes, directoryBytes } = total;
   const few = Math.min(count, U16_MAX);
   const start = Math.min(entryBytes, U32_MAX);
-  const end = pack([4, 0x0605_4b50], [2, 0], [2, 0], [2, few], [2, few], [4, directoryBytes], [4, start], [2, 0]);
+  const fields = pack([4, 0x0605_4b50], [2, 0], [2, 0], [2, few], [2, few], [4, directoryBytes], [4, start]);
+  const end = Buffer.concat([fields, pack([2, Buffer.byteLength(comment)]), Buffer.from(comment)]);
   if (count < U16_MAX && entryBytes < U32_MAX) return end;
   return Buffer.concat([
     pack([4, 0x0606_4b50], [8, 44], [2, MADE_BY], [2, 45], [4, 0], [4, 0]),

@@ -6,9 +6,11 @@ import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import {
   type ByteSink,
+  describeLeftOut,
   type ExactNode,
   type FileNode,
   type FileTree,
+  type LeftOut,
   type ListCursor,
   type PageOf,
   type TreeNode,
@@ -73,6 +75,8 @@ export interface MissingFiles {
 /** A directory as a streamed ZIP file whose size is known in advance. */
 export interface Archive extends Servable {
   readonly missing: MissingFiles | null;
+  /** What a link withholds. The archive's comment says so. */
+  readonly withheld: LeftOut;
 }
 
 /** Reports whether a walk includes a node. `visit` is the node's sequence number in the walk. */
@@ -98,7 +102,8 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
 
   const tag = createHash('sha256');
   const total = { count: 0, entryBytes: 0, directoryBytes: 0, changedAtMs: 0 };
-  for await (const entry of entriesOf(source, isAvailable, signal)) {
+  const withheld = { hidden: 0, deleted: 0 };
+  for await (const entry of entriesOf(source, isAvailable, signal, withheld)) {
     const { node, name } = entry;
     tag.update(`${name}\0${node.changed_at} ${contentTagOf(node)}\0`);
     total.count++;
@@ -106,7 +111,9 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
     total.directoryBytes += centralRecordSize(entry);
     total.changedAtMs = Math.max(total.changedAtMs, node.changed_at);
   }
-  const end = endRecords(total);
+  const comment = describeLeftOut(withheld);
+  tag.update(comment);
+  const end = endRecords(total, comment);
   const size = total.entryBytes + total.directoryBytes + end.length;
 
   const read: Servable['read'] = async ({ first, length }, sink, reading) => {
@@ -138,6 +145,7 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
     tag: tag.digest('hex'),
     changedAtMs: total.changedAtMs,
     read,
+    withheld,
     missing: missing.count > 0 || missing.hasUnknown ? missing : null,
   };
 }
@@ -221,7 +229,13 @@ class Output {
   }
 }
 
-async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSignal): AsyncGenerator<ZipEntry> {
+/** Walks the tree. @param withheld gets the sums of the listings' `left_out`. */
+async function* entriesOf(
+  source: ZipSource,
+  isIncluded: Filter,
+  signal: AbortSignal,
+  withheld: LeftOut = { hidden: 0, deleted: 0 },
+): AsyncGenerator<ZipEntry> {
   let offset = 0;
   let visitCount = 0;
   const list: ExactListing = source.listExactly ?? ((...request) => source.tree.list(...request));
@@ -234,7 +248,9 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
   async function* walk(directory: TreeNode, prefix: string): AsyncGenerator<ZipEntry> {
     yield entryOf(directory, prefix);
     const pages = pagesOf<PageOf<ExactNode>, ListCursor>((cursor) => list(directory.path, cursor, signal));
-    for await (const { nodes: children } of pages) {
+    for await (const { nodes: children, left_out } of pages) {
+      withheld.hidden += left_out?.hidden ?? 0;
+      withheld.deleted += left_out?.deleted ?? 0;
       for (const child of children) {
         if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
         if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await timeSliced(() => {});
@@ -282,7 +298,8 @@ function tooMany(): MtError {
 }
 
 /**
- * Returns the error for walks that disagree: a listing may omit a symlink into a bundle while nobody has that bundle.
+ * Returns the error for walks that disagree: a listing may omit a symlink into a bundle while nobody has that bundle,
+ * and a link withholds a file from the moment of its deletion.
  */
 function changed(): MtError {
   return new MtError('NO_SEEDERS', 'A part of this directory is no longer available');

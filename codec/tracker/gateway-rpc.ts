@@ -8,6 +8,7 @@
 
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
+import { leftOutSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';
 import {
@@ -87,7 +88,8 @@ const linkViewSchema = v.strictObject({
   /** This upload link takes no files while its group is archived. */
   is_closed: v.optional(v.literal(true)),
   /**
-   * Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it.
+   * Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it,
+   * or of the latest `set_link_hidden`.
    */
   purged: v.optional(countSchema),
   expires_at: countSchema,
@@ -258,7 +260,9 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({
         revision: countSchema,
         entry: v.nullable(v.strictObject({ id: countSchema, is_directory: v.boolean() })),
+        /** Includes hidden files even without `shows_hidden`, so that a copy is kept for a later change. */
         files: v.array(linkedFileSchema),
+        shows_hidden: v.boolean(),
         next: v.nullable(pathTextSchema),
       }),
     },
@@ -286,7 +290,8 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     link_find_entry: { params: v.strictObject(linkPathFields), result: pathReads.find_entry.result },
     link_list_directory: {
       params: v.strictObject({ ...linkPathFields, from: v.nullable(pathTextSchema) }),
-      result: pathReads.list_directory.result,
+      /** `left_out` counts the page's hidden and deleted entries. */
+      result: v.strictObject({ ...pathReads.list_directory.result.entries, left_out: v.optional(leftOutSchema) }),
     },
     link_locate_file: { params: v.strictObject(linkContentFields), result: located },
     link_locate_batch: {

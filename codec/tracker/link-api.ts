@@ -24,10 +24,9 @@ export type LinkMode = v.InferOutput<typeof linkModeSchema>;
 export const LINK_ENTRY_SUSPENSIONS = ['deleted', 'replaced'] as const;
 /**
  * Why a link needs to be authorised again: the computer that created it was retired, or the trackers were restored from
- * a backup. `retired` also stands for a password reset, because earlier releases refuse a listing with an unknown
- * value.
+ * a backup, or a member's own directory was `merged` into the link's. `retired` also stands for a password reset.
  */
-export const LINK_TRUST_SUSPENSIONS = ['retired', 'recovered'] as const;
+export const LINK_TRUST_SUSPENSIONS = ['retired', 'recovered', 'merged'] as const;
 const suspensionSchema = v.picklist([...LINK_ENTRY_SUSPENSIONS, ...LINK_TRUST_SUSPENSIONS]);
 /** Why a public link is suspended. */
 export type LinkSuspension = v.InferOutput<typeof suspensionSchema>;
@@ -55,6 +54,11 @@ export const logoSchema = v.nullable(
   ),
 );
 
+/** Reports whether a path at or below a link's `root` has a name below that root that begins with a dot. */
+export function isHiddenBelow(path: string, root: string): boolean {
+  return (root === '' ? `/${path}` : path.slice(root.length)).includes('/.');
+}
+
 /** The options of a new link, besides its password. The limits apply only to an upload link. */
 export const newLinkEntries = {
   group_id: idSchema,
@@ -63,6 +67,8 @@ export const newLinkEntries = {
   mode: linkModeSchema,
   /** The link follows its entry through moves, and a deletion only suspends it. Not allowed with `fixed`. */
   live: since(RULES_SINCE.liveLinks, v.optional(v.literal(true))),
+  /** Visitors also see names that begin with a dot. */
+  hidden: since(RULES_SINCE.guestHistory, v.optional(v.boolean())),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_TTL_MS_MAX)),
   files_max: v.pipe(countSchema, v.maxValue(LINK_UPLOAD_FILES_MAX)),
   bytes_max: countSchema,
@@ -82,6 +88,7 @@ export const linkRowSchema = v.strictObject({
   upload: v.boolean(),
   newest: v.boolean(),
   has_password: v.boolean(),
+  shows_hidden: v.optional(v.literal(true)),
   /** For an upload link: the totals received, and the limits. */
   received: v.nullable(
     v.strictObject({ files: countSchema, bytes: countSchema, files_max: countSchema, bytes_max: countSchema }),
@@ -96,6 +103,8 @@ export const linkRowSchema = v.strictObject({
   suspension: v.optional(suspensionSchema),
   /** For a fixed link, with `check`: a lower bound on its files that no computer has. */
   gone_files: v.optional(countSchema),
+  /** For a fixed link, with `check`: a lower bound on the files that it withholds, since they were deleted. */
+  deleted_files: v.optional(countSchema),
   /** With `check`: it has more files than were checked. */
   partly_checked: v.optional(v.literal(true)),
   /** For a fixed link, with `check`: it also lacks an unknown number of files that the history has forgotten. */

@@ -176,6 +176,11 @@ export const userCommands = {
     { ...groupFields, link_id: linkIdSchema, life_ms: newLinkEntries.life_ms },
     { since: RULES_SINCE.linkExtension, result: v.strictObject({ expires_at: countSchema }) },
   ),
+  /** Sets whether a link shows names that begin with a dot. */
+  set_link_hidden: command(
+    { ...groupFields, link_id: linkIdSchema, hidden: v.boolean() },
+    { since: RULES_SINCE.guestHistory },
+  ),
   allow_links: command({ ...groupFields, allow: linkMakersSchema }, { since: RULES_SINCE.gateway }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: RULES_SINCE.invitations }),
   /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */

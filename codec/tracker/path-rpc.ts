@@ -36,6 +36,10 @@ const pathRowSchema = v.strictObject({
   /** Of a file or bundle, if the read is `detailed`. A content that is gone may have no `sha1`. */
   availability: v.optional(availabilitySchema),
   sha1: v.optional(bytesSchema(20)),
+  /** Of a link's bundle, whose names the trackers do not know: the gateway must leave out the hidden ones. */
+  omits_hidden: v.optional(v.literal(true)),
+  /** Likewise: the bundle was unpacked since, so the gateway must look up each name, which may have been deleted. */
+  is_unpacked: v.optional(v.literal(true)),
 });
 export type PathRow = v.InferOutput<typeof pathRowSchema>;
 

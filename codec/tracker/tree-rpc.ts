@@ -260,6 +260,11 @@ export const commitEntries = {
    * them that show later content or take uploads.
    */
   replaced: since(RULES_SINCE.liveLinks, v.optional(batchOf(countSchema))),
+  /**
+   * The ids of directories that get entries of an unrelated local directory with the same path. This suspends the links
+   * to them that show later content.
+   */
+  merged: since(RULES_SINCE.guestHistory, v.optional(batchOf(countSchema))),
 };
 /** A folder's atomic request to the trackers: its status report, its changes to the tree, and what it holds. */
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;

@@ -84,12 +84,14 @@ export interface RunningGateway {
 
 /**
  * Starts the gateway. Resolves once it listens, even if no tracker is reachable.
+ * @param page the page's files, for a gateway that does not run from the build.
  * @throws MtError DATA_DIR_LOCKED, ADDRESS_IN_USE, PERMISSION …
  */
 export async function startGateway(
   args: GatewayArguments,
   packages: PackageDirectory | null,
   log: Logger,
+  page?: Map<string, () => Buffer>,
 ): Promise<RunningGateway> {
   const trackerInfo = readTrackerInfo(args.trackerInfoFile);
   const files = gatewayFiles(args.dataDir);
@@ -147,7 +149,7 @@ export async function startGateway(
   const { port, notice } = listening;
   const url = args.url ?? new URL(`${certificate ? 'https' : 'http'}://${formatAddress({ host: name, port })}`).origin;
   const parts = { url, browsers, links, downloads, thumbnails, packages, spool, peers, presence, client, log };
-  const router = makeRouter(parts, (context) => new DavRoutes(context, dataDir.db));
+  const router = makeRouter(parts, (context) => new DavRoutes(context, dataDir.db), page);
   server.serve(url, router);
 
   if (IS_SUPERVISED) server.serveTunnel(new Tunnel(ownServerDir(process.env)));

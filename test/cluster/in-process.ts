@@ -58,6 +58,7 @@ export class LocalCluster {
     change:
       | AdminChange<'set_limits'>
       | AdminChange<'store_code'>
+      | AdminChange<'set_gateway_url'>
       | AdminChange<'suspend_user'>
       | AdminChange<'resume_user'>,
   ): Promise<void> {

@@ -19,6 +19,7 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import {
   audienceOf,
   describeDownloads,
+  describeLeftOutFiles,
   describeLink,
   describeLinkProblem,
   describeReceived,
@@ -49,7 +50,7 @@ const DAYS_MAX = LINK_TTL_MS_MAX / DAY_MS;
 const GB_BYTES = 2 ** 30;
 /** Keeps the limit in bytes a safe integer. */
 const GB_MAX = 1_000_000;
-const KEPT_FOR_30_DAYS = 'If a file is changed or deleted, this link offers the old version for only 30 more days.';
+const KEPT_FOR_30_DAYS = 'If a file is changed, this link offers the old version for only 30 more days.';
 const MODES: Readonly<Record<LinkMode, string>> = {
   fixed: 'Download it as it is now',
   newest: 'Download its newest version',
@@ -87,6 +88,7 @@ function LinkDialog({
   const isLive = mayLive && entry.kind === 'directory';
   const [mode, setMode] = useState<LinkMode>(isLive ? 'newest' : 'fixed');
   const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
+  const [showsHidden, setShowsHidden] = useState(false);
   const [title, setTitle] = useState('');
   const [note, setNote] = useState('');
   const [password, setPassword] = useState('');
@@ -99,7 +101,8 @@ function LinkDialog({
       : { files_max: LINK_UPLOAD_FILES_DEFAULT, bytes_max: LINK_UPLOAD_BYTES_DEFAULT };
 
   const { isBusy, submit } = useSubmit(async () => {
-    const terms = { mode, life_ms: Number(days) * DAY_MS, password: password || null };
+    const hidden = showsHidden && mode !== 'upload';
+    const terms = { mode, hidden, life_ms: Number(days) * DAY_MS, password: password || null };
     const texts = { title: normalizeLinkText('title', title), note: normalizeLinkText('note', note) };
     const live = isLive && mode !== 'fixed' && { live: true as const };
     await attempt(async () =>
@@ -119,7 +122,9 @@ function LinkDialog({
             shown again.
           </p>
           {mode !== 'upload' && made.files !== undefined && (
-            <p>It shows {describeSize({ files: made.files, size: made.size ?? 0 })}.</p>
+            <p>
+              It shows {describeSize({ files: made.files, size: made.size ?? 0 })}. {describeLeftOutFiles(made)}
+            </p>
           )}
           {mode === 'upload' && (
             <p>
@@ -146,6 +151,9 @@ function LinkDialog({
               ))}
             </select>
           </label>
+          {mode !== 'upload' && entry.kind !== 'file' && (
+            <HiddenCheckbox checked={showsHidden} onChange={setShowsHidden} />
+          )}
           <label>
             Title (optional)
             <input
@@ -208,6 +216,15 @@ function LinkDialog({
   );
 }
 
+function HiddenCheckbox({ checked, onChange }: { checked: boolean; onChange: (checked: boolean) => void }) {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={checked} onChange={({ currentTarget }) => onChange(currentTarget.checked)} />
+      Show hidden files, such as .env
+    </label>
+  );
+}
+
 export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const { data, problem, refresh } = useQuery('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (data === null) return <Loading problem={problem} />;
@@ -215,6 +232,11 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
     attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
+  const setHidden = (link_id: string, hidden: boolean) =>
+    attempt(
+      () => rpc('set_link_hidden', { group_id, link_id, hidden }),
+      `The link now ${hidden ? 'shows' : 'leaves out'} hidden files.`,
+    ).then(refresh);
   const allow = (makers: LinkMakers) =>
     attempt(
       () => rpc('allow_links', { group_id, allow: makers }),
@@ -248,6 +270,12 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
                   ` · downloaded: ${describeDownloads(link, formatWhen)}`}
               </span>
               {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}
+              {mayChange(link) && !link.upload && (
+                <HiddenCheckbox
+                  checked={link.shows_hidden === true}
+                  onChange={(hidden) => setHidden(link.link_id, hidden)}
+                />
+              )}
             </span>
             {link.state === 'suspended' && mayChange(link) && (
               <ResumeButton groupId={group_id} link={link} onResumed={refresh} />

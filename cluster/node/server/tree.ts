@@ -48,7 +48,8 @@ const commit: Handler<'commit'> = async (
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
   const steps = context.state().version < RULES_SINCE.stepPublisher ? stepsBeforeRules5(params.steps) : params.steps;
   // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
-  if (replaced && context.state().version < RULES_SINCE.liveLinks) await context.engine.readBarrier(timeoutMs);
+  const rulesNeeded = params.merged ? RULES_SINCE.guestHistory : replaced ? RULES_SINCE.liveLinks : 0;
+  if (context.state().version < rulesNeeded) await context.engine.readBarrier(timeoutMs);
   const replacedField = context.state().version >= RULES_SINCE.liveLinks && { replaced };
   // The folder repeats these fields in every commit, so they take effect with its first one under the newer rules.
   const folder = context.state().version < RULES_SINCE.diskReports ? withoutDiskReport(params.folder) : params.folder;
@@ -56,6 +57,7 @@ const commit: Handler<'commit'> = async (
     ...params,
     folder,
     ...replacedField,
+    merged: context.state().version < RULES_SINCE.guestHistory ? undefined : params.merged,
     steps,
     evict: withoutDamaged(context, caller, params),
   });

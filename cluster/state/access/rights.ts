@@ -119,6 +119,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   create_link:                  [no,          no,          no,          yes,         yes],
   revoke_link:                  [no,          no,          no,          yes,         yes],
   resume_link:                  [no,          no,          no,          yes,         yes],
+  set_link_hidden:              [no,          no,          no,          yes,         yes],
   extend_link:                  [no,          no,          no,          yes,         yes],
   allow_links:                  [no,          no,          no,          yes,         yes],
   create_app_password:          [ifReadOnly,  yes,         no,          yes,         yes],

@@ -17,13 +17,14 @@ export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit
   // The folder state is only informational, so accept an unknown value from a newer daemon.
   if (report.state !== undefined && !v.is(folderStateSchema, report.state)) report.state = 'attention';
   const payload = { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
-  const { ignored, proof, cursor, replaced } = commit;
+  const { ignored, proof, cursor, replaced, merged } = commit;
   return {
     ...payload,
     ...(ignored && { ignored }),
     ...(proof && { proof }),
     ...(cursor && { cursor }),
     ...(replaced && { replaced }),
+    ...(merged && { merged }),
   };
 }
 

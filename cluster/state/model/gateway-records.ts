@@ -61,13 +61,15 @@ export interface LinkTerms {
   /** The maker's texts for the link's page; '' for none. */
   readonly title: string;
   readonly note: string;
+  /** Whether visitors see names below the path that begin with a dot. */
+  readonly showsHidden: boolean;
 }
 
 /** Records that content which a link showed has expired or was purged (tree/link-losses.ts). */
 export interface LinkLosses {
   /** The history has forgotten something that this fixed link showed. */
   readonly isPartial: boolean;
-  /** The revision of the latest purge of something that it showed; 0 if there was none. */
+  /** The revision of the latest purge of something that it showed, or change of `showsHidden`; 0 for neither. */
   readonly purged: number;
 }
 
@@ -99,12 +101,13 @@ export class Link extends StateRecord {
 
   row(): Row {
     const { id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, password } = this.terms;
-    const { endsAt, expiresAt, filesMax, bytesMax, isLive, computer, title, note } = this.terms;
+    const { endsAt, expiresAt, filesMax, bytesMax, isLive, computer, title, note, showsHidden } = this.terms;
     // A link that rules 4 can describe keeps the row, and so the hash, that it had under them.
     const { isPartial, purged } = this.losses;
     const later = [computer, isLive, this.loss ?? '', this.doubt ?? '', isPartial, purged];
     const directories = [...this.directories].map(([key, id]) => `${key}:${id}`).join(' ');
-    if (title || note) later.push(directories, title, note);
+    if (showsHidden) later.push(directories, title, note, true);
+    else if (title || note) later.push(directories, title, note);
     else if (directories) later.push(directories);
     const more = later.some(Boolean) ? later : [];
     const noPassword = more.length === 0 ? [] : [0, 0, 0, '', ''];
@@ -318,6 +321,11 @@ export class GatewayRecords {
     this.linksByExpiry.delete(link);
     link.terms = { ...link.terms, ...end };
     this.linksByExpiry.insert(link, link);
+  }
+
+  setShowsHidden(link: Link, showsHidden: boolean): void {
+    this.#records.update(link);
+    link.terms = { ...link.terms, showsHidden };
   }
 
   setComputer(link: Link, computer: string): void {

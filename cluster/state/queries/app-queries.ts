@@ -61,7 +61,19 @@ export function resolveAppPassword(state: State, app: AppPassword): ResolvedAppP
 /** Returns the app password's read scope, which equals that of a link to the newest content of its directory. */
 export function scopeOf({ app: { terms }, root, revision }: ResolvedAppPassword): LinkScope {
   const { group, user: maker, fingerprint, secretHash: id } = terms;
-  return { terms: { id, group, maker, fingerprint, mode: 'newest', path: root, isDirectory: true, revision } };
+  return {
+    terms: {
+      id,
+      group,
+      maker,
+      fingerprint,
+      mode: 'newest',
+      path: root,
+      isDirectory: true,
+      revision,
+      showsHidden: true,
+    },
+  };
 }
 
 /**

@@ -15,7 +15,7 @@ import { narrowScope, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, who
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { soleCopiesIn } from './copy-queries.ts';
 import { isCounted } from './counted-copies.ts';
-import { requireLinkIn } from './link-queries.ts';
+import { isDeleted, isHidden, requireLinkIn } from './link-queries.ts';
 import { allPiecesServable, type GroupParams, requireGroupAsMember } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
@@ -79,12 +79,20 @@ export function listLinkedFiles(
   const group = requireGroupAsMember(state, actor, params.group_id);
   const link = requireLinkIn(state, group, params.link_id);
   const revision = revisionOf(link);
-  const response = { revision, entry: entryOf(state, link), files: [] as LinkedFile[], next: null as string | null };
+  const shows_hidden = link.terms.showsHidden;
+  const response = {
+    revision,
+    shows_hidden,
+    entry: entryOf(state, link),
+    files: [] as LinkedFile[],
+    next: null as string | null,
+  };
   const staysOn = isServer && makeStaysOn(group, isServer);
   let bytes = 0;
   let readCount = 0;
   for (const records of link.terms.mode === 'upload' ? [] : pathsShown(state, link, params.from ?? '')) {
     if (bytes > PAGE_BYTES_MAX || readCount++ === PATHS_READ_MAX) return { ...response, next: records.path };
+    if (isWithheld(state, link, records)) continue;
     const file = fileOf(state, group, records, revision, availabilityOf, staysOn);
     if (file) response.files.push(file);
     if (file) bytes += ROW_BYTES_MAX + 3 * file.path.length;
@@ -123,18 +131,27 @@ function checkFiles(
   const { group, revision, path } = link.terms;
   let goneCount = 0;
   let heldCount = 0;
+  let deletedCount = 0;
   let readCount = 0;
   for (const records of pathsShown(state, link, '')) {
     if (++readCount > PATHS_READ_MAX) break;
+    if (isHidden(link, records.path)) continue;
     const held = fileOf(state, group, records, revision, availabilityOf)?.held;
-    if (held === 'gone') goneCount++;
+    if (held && isWithheld(state, link, records)) deletedCount++;
+    else if (held === 'gone') goneCount++;
     else if (held) heldCount++;
   }
   const isCut = readCount > PATHS_READ_MAX;
   const isForgotten = lossesOf(state, link).isPartial || (path !== '' && entryOf(state, link) === null);
   const isGone = heldCount === 0 && !isCut && (goneCount > 0 || isForgotten);
   const limits = { ...(isCut && { partly_checked: true as const }), ...(isForgotten && { incomplete: true as const }) };
-  return { fields: { state: isGone ? 'gone' : 'active', gone_files: goneCount, ...limits }, readCount };
+  const counts = { gone_files: goneCount, ...(deletedCount > 0 && { deleted_files: deletedCount }) };
+  return { fields: { state: isGone ? 'gone' : 'active', ...counts, ...limits }, readCount };
+}
+
+function isWithheld(state: State, link: Link, records: PathRecords): boolean {
+  const held = stateAt(records, revisionOf(link));
+  return held !== null && isDeleted(state, link, held);
 }
 
 function revisionOf({ terms }: Link): number {
@@ -201,6 +218,7 @@ function rowOf({ terms, files, bytes, suspension }: Link): LinkRow {
     upload: mode === 'upload',
     newest: mode === 'newest',
     has_password: password !== null,
+    ...(terms.showsHidden && { shows_hidden: true }),
     received: mode === 'upload' ? { files, bytes, files_max: filesMax, bytes_max: bytesMax } : null,
     kind: isLive ? 'live' : mode === 'fixed' ? 'fixed' : 'newest',
     ...(suspension === null ? { state: 'active' } : { state: 'suspended', suspension }),

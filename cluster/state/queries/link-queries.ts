@@ -3,18 +3,28 @@
 // call the trackers directly.
 
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { isBelow, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
+import { isBelow, leafName, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import { LINK_ID_LENGTH } from '../../../codec/tracker/link-api.ts';
+import { isHiddenBelow, LINK_ID_LENGTH } from '../../../codec/tracker/link-api.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { toHex } from '../base/bytes.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { Link, LinkTerms } from '../model/gateway-records.ts';
 import type { Group } from '../model/records.ts';
-import type { State } from '../model/state.ts';
+import { filesWith, type State } from '../model/state.ts';
 import { lossesOf } from '../tree/link-losses.ts';
-import { narrowScope, pathsOf, recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import {
+  narrowScope,
+  type PathState,
+  pathsOf,
+  recordsAt,
+  since,
+  spanAt,
+  stateAt,
+  stateOfPath,
+  wholeTree,
+} from '../tree/path-history.ts';
 import { GuestView } from './guest-view.ts';
 import type { ContentParams } from './locating.ts';
 import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
@@ -25,7 +35,7 @@ import { sourceOf } from './timeline-queries.ts';
 export interface LinkScope {
   readonly terms: Pick<
     LinkTerms,
-    'id' | 'group' | 'maker' | 'fingerprint' | 'mode' | 'path' | 'isDirectory' | 'revision'
+    'id' | 'group' | 'maker' | 'fingerprint' | 'mode' | 'path' | 'isDirectory' | 'revision' | 'showsHidden'
   >;
   /** Its listings are complete, or fail. */
   readonly isSnapshot?: boolean;
@@ -113,7 +123,8 @@ export function findLinkEntry(
 ) {
   const revision = requireShown(state, link, path, wanted);
   const entry = entryIn(state, link.terms.group, path, revision, detailsOf({ detailed }, servablePiecesOf));
-  return { revision, entry: entry && forVisitors(entry) };
+  const isShown = entry !== null && !isHidden(link, path) && !isDeletedAt(state, link, entry.path, path);
+  return { revision, entry: isShown ? forVisitors(state, link, entry) : null };
 }
 
 /** Returns one page of a directory for a link's visitor, within what the link exposes. */
@@ -124,17 +135,71 @@ export function listLinkDirectory(
   servablePiecesOf = allPiecesServable,
 ) {
   const revision = requireShown(state, link, params.path, params.revision);
+  if (isHidden(link, params.path)) throw outside();
   const { group, maker } = link.terms;
+  // No page begins at a hidden name, and the counts of such pages would spell those names. `0` follows the dot.
+  const from = !link.terms.showsHidden && leafName(params.from ?? '').startsWith('.') ? '0' : params.from;
+  const left_out = { hidden: 0, deleted: 0 };
   // A guest makes no links, but has app passwords.
   const guest = maker.isGuest ? new GuestView(state, group.members.get(maker.id)!) : null;
   const { entries, next } = directoryIn(
     state,
     group,
-    { ...params, revision, guest },
+    { ...params, from, revision, guest },
     detailsOf(params, servablePiecesOf),
+    (records) => {
+      const held = stateAt(records, revision);
+      const reason = held && (isHidden(link, held.path) ? 'hidden' : isDeleted(state, link, held) && 'deleted');
+      if (reason) left_out[reason]++;
+      return Boolean(reason);
+    },
   );
   if (link.isSnapshot) requireNothingBelowFiles(state, group, { path: params.path, revision }, entries);
-  return { revision, entries: entries.map(forVisitors), next };
+  const isComplete = left_out.hidden + left_out.deleted === 0;
+  const rows = entries.map((row) => forVisitors(state, link, row));
+  return { revision, entries: rows, next, ...(!isComplete && { left_out }) };
+}
+
+/** Reports whether the link leaves out this path for a name that begins with a dot. */
+export function isHidden({ terms }: LinkScope, path: string): boolean {
+  return !terms.showsHidden && isHiddenBelow(path, terms.path);
+}
+
+/**
+ * Reports whether a fixed link withholds an entry, because the group has nothing with its id and nothing at its path. A
+ * directory stays, since its files may have moved out of it.
+ */
+export function isDeleted(
+  { entries }: State,
+  { terms, isSnapshot }: LinkScope,
+  { kind, id, path }: PathState,
+): boolean {
+  if (terms.mode !== 'fixed' || isSnapshot || kind === 'directory') return false;
+  return entries.withId(terms.group, id) === undefined && entries.at(terms.group, path) === undefined;
+}
+
+/** As `isDeleted`, for `path`, which is the entry at `entryPath` or is inside that bundle. */
+function isDeletedAt(state: State, link: LinkScope, entryPath: string, path: string): boolean {
+  const { group, mode, revision } = link.terms;
+  if (mode !== 'fixed') return false;
+  if (isDeleted(state, link, stateOfPath(state, group, entryPath, revision)!)) return true;
+  if (path === entryPath || !isUnpacked(state, link, entryPath)) return false;
+
+  // A bundle's files got their ids when it was unpacked.
+  const { now, spans } = recordsAt(state, wholeTree(state, group), path, since(revision));
+  return !now && !spans.some(({ kind, id }) => kind !== 'removed' && state.entries.withId(group, id));
+}
+
+/** Reports whether a directory has succeeded the bundle that a fixed link shows at this path. */
+function isUnpacked(state: State, { terms: { group, mode }, isSnapshot }: LinkScope, path: string): boolean {
+  return mode === 'fixed' && !isSnapshot && state.entries.at(group, path)?.kind === 'directory';
+}
+
+/** Reports whether only a gateway can keep a part of this file from visitors, since a ticket grants a whole bundle. */
+export function needsScreening(state: State, link: LinkScope, fileName: string, hash: Uint8Array): boolean {
+  const [file] = filesWith(state, link.terms.group, toHex(hash));
+  const isBundle = (file?.treeSize ?? null) !== null;
+  return isBundle && (!link.terms.showsHidden || isUnpacked(state, link, pathOfFileName(fileName)));
 }
 
 /**
@@ -172,7 +237,7 @@ export function linkContent(state: State, link: LinkScope, fileName: string, has
   const records = recordsAt(state, wholeTree(state, group), path, since(revision));
   const shown = mode === 'fixed' ? [stateAt(records, revision)] : [records.now, ...records.spans];
   const held = shown.find((candidate) => candidate?.kind === 'file' && candidate.content === toHex(hash));
-  if (!held) throw outside();
+  if (!held || isHidden(link, path) || isDeleted(state, link, held)) throw outside();
   // After thinning, the span holds an older version than the one that was shared.
   const isThinned = mode === 'fixed' && (spanAt(records, revision)?.exactUntil ?? Infinity) <= revision;
   const source = isThinned ? undefined : sourceOf(state, group, held);
@@ -180,7 +245,7 @@ export function linkContent(state: State, link: LinkScope, fileName: string, has
   return { group_id: group.id, file_name: source.name, manifest_hash: hash };
 }
 
-/** Checks that the link shows the path, and returns the revision to read. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
+/** Checks that the path is within the link, and returns the revision to read. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
 function requireShown(state: State, link: LinkScope, path: string, wanted: number | null): number {
   const { mode, path: root, isDirectory } = link.terms;
   const isInside = path === root || (isDirectory && isBelow(path, root) && pathProblem(path) === null);
@@ -217,7 +282,10 @@ export function hasTarget(state: State, { terms }: LinkScope, revision: number):
   return entry?.path === path && kinds.includes(entry.kind);
 }
 
-function forVisitors({ source: _source, copies: _copies, totals: _totals, ...row }: PathRow): PathRow {
+function forVisitors(state: State, link: LinkScope, full: PathRow): PathRow {
+  const { source: _source, copies: _copies, totals: _totals, ...row } = full;
+  if (row.kind === 'bundle' && !link.terms.showsHidden) row.omits_hidden = true;
+  if (row.kind === 'bundle' && isUnpacked(state, link, row.path)) row.is_unpacked = true;
   return row;
 }
 

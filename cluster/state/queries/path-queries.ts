@@ -101,12 +101,13 @@ export function listDirectory(
   );
 }
 
-/** Returns one page of a directory as of a revision. It checks no rights. */
+/** Returns one page of a directory as of a revision. It checks no rights. @param isWithheld for a link. */
 export function directoryIn(
   state: State,
   group: Group,
   params: { path: string; revision: number; from: string | null; guest?: GuestView | null },
   details: AvailabilityOf | null,
+  isWithheld?: (records: PathRecords) => boolean,
 ) {
   const { revision, guest } = params;
   const entries: PathRow[] = [];
@@ -114,8 +115,10 @@ export function directoryIn(
   const window = { since: revision, until: revision };
   const scope = narrowScope(state, wholeTree(state, group), params.path, window);
   for (const records of childrenOf(state, scope, window, leafName(params.from ?? ''))) {
-    const row = guest?.hidesPath(records.path, revision) ? null : rowAt(state, group, records, revision, details);
-    if (bytes > PAGE_BYTES_MAX && (row || !guest?.hidesCursor(records.path)))
+    const isLeftOut = guest?.hidesPath(records.path, revision) || isWithheld?.(records);
+    const row = isLeftOut ? null : rowAt(state, group, records, revision, details);
+    // A cursor names its path, so a link's page ends only at a row.
+    if (bytes > PAGE_BYTES_MAX && (row || !(isWithheld || guest?.hidesCursor(records.path))))
       return { revision, entries, next: records.path };
     if (row) entries.push(row);
     if (row?.availability) bytes += DETAIL_BYTES;

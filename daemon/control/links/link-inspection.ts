@@ -7,7 +7,7 @@ import { isMtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { Version } from '../../../codec/http/version-address.ts';
 import { LINK_KEPT_BYTES_MAX } from '../../../codec/limits.ts';
-import type { LinkedFile, LinkRow } from '../../../codec/tracker/link-api.ts';
+import { isHiddenBelow, type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { IgnoreRules, type Rules } from '../../folder/rules/ignore.ts';
@@ -42,7 +42,10 @@ export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: Cal
   const isHidden = await hiddenTest(deps, link, wait);
   const engine = link.isFixed ? folders?.receiver(group_id)?.engine : undefined;
 
+  const isLeftOut = (path: string): boolean => !first.shows_hidden && isHiddenBelow(path, link.path);
+
   const hidden = new NamedPaths();
+  const leftOut = new NamedPaths();
   const unkept = new NamedPaths();
   const unhosted = new NamedPaths();
   const keeping = engine?.keepForLink(link_id, LINK_KEPT_BYTES_MAX);
@@ -52,10 +55,14 @@ export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: Cal
   for (let page = first; ; page = await read(page.next)) {
     const wanting = link.isFixed ? page.files.filter(({ held }) => held !== 'kept') : [];
     const kept = await keeping?.keep(wanting.map(({ hash }) => hexOf(hash)));
-    for (const { path, hash } of wanting) if (!kept?.has(hexOf(hash))) unkept.add(path);
+    for (const { path, hash } of wanting) if (!kept?.has(hexOf(hash)) && !isLeftOut(path)) unkept.add(path);
     for (const file of page.files) {
-      if (file.stays_on === false && file.size > 0) unhosted.add(file.path);
+      if (file.stays_on === false && file.size > 0 && !isLeftOut(file.path)) unhosted.add(file.path);
       for (const member of await membersOf(deps, { groupId: group_id, revision: page.revision }, file, wait)) {
+        if (isLeftOut(member.path)) {
+          leftOut.add(member.path);
+          continue;
+        }
         files++;
         size += member.size;
         if (isHidden(member.path)) hidden.add(member.path);
@@ -69,6 +76,7 @@ export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: Cal
     size,
     hidden: hidden.paths,
     hidden_count: hidden.count,
+    ...(leftOut.count > 0 && { left_out: leftOut.paths, left_out_count: leftOut.count }),
     unkept: unkept.paths,
     unkept_count: unkept.count,
     ...(unhosted.count > 0 && { unhosted: unhosted.paths, unhosted_count: unhosted.count }),
@@ -92,7 +100,12 @@ export async function finishLinkChecks(
     let fileCount = 0;
     let from = null as string | null;
     while (pageCount++ < PAGES_MAX) {
-      const { files, next } = await client.read('list_linked_files', { group_id, link_id: link.link_id, from }, wait);
+      const { files: all, next } = await client.read(
+        'list_linked_files',
+        { group_id, link_id: link.link_id, from },
+        wait,
+      );
+      const files = all.filter(({ path }) => link.shows_hidden || !isHiddenBelow(path, link.path));
       goneCount += files.filter(({ held }) => held === 'gone').length;
       fileCount += files.length;
       const isGone = goneCount === fileCount && (goneCount > 0 || link.incomplete);

@@ -26,7 +26,7 @@ import { finishLinkChecks, ignoredUploadsOf, inspectLink, type LinkDeps } from '
 export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
   const { client, folders } = deps;
   return {
-    create_link: async ({ timeout_ms, ...terms }, { signal }) => {
+    create_link: async ({ timeout_ms, hidden, ...terms }, { signal }) => {
       const { group_id, mode } = terms;
       const path = pathOfFileName(terms.path.replace(/\/$/, ''));
       if (mode === 'upload' && (terms.files_max === 0 || terms.bytes_max === 0)) {
@@ -40,7 +40,7 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
 
       const secret = generateLinkSecret();
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
-      const request = { ...terms, path, ...derived };
+      const request = { ...terms, path, ...derived, ...(hidden && { hidden }) };
       const { link_id, expires_at, gateway_url } = await client.command(
         'create_link',
         request,

@@ -13,7 +13,7 @@ import { GroupTree, type GroupTreeOptions } from '../../transfers/reader/group-t
 import type { Reader } from '../../transfers/reader/reader.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Spool } from '../spool/spool.ts';
-import { exactArchiveOf, requireRequestedArchive } from './archives.ts';
+import { exactArchiveOf, requireRequestedArchive, versionReplaced } from './archives.ts';
 import type { DownloadReports } from './download-reports.ts';
 import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
@@ -191,6 +191,9 @@ export class Downloads {
         const source: ZipSource = { tree, directory: node, name, isPartial, prefetch: (...all) => small.fetch(...all) };
         const archive = await (from.snapshot ? exactArchiveOf({ ...source, tree }, signal) : zipOf(source, signal));
         requireRequestedArchive(archive, exchange.request.url!);
+        // A deletion changes a fixed link's archive at the same URL, so only an entity tag identifies the bytes.
+        if (archive.withheld.deleted > 0 && isResuming(exchange) && !exchange.request.headers['if-range'])
+          throw versionReplaced();
         if (!archive.missing) await requireUnchanged?.(archive);
         setContentHeaders(
           exchange,

@@ -11,7 +11,8 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { explainOldTrackers } from './errors.ts';
 import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
-type GroupMethod = 'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'preview_purge';
+type GroupMethod =
+  'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'set_link_hidden' | 'preview_purge';
 
 export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, GroupMethod> {
   return {
@@ -49,6 +50,8 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
     },
     extend_link: ({ timeout_ms, ...terms }) =>
       client.command('extend_link', terms, callOptions({ timeout_ms })).catch(explainOldTrackers('Extending a link')),
+    set_link_hidden: ({ timeout_ms, ...terms }) =>
+      client.command('set_link_hidden', terms, callOptions({ timeout_ms })),
     preview_purge: purgeHandlers({ client }).preview_purge,
   };
 }

@@ -118,6 +118,6 @@ async function sendArchiveVersion(
 async function listed(downloads: Downloads, exchange: Exchange, from: TreeChoice, path: string) {
   const first = (queryOf(exchange).get('from') ?? '').slice(0, 255).replaceAll('/', '').toWellFormed();
   const cursor = first === '' ? null : { revision: from.revision!, from: first };
-  const { nodes, next } = await downloads.treeOf(from).list(path, cursor, exchange.signal);
-  return { nodes, next: next && posix.basename(next.from) };
+  const { next, ...page } = await downloads.treeOf(from).list(path, cursor, exchange.signal);
+  return { ...page, next: next && posix.basename(next.from) };
 }

@@ -2,7 +2,7 @@
 // else of the group.
 
 import { posix } from 'node:path';
-import type { FileNode, TreeNode } from '../../../codec/content/file-tree.ts';
+import { describeLeftOut, type FileNode, type TreeNode, type TreePage } from '../../../codec/content/file-tree.ts';
 import { FILE_ICONS, fileKindOf } from '../../../codec/http/file-icons.ts';
 import { isViewable } from '../../../codec/http/file-types.ts';
 import { isMostlyPictures, mayHaveThumbnail } from '../../../codec/http/pictures.ts';
@@ -85,7 +85,7 @@ ${isViewable(name) && html`<a hidden data-view="${name}" data-open="${String(ope
 export function directoryPage(
   location: LinkLocation,
   directory: TreeNode,
-  { nodes, next }: { nodes: readonly TreeNode[]; next: string | null },
+  { nodes, next, left_out }: Omit<TreePage, 'next'> & { next: string | null },
 ): Markup {
   const { link, path } = location;
   const top = link.title ?? link.names?.group ?? location.top;
@@ -105,6 +105,7 @@ export function directoryPage(
 ${link.is_partial && html`<p class="problem">${OLD_LINK_MESSAGE}.</p>`}
 <a class="button" href="${location.urlOf(directory)}">Download all as ZIP</a>
 ${rows.length > 0 ? html`<ul class="${isGrid ? 'grid' : 'files'}">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
+${left_out !== undefined && html`<p class="quiet" id="left-out">${describeLeftOut(left_out)}</p>`}
 ${next !== null && html`<a href="${hrefOf(location, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
     firmOf(link),
   );

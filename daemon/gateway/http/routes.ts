@@ -33,6 +33,7 @@ const HEADERS = { ...pageHeaders({ hasForms: true }), 'x-robots-tag': 'noindex, 
 export function makeRouter(
   parts: Omit<RouteContext, 'guard'>,
   makeDav: (context: RouteContext) => { serve(exchange: Exchange): Promise<void> },
+  page = readPage(),
 ): (exchange: Exchange) => Promise<void> {
   const context = { ...parts, guard: new Guard(parts.url) };
   const { guard, log } = context;
@@ -40,7 +41,7 @@ export function makeRouter(
   // HSTS applies to every port of a host, and to none with a self-signed certificate.
   const hsts = protocol === 'https:' && port === '' && { 'strict-transport-security': 'max-age=31536000' };
   const headers = new Map(Object.entries({ ...HEADERS, ...hsts }));
-  const files = loadPage(readPage());
+  const files = loadPage(page);
   const requests = new Slots(CONCURRENCY.requests);
   const packages = new PackageRoutes(context);
   const members = new MemberRoutes(context, packages);

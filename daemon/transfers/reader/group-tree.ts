@@ -9,6 +9,7 @@ import {
   type ExactNode,
   type FileNode,
   type FileTree,
+  type LeftOut,
   type ListCursor,
   type PageOf,
   type TreeNode,
@@ -26,7 +27,7 @@ import type { Reader } from './reader.ts';
 
 /** The symlinks that one path may lead through, as in Linux. */
 const SYMLINKS_MAX = 40;
-const SYMLINKS_AT_ONCE = 16;
+const LOOKUPS_AT_ONCE = 16;
 /** The page size inside a bundle: about that of the trackers' pages. */
 const BUNDLE_PAGE_NODES = 1_000;
 
@@ -102,7 +103,7 @@ export class GroupTree implements FileTree {
     return this.#list(path, cursor, signal, async (entries, place, walk) => {
       const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, childPath(path, child))));
       const symlinks = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
-      await forEachConcurrently(symlinks, SYMLINKS_AT_ONCE, async ([index, symlink]) => {
+      await forEachConcurrently(symlinks, LOOKUPS_AT_ONCE, async ([index, symlink]) => {
         nodes[index] = await this.#targetNode(
           symlink,
           place,
@@ -145,26 +146,55 @@ export class GroupTree implements FileTree {
     const resolved = await this.#resolveTyped(path, walk);
     if (!resolved || (await this.#nodeAt(resolved, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
 
-    const { row, inner } = resolved;
-    if (row.kind === 'bundle') {
-      const index = await this.#indexOf(row, walk.wait);
-      const children = index.children.get(inner) ?? [];
-      const first = (cursor && index.entries.get(join(inner, posix.basename(cursor.from)))?.rank) ?? 0;
-      const next = children[first + BUNDLE_PAGE_NODES];
-      return {
-        nodes: children
-          .slice(first, first + BUNDLE_PAGE_NODES)
-          .map((child) => this.#node(row, childPath(path, child), child)),
-        next: next ? { revision: walk.revision!, from: posix.basename(next.path) } : null,
-      };
-    }
+    const { row } = resolved;
+    if (row.kind === 'bundle') return await this.#listInBundle(resolved, path, cursor, walk);
 
     const at = { groupId, path: row.path, revision: walk.revision };
-    const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
+    const { entries, next, left_out } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
     return {
       nodes: await nodesOf(entries, resolved, walk),
       next: next === null ? null : { revision: walk.revision!, from: next },
+      ...(left_out && { left_out }),
     };
+  }
+
+  /** Lists a page of a directory in a bundle, without the entries that a link withholds. */
+  async #listInBundle(
+    { row, inner }: ResolvedPath,
+    path: string,
+    cursor: ListCursor | null,
+    walk: Walk,
+  ): Promise<TreePage> {
+    const { access, groupId } = this.#options;
+    const index = await this.#indexOf(row, walk.wait);
+    const children = index.children.get(inner) ?? [];
+    const reasonToOmit = async (child: BundleEntry): Promise<keyof LeftOut | null> => {
+      if (row.omits_hidden && posix.basename(child.path).startsWith('.')) return 'hidden';
+      const at = { groupId, path: join(row.path, child.path), revision: walk.revision };
+      return row.is_unpacked && (await access.paths.findEntry(at, walk.wait)).entry === null ? 'deleted' : null;
+    };
+
+    // A cursor neither names nor confirms an entry that is left out.
+    const start = cursor && index.entries.get(join(inner, posix.basename(cursor.from)));
+    const first = start && (await reasonToOmit(start)) === null ? start.rank : 0;
+    const nodes: TreeNode[] = [];
+    const left_out = { hidden: 0, deleted: 0 };
+    const pageUntil = (next: ListCursor | null) => ({
+      nodes,
+      next,
+      ...(left_out.hidden + left_out.deleted > 0 && { left_out }),
+    });
+    for (let rank = first; rank < children.length; rank += LOOKUPS_AT_ONCE) {
+      const batch = children.slice(rank, rank + LOOKUPS_AT_ONCE);
+      const reasons = await Promise.all(batch.map(reasonToOmit));
+      for (const [at, child] of batch.entries()) {
+        const reason = reasons[at];
+        if (reason) left_out[reason]++;
+        else if (nodes.length < BUNDLE_PAGE_NODES) nodes.push(this.#node(row, childPath(path, child), child));
+        else return pageUntil({ revision: walk.revision!, from: posix.basename(child.path) });
+      }
+    }
+    return pageUntil(null);
   }
 
   async read(file: FileNode, { first, length }: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {

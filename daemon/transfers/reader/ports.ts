@@ -1,5 +1,6 @@
 // What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that
 // one reader, with one cache and one memory budget, can serve many sessions.
+import type { LeftOut } from '../../../codec/content/file-tree.ts';
 import type { PathRow, RemoteHolderRow } from '../../../codec/tracker/path-rpc.ts';
 import type { VersionRef } from '../../network/flow/ports.ts';
 import type { FetchContext } from '../fetch/context.ts';
@@ -27,7 +28,7 @@ export interface PathPort {
     at: GroupPath,
     from: string | null,
     wait: ReadOptions,
-  ): Promise<{ entries: PathRow[]; next: string | null }>;
+  ): Promise<{ entries: PathRow[]; next: string | null; left_out?: LeftOut | undefined }>;
   listHolders(file: VersionRef, wait: ReadOptions): Promise<RemoteHolderRow[]>;
 }
 

@@ -235,6 +235,7 @@ const PAYLOADS: Payloads = {
       },
     ],
   },
+  set_link_hidden: { ...G, link_id: INVITATION, hidden: true },
   extend_link: { ...G, link_id: INVITATION, life_ms: 1_000 },
   operator_login_code: { user_id: 'zoe', login_code: { id: '6123456789ab', secret_hash: manifest_hash } },
   invite_guest: { ...G, invitation_id: INVITATION, secret_hash: manifest_hash, uses: 1, life_ms: 1_000 },

@@ -230,7 +230,7 @@ test('a link reads its own path and content, and nothing else', () => {
   const { world, ann } = team();
   ann.commit([ann.put('pub/twin', 'secret'), ann.link('pub/out', '../secret')]);
   ok(makeLink(world, 'bob', 's'));
-  ann.commit([ann.put('pub/a', 'later'), ann.put('pub/new'), ann.remove('pub/twin')]);
+  ann.commit([ann.put('pub/a', 'later'), ann.put('pub/new'), ann.put('pub/twin', 'edited')]);
   const { state } = world;
   const link = linkOf(world, 's');
   const content = (path: string, text: string) =>

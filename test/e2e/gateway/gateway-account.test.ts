@@ -215,7 +215,17 @@ runSideBySide('the account at the gateway', [
       await refusalsOf(member);
       assert.ok(await errorOf(admin, 'remove_member', of(scene.ann)));
       const own: Method[] = ['change_password', 'join', 'leave_group', 'list_last_copies'];
-      own.push('join_group', 'purge', 'preview_purge', 'extend_link', 'ignore', 'explain_ignore', 'lock', 'unlock');
+      own.push(
+        'join_group',
+        'purge',
+        'preview_purge',
+        'extend_link',
+        'set_link_hidden',
+        'ignore',
+        'explain_ignore',
+        'lock',
+        'unlock',
+      );
       own.push(
         'list_computers',
         'list_only_copies',

@@ -386,8 +386,8 @@ for (const [mode, change, path, expected] of [
 }
 
 /** Ann links the directory that is `out` now. The link may end or be suspended, but never shows the text `secret`. */
-function linkOut(sim: Sim): string {
-  const id = makeLink(sim, 'out', 'newest');
+function linkOut(sim: Sim, root = 'out'): string {
+  const id = makeLink(sim, root, 'newest');
   sim.onStep.add(() => {
     const shown = sim.trackers.tree().filter(({ path }) => isBelow(path, standing(sim, id)));
     if (shown.some(({ hash }) => hash && toHex(hash) === hashOf('secret'))) sim.fail('the link shows the secret');
@@ -529,6 +529,47 @@ play("a watch's edit enters no link to a later directory", async ({ sim, ann, bo
   await sim.rest();
   assert.ok(isPublished(sim, 'out/a'));
 });
+
+// Bob has an `own` that was never published, when Ann makes and links one.
+for (const [absence, [away, back]] of Object.entries({
+  ...ABSENCES,
+  ignoring: [{ localRules: ['own'] }, { localRules: [] }],
+}))
+  for (const path of ['own/new', 'own/sub/new', 'own/a'])
+    play(`${path} of an unrelated directory suspends links, and revokes none (${absence})`, async (script) => {
+      const { sim, ann, bob } = script;
+      await bob.configure(away);
+      sh(bob, 'mkdir own; mkdir own/sub');
+      bob.write({ [path]: 'secret', 'own/empty': '' });
+      ann.write({ 'own/a': 'public', 'own/empty': '' });
+      await sim.rest();
+      const ids = [makeLink(sim, 'own', 'newest', true), makeLink(sim, 'own', 'upload'), makeLink(sim, '', 'newest')];
+      ids.push(linkOut(sim, 'own'));
+      await bob.configure(back);
+      assert.ok(Object.values(ann.content()).includes('secret'));
+      assert.equal(
+        ids.map((id) => standing(sim, id)),
+        ['suspended', 'own', '', 'suspended'],
+      );
+    });
+
+for (const [what, files] of Object.entries({
+  'shares a file': { 'own/sub/b': 'both', 'own/new': 'new' },
+  'is empty': {},
+}))
+  play(`a directory that ${what} suspends no link to the group's`, async ({ sim, ann, bob }) => {
+    await bob.configure({ isPaused: true });
+    sh(bob, 'mkdir own; mkdir own/sub');
+    sh(ann, 'mkdir own; mkdir own/sub');
+    bob.write(files);
+    ann.write({ 'own/a': 'public', 'own/sub/b': 'both' });
+    await sim.rest();
+    const id = makeLink(sim, 'own', 'newest');
+    await bob.configure({ isPaused: false });
+    bob.write({ 'own/later': 'secret' });
+    await sim.rest();
+    assert.equal([isPublished(sim, 'own/later'), standing(sim, id)], [true, 'own']);
+  });
 
 play('a member without changes ends no link to a later directory', async ({ sim, ann, bob }) => {
   await bob.configure({ isPaused: true });

@@ -235,6 +235,7 @@ function circumstancesOf(state: State, command: Command, event: StateEvent, reti
   if (command.type.startsWith('operator_')) detail.operator = true;
   if (isTheft) detail.stolen = true;
   if (command.type === 'resume_link' && event.type === 'link_made') detail.resumed = true;
+  if (command.type === 'set_link_hidden' && event.type === 'link_made') detail.hidden = command.payload.hidden;
   if (isMembership && event.user_id === state.store?.user.id) detail.store = true;
   if (event.type === 'computer_retired' && retiredName) detail.computer_name = retiredName;
   return detail;

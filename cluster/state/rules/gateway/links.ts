@@ -48,7 +48,7 @@ import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
 const LOST_IDS = 2 ** 24;
 
 export const linkRules = {
-  create_link(tx, { group_id, path, mode, life_ms, password, live, title = '', note = '', ...link }) {
+  create_link(tx, { group_id, path, mode, life_ms, password, live, hidden = false, title = '', note = '', ...link }) {
     const { state } = tx;
     const isRecorded = state.version >= RULES_SINCE.liveLinks;
     if (live && mode === 'fixed') throw new MtError('INVALID_ARGUMENT', 'A link to one version cannot be live');
@@ -89,6 +89,7 @@ export const linkRules = {
       computer: isRecorded ? daemon.fingerprint : '',
       title,
       note,
+      showsHidden: hidden,
     };
 
     state.gateway.addLink(new Link(terms));
@@ -125,6 +126,22 @@ export const linkRules = {
     const file_name = fileNameOfPath(path);
     tx.emit({ type: 'link_extended', link_id, group_id, user_id: maker.id, file_name, expires_at });
     return { expires_at };
+  },
+
+  set_link_hidden(tx, { group_id, link_id, hidden }) {
+    const { state } = tx;
+    const link = requireManagedLink(tx, group_id, link_id, 'change');
+    const { group, mode, path, showsHidden } = link.terms;
+    if (mode === 'upload') throw new MtError('INVALID_ARGUMENT', `The link ${link_id} takes files, and shows none`);
+    if (showsHidden === hidden) return {};
+    state.gateway.setShowsHidden(link, hidden);
+    // Its archives change, as with a purge. A new revision gives them new URLs, so that no download joins two of them.
+    if (group.tree) {
+      changeTree(state, group.tree, { revision: tx.index });
+      state.gateway.setLosses(link, { purged: tx.index });
+    }
+    tx.emit({ type: 'link_made', link_id, group_id, user_id: tx.by!, file_name: fileNameOfPath(path) });
+    return {};
   },
 
   /** Resumes a suspended link, and binds it to the entry at its last path. A fixed link keeps its version. */
@@ -227,6 +244,16 @@ export function suspendLinksOfUser(tx: Transaction, user: User): number {
   return links.length;
 }
 
+/** Suspends the links that show later content of these directories, which get an unrelated directory's entries. */
+export function suspendMergedLinks(tx: Transaction, group: Group, entryIds: readonly number[]): void {
+  const { gateway, entries } = tx.state;
+  const paths = new Set(entryIds.map((id) => entries.withId(group, id)?.path));
+  for (const link of gateway.linksIn(group.id)) {
+    if (link.terms.mode === 'newest' && link.suspension === null && paths.has(link.terms.path))
+      suspendLink(tx, link, { doubt: 'merged' });
+  }
+}
+
 /** Returns the user's links that show later content or take uploads. @param group null for all of the user's groups. */
 function openLinksOf(state: State, user: User, group: Group | null): Link[] {
   return (group ? [group.id] : [...user.groups].map(({ id }) => id).sort(compareText))
@@ -311,7 +338,7 @@ function requireManagedLink(
   tx: Transaction,
   groupId: string,
   linkId: string,
-  verb: 'revoke' | 'resume' | 'extend',
+  verb: 'revoke' | 'resume' | 'extend' | 'change',
 ): Link {
   const { group, daemon } = requireCallerInGroup(tx, groupId);
   const link = requireLinkIn(tx.state, group, linkId);

@@ -24,11 +24,11 @@ import { anchorSelection } from './anchors.ts';
 import { recordMove } from './rebase.ts';
 
 /** The steps and evictions of one commit, with the changes to the base if it is applied. */
-export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
+export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof' | 'merged'> {
   readonly effects: readonly Effect[];
 }
 
-type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored' | 'replaced'>;
+type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored' | 'replaced' | 'merged'>;
 type Report = Pick<Commit['folder'], 'mode' | 'applied' | 'state' | 'versions' | 'write_back' | 'full'>;
 
 interface Claims {

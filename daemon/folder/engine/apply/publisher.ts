@@ -27,7 +27,7 @@ import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { freeConflictName } from '../archive/archive.ts';
 import type { Effect } from '../database/progress.ts';
-import { otherDirectoriesAbove } from '../workspace/former-directories.ts';
+import { isFromUnrelated, otherDirectoriesAbove } from '../workspace/former-directories.ts';
 import { noteReplacedAbove, reportingReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
@@ -42,6 +42,8 @@ interface Queued {
   readonly effect: Effect | null;
   /** The ids of the directories that count as replaced if the step is applied. */
   readonly otherDirectories?: readonly number[];
+  /** Those directories count as merged with an unrelated one instead. */
+  readonly isMerge?: boolean;
   /** The step is one of the two steps that put a directory in a bundle's place. */
   readonly endsBundle?: boolean;
 }
@@ -89,9 +91,12 @@ export class Publisher {
       this.#queue.push({ paths: queued.paths, effect: null, step: removal, endsBundle });
     }
     const otherDirectories = otherDirectoriesAbove(this.#workspace, row, step);
-    this.#queue.push({ ...queued, otherDirectories, endsBundle });
+    const isMerge = otherDirectories.length > 0 && isFromUnrelated(this.#workspace, row);
+    this.#queue.push({ ...queued, otherDirectories, isMerge, endsBundle });
     noteReplacedAbove(this.#workspace, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
+    // Each step may add as many ids as its path has names.
+    this.isFull ||= isMerge && mergedBy(this.#queue).size >= COMMIT_STEPS_USUAL;
 
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');
@@ -118,9 +123,10 @@ export class Publisher {
     const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
     const steps = queue.map(({ step }) => step);
     const effects = queue.flatMap(({ effect }) => effect ?? []);
-    const entered = queue.flatMap(({ otherDirectories = [] }) => otherDirectories);
+    const entered = queue.flatMap(({ otherDirectories = [], isMerge }) => (isMerge ? [] : otherDirectories));
+    const merged = [...mergedBy(queue)];
     const result = await reportingReplaced(this.#workspace, entered, () =>
-      this.#committer.send({ steps, evict: [], effects }),
+      this.#committer.send({ steps, evict: [], effects, ...(merged.length > 0 && { merged }) }),
     );
 
     if (result.outcome === 'refused')
@@ -280,6 +286,10 @@ export class Publisher {
       for (const { paths } of all) trees.update(paths[0]!, { state: 'problem', problem });
     }
   }
+}
+
+function mergedBy(queue: readonly Queued[]): Set<number> {
+  return new Set(queue.flatMap(({ otherDirectories = [], isMerge }) => (isMerge ? otherDirectories : [])));
 }
 
 /**

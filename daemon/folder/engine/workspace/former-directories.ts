@@ -1,13 +1,17 @@
 // Keeps what a user wrote in one directory of the group out of the public links of another. When the group replaces a
 // directory, the one on this disk continues as the new one, with all that is still unpublished in it. The directory
 // gets the mark `wasIn`, which covers everything below it, scanned or not. Each scan of a marked directory passes the
-// mark to its entries, and clears it once the directory has been read whole.
+// mark to its entries, and clears it once the directory has been read whole. A directory that this disk had before
+// it saw the group's gets the mark too, unless the two share a file.
 
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, type Marks, type Row } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Trees } from '../database/trees.ts';
 import type { Workspace } from './workspace.ts';
+
+/** Stands in a mark for a local directory that never was the group's, and has no file in common with it. */
+const UNRELATED = -1;
 
 type WorkspacePart = Pick<Workspace, 'isActive' | 'policy' | 'trees'>;
 
@@ -29,28 +33,42 @@ function isInPlaceOfOther(trees: Trees, { base, local, remote }: Row): boolean {
   return trees.withBaseId(remote.id).some((other) => !isSameFile(other.base!.local, local));
 }
 
+/** Reports whether the disk and the group have made a directory of this name independently. */
+function isUnrelated(trees: Trees, row: Row): boolean {
+  return !row.base && row.local?.kind === 'directory' && row.remote?.kind === 'directory' && !sharesFile(trees, row);
+}
+
+/** Reports whether the disk and the group have the same file at or below the row. An empty one proves nothing. */
+function sharesFile(trees: Trees, { path, local, remote }: Row): boolean {
+  if (local?.kind !== 'directory') return local?.kind !== 'link' && isSame(local, remote) && (remote?.size ?? 0) > 0;
+  return remote?.kind === 'directory' && trees.children(path).some((child) => sharesFile(trees, child));
+}
+
 /**
  * Reports whether the local directory is marked, or needs the mark once the group's directory at its path becomes its
  * base.
  */
 export function isFormerDirectory({ trees }: WorkspacePart, row: Row): boolean {
   const isMarked = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
-  return isMarked || isSucceeded(row) || isInPlaceOfOther(trees, row);
+  return isMarked || isSucceeded(row) || isInPlaceOfOther(trees, row) || isUnrelated(trees, row);
 }
 
 /**
  * Returns the mark for an entry whose content was not meant for the group's directory at its path. Only the directories
  * above it are still its own.
  */
-export function markOfFormer(trees: Trees, row: Row): readonly number[] {
+export function markOfFormer(trees: Trees, row: Row, { mayBeUnrelated = true } = {}): readonly number[] {
   const ancestors = ancestorsOf(row.path, trees);
-  return nearestMark([...ancestors, row]) ?? ancestors.flatMap(({ remote }) => remote?.id || []);
+  const inherited = nearestMark([...ancestors, row]);
+  if (inherited) return inherited;
+  const own = ancestors.flatMap(({ remote }) => remote?.id || []);
+  return mayBeUnrelated && !isInPlaceOfOther(trees, row) && isUnrelated(trees, row) ? [...own, UNRELATED] : own;
 }
 
 /** Sets `wasIn` on a directory that the group has replaced, to keep its files out of the new one's links. */
 export function markAsFormer({ trees }: WorkspacePart, path: string): void {
   const row = trees.get(path);
-  trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row) } });
+  trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row, { mayBeUnrelated: false }) } });
 }
 
 /**
@@ -114,6 +132,11 @@ export function otherDirectoriesAbove({ trees }: WorkspacePart, row: Row, { op }
     ? ancestors.findLastIndex((above) => own.includes(above.remote!.id)) + 1
     : ancestors.findIndex(isSucceeded);
   return first < 0 ? [] : ancestors.slice(first).map((above) => above.remote!.id);
+}
+
+/** Reports whether the row's `otherDirectoriesAbove` are merged with an unrelated directory, and not replaced. */
+export function isFromUnrelated({ trees }: WorkspacePart, row: Row): boolean {
+  return nearestMark([...ancestorsOf(row.path, trees), row])?.includes(UNRELATED) ?? false;
 }
 
 /** Returns the innermost `wasIn` mark. @param levels outermost first. */

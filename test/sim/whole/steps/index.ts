@@ -6,6 +6,7 @@ import { DRIVE_STEPS } from './drive.ts';
 import { FILE_STEPS } from './files.ts';
 import { FOLDER_STEPS } from './folders.ts';
 import { HISTORY_STEPS } from './history.ts';
+import { LINK_STEPS } from './links.ts';
 import { MEMBER_STEPS } from './members.ts';
 import { MIRROR_STEPS } from './mirrors.ts';
 import { PRIVACY_STEPS } from './privacy.ts';
@@ -20,6 +21,7 @@ export const STEPS: StepKinds = {
   ...FILE_STEPS,
   ...FOLDER_STEPS,
   ...HISTORY_STEPS,
+  ...LINK_STEPS,
   ...MEMBER_STEPS,
   ...MIRROR_STEPS,
   ...PRIVACY_STEPS,

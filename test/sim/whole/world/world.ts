@@ -8,11 +8,13 @@ import { type ErrorCode, isMtError } from '../../../../codec/errors.ts';
 import { HOUR_MS } from '../../../../codec/time.ts';
 import type { Params, Result } from '../../../../codec/wire/rpc.ts';
 import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
+import { LocalGateway } from '../../../daemon/gateway/local-gateway.ts';
 import { LocalTeam } from '../../../daemon/local-team.ts';
 import { Counts } from '../oracles/counts.ts';
 import { Leaks } from '../oracles/leaks.ts';
 import { Losses } from '../oracles/losses.ts';
 import type { Violation } from '../oracles/violation.ts';
+import type { MadeLink } from '../steps/links.ts';
 import { PEOPLE } from '../story.ts';
 import { StoreBucket } from './bucket.ts';
 import { Computer, type Folder, type Method } from './computer.ts';
@@ -47,7 +49,9 @@ export class World {
   refusal: ErrorCode | null = null;
   /** Set if the store is in a bucket. */
   bucket: StoreBucket | null = null;
+  readonly links: MadeLink[] = [];
   readonly #team: LocalTeam;
+  #gateway: Promise<LocalGateway> | null = null;
 
   private constructor(team: LocalTeam) {
     this.#team = team;
@@ -77,6 +81,7 @@ export class World {
   }
 
   async close(): Promise<void> {
+    await (await this.#gateway)?.close();
     for (const { drive } of this.computers.values()) drive?.close();
     for (const computer of this.computers.values()) await computer.stop();
     await this.bucket?.s3[Symbol.asyncDispose]();
@@ -105,6 +110,12 @@ export class World {
     if (isInBucket) return;
     await store.call('set_top_folder', { path: store.home });
     store.folders = [{ group: GROUP, path: GROUP, mode: 'receive' }];
+  }
+
+  /** Starts the gateway, unless it runs. */
+  startGateway(): Promise<LocalGateway> {
+    this.#gateway ??= LocalGateway.start(this.#team);
+    return this.#gateway;
   }
 
   async restartTracker(): Promise<void> {

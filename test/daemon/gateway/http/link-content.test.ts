@@ -1,0 +1,135 @@
+// What a link's visitor can read: no hidden name and no deleted file, by any address.
+import { readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ControlApi } from '../../../../codec/control/control-api.ts';
+import type { Params } from '../../../../codec/wire/rpc.ts';
+import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
+import '../../../harness/cheap-scrypt.cjs';
+import { safety } from '../../../harness/safety.ts';
+import { until } from '../../../harness/until.ts';
+import { type LocalMember, LocalTeam } from '../../local-team.ts';
+import { LocalGateway } from '../local-gateway.ts';
+
+speedUpSchedules(20);
+const test = suite("a link's content");
+const SITE = { 'index.html': 'public', 'js/app.js': 'script', '.env': 'SECRET', 'js/.ssh/config': 'SECRET too' };
+
+let team: LocalTeam;
+let gateway: LocalGateway;
+let ann: LocalMember;
+let bob: LocalMember;
+let groupCount = 0;
+let group_id: string;
+
+test.before(async () => {
+  team = await LocalTeam.start();
+  ann = await team.member('ann');
+  bob = await team.member('bob');
+  gateway = await LocalGateway.start(team);
+});
+test.after(async () => {
+  await gateway?.close();
+  await team.close();
+});
+
+const at = (path = '') => `${group_id}/${path}`;
+const link = (path: string, more: Partial<Params<ControlApi, 'create_link'>> = {}) =>
+  ann.call('create_link', { group_id, path, ...more });
+const listed = async (url: string) => [...(await gateway.visit(url)).files.keys()].sort();
+const untilGroupLacks = (path: string) =>
+  until(`the group lacks ${path}`, async () => {
+    const { files } = await ann.call('list_files', { group_id });
+    return files.every(({ file_name }) => file_name !== path.replaceAll('/', '\u2215'));
+  });
+
+/** Makes a group whose folder has SITE in `site`, as one item or as single files. */
+async function publishSite(form: string): Promise<void> {
+  group_id = `lab-${++groupCount}`;
+  await ann.call('create_group', { group_id, team: true });
+  for (const [path, text] of Object.entries(SITE)) ann.write(at(`site/${path}`), text);
+  if (form === 'an item') await ann.call('upload_file', { group_id, path: ann.path(at('site')) });
+  else symlinkSync('.env', ann.path(at('site/settings')));
+  await ann.call('sync', { group_id, path: ann.path(at()) });
+  await until('it is published', async () => (await ann.call('list_files', { group_id })).files.length > 0);
+  if (form !== 'an item') return;
+
+  // Ann's edits leave no whole copy of the item in her folder.
+  await bob.call('join_group', { group_id });
+  await ann.call('accept_request', { group_id, user_id: 'bob' });
+  await bob.call('download_file', { group_id, file_name: 'site', destination: dirname(bob.write(at('note'), '')) });
+  await until(
+    'Bob has it',
+    async () => (await ann.call('list_seeders', { group_id, file_name: 'site' })).seeders.length > 1,
+  );
+}
+
+for (const form of ['a directory', 'an item']) {
+  for (const mode of ['fixed', 'newest'] as const) {
+    test(`a ${mode} link to ${form} leaves out hidden names, until its maker shows them`, async () => {
+      await publishSite(form);
+      const { link_id, url, download_url, file_url, ...made } = await link('site', { mode });
+      assert.equal([made.files, made.left_out, made.hidden], [2, ['site/.env', 'site/js/.ssh/config'], []]);
+
+      const { files, pages } = await gateway.visit(url);
+      safety.equal([...files.keys()].sort(), ['index.html', 'js/app.js']);
+      assert.match(pages.get('')!, '1 hidden entry is left out.');
+      for (const path of ['.env', '%2Eenv', 'settings', 'js/.ssh', 'js/.ssh/config', 'js/%2essh/config'])
+        for (const base of [url, download_url]) safety.is((await gateway.request(`${base}/${path}`)).status, 404, path);
+      safety.equal(await gateway.read(`${url}?from=.env`), await gateway.read(`${url}?from=.zzz`));
+      const zip = String(await gateway.read(file_url!));
+      safety.not.match(zip, /SECRET|\.env|\.ssh/);
+      assert.ok(zip.endsWith('2 hidden entries are left out.'));
+
+      await ann.call('set_link_hidden', { group_id, link_id, hidden: true });
+      const shown = await gateway.visit(url);
+      assert.is(String(shown.files.get('js/.ssh/config')), 'SECRET too');
+      assert.match(String(await gateway.read(download_url)), 'SECRET');
+      safety.is((await gateway.request(file_url!, { headers: { range: 'bytes=9-' } })).status, 410);
+
+      const version = /href="(\/f\/[^"]+\.env)"/.exec(shown.pages.get('')!)![1]!;
+      await ann.call('set_link_hidden', { group_id, link_id, hidden: false });
+      for (const query of ['', '?preview', '?thumbnail', '?large'])
+        safety.is((await gateway.request(version + query)).status, 404, query);
+    });
+  }
+
+  test(`a plain link to ${form} withholds a deleted file, until its path has one again`, async () => {
+    await publishSite(form);
+    const { url, download_url, file_url } = await link('site', { hidden: true });
+    const version = /href="(\/f\/[^"]+\.env)"/.exec(String(await gateway.read(url)))![1]!;
+    assert.is(String(await gateway.read(version)), 'SECRET');
+
+    rmSync(ann.path(at('site/.env')));
+    await untilGroupLacks(form === 'an item' ? 'site' : 'site/.env');
+    await until('the others are published', async () => (await listed(url)).includes('js/app.js'));
+    safety.equal(await listed(url), ['index.html', 'js/.ssh/config', 'js/app.js']);
+    for (const address of [version, `${download_url}/.env`]) safety.is(await gateway.read(address), null);
+    const zip = String(await gateway.read(download_url));
+    safety.not.match(zip, '.env');
+    assert.ok(zip.endsWith('1 deleted entry is left out.'));
+    safety.is((await gateway.request(file_url!, { headers: { range: 'bytes=9-' } })).status, 410);
+
+    renameSync(ann.path(at('site/index.html')), ann.path(at('moved.html')));
+    await untilGroupLacks('site/index.html');
+    assert.is(
+      String(await gateway.read(`${download_url}/index.html`)),
+      readFileSync(ann.path(at('moved.html')), 'utf8'),
+    );
+    ann.write(at('site/.env'), 'later');
+    await until('it is shown again', async () => String(await gateway.read(version)) === 'SECRET');
+  });
+}
+
+test('a link to a hidden file shows it, and withholds it once it is deleted', async () => {
+  await publishSite('a directory');
+  const { url, download_url } = await link('site/.env');
+  assert.is(String(await gateway.read(download_url)), 'SECRET');
+  rmSync(ann.path(at('site/.env')));
+  await untilGroupLacks('site/.env');
+  safety.equal([await gateway.read(url), await gateway.read(download_url)], [null, null]);
+  assert.is((await ann.call('list_links', { group_id, check: 'quick' })).links[0]!.deleted_files, 1);
+});
+
+test.run();
