@@ -24,7 +24,7 @@ import { FolderScrub } from './folder/scrub/folder-scrub.ts';
 import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
 import { TopFolder } from './folder/top-folder/top-folder.ts';
-import type { DataPlane, IdentityPort } from './network/flow/ports.ts';
+import type { DataPlane, IdentityPort, ReplacedFile } from './network/flow/ports.ts';
 import { TrackerClient } from './network/trackers/client.ts';
 import type { TrackerConnection } from './network/trackers/dial-tracker.ts';
 import { Outbox } from './network/trackers/outbox.ts';
@@ -54,6 +54,7 @@ import { Shares } from './transfers/shares/registry.ts';
 import { Uploads } from './transfers/shares/upload.ts';
 import { inspect } from './tree-downloads/base/inspect.ts';
 import { TreeDownloads } from './tree-downloads/base/tree-downloads.ts';
+import { guardReplaced } from './tree-downloads/install/replaced-file.ts';
 
 export const VERSION: string = packageJson.version;
 
@@ -156,6 +157,12 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
         shares,
         folders: folders.contents,
         hashCopy: async (path, expected) => (await inspect(path, hashing, (hash) => expected.includes(hash))).content,
+        guardReplaced: (record, old): ReplacedFile => {
+          const folderRoots = folders.records.flatMap(({ path, isActive }) => (isActive ? path : []));
+          const { signal } = stopping;
+          const ports = { client, shares, copies, trees, folderRoots, signal, transfers: dataPlane, wait: { signal } };
+          return guardReplaced(record, old, { ...ports, groupId: record.groupId });
+        },
         copies,
         sha1States,
         identity: identityPort(identity, trust, client, () => session),

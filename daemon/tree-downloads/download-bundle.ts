@@ -12,16 +12,13 @@ import { type FileIdentity, identityOf } from '../base/system/file-identity.ts';
 import { hexOf } from '../base/system/hex.ts';
 import { sameBytes } from '../base/system/same-bytes.ts';
 import type { Receiver, Wanted } from '../network/flow/folder-ports.ts';
-import type { DownloadCallOptions, DownloadRequest, DownloadResult } from '../network/flow/ports.ts';
-import { newModesIn, setPermissions } from '../storage/disk/permissions.ts';
+import type { DownloadCallOptions, DownloadRequest } from '../network/flow/ports.ts';
+import { setPermissions } from '../storage/disk/permissions.ts';
 import { encodeTreeIndex, readTreeIndex } from '../storage/disk/tree/tree-index.ts';
-import { upToDateResult } from '../transfers/download/up-to-date.ts';
-import type { DirectoryLock } from './base/directory-lock.ts';
+import { flush } from './base/flush.ts';
 import { type HashedCopy, hashCopy, ignoredAs, signatureOf, signaturesOf, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
 import { type Found, TreeScanner } from './base/scan-tree.ts';
-import type { Turn } from './base/tree-downloads.ts';
-import { TreeProgress } from './base/tree-progress.ts';
 import {
   joinWarnings,
   leftOutWarning,
@@ -32,34 +29,20 @@ import {
   screenEntries,
 } from './base/write-subtree.ts';
 import type { Plan, Signature } from './core/download-plan.ts';
-import { fetchContents, flush } from './fetch/fetch-contents.ts';
-import { Installer } from './install/installer.ts';
-import { readHistory, settleLeftovers } from './install/leftovers.ts';
-import { LocalChanges } from './install/local-changes.ts';
-import { previewTree } from './install/preview.ts';
-import { respell } from './install/respell.ts';
+import { downloadTree, reportWithLeftovers, type TreeResult, type TreeSteps } from './download-tree.ts';
+import { fetchContents } from './fetch/fetch-contents.ts';
+import { readHistory } from './install/leftovers.ts';
+import type { Outcome, Planned, PlannedRun, TreeCall, TreeRun } from './install/tree-run.ts';
 import { readMembers } from './plan/bundle-members.ts';
 import { stagingName } from './plan/choose-root.ts';
-import { Destination } from './plan/destination.ts';
 import { findKnownVersions } from './plan/known-versions.ts';
 
 /** The bundle's name in the staging directory. */
 const STAGED = 'bundle';
 
-interface Run extends DownloadPorts, Pick<Turn, 'offers'> {
+interface BundleCall extends TreeCall {
   readonly request: DownloadRequest;
   readonly file: FileInfo;
-  /** The bundle's path in the group. */
-  readonly source: string;
-  readonly directory: DirectoryHandle;
-  readonly staging: string;
-  readonly destination: Destination;
-  readonly changes: LocalChanges;
-  readonly progress: TreeProgress;
-}
-
-interface LockedRun extends Run {
-  readonly lock: DirectoryLock;
 }
 
 interface Bundle {
@@ -68,164 +51,115 @@ interface Bundle {
   readonly members: readonly SubtreeEntry[];
 }
 
-interface Planned {
+interface BundlePlan extends Planned {
   readonly bundle: Bundle;
   /** The directory itself, if it is that bundle, so that nothing was fetched. */
   readonly unstaged: HashedCopy | null;
-  readonly entries: readonly SubtreeEntry[];
   readonly refusals: readonly Refusal[];
-  readonly wanted: ReadonlyMap<string, Signature>;
-  readonly plan: Plan<Found>;
+  /** The files that are as wanted so far, in the bundle's order, each with its spelling on the disk. */
+  readonly installed: (FileIdentity & { path: string })[];
 }
 
-/** The files that are as wanted, by path in the bundle, each with its spelling on the disk. */
-type Installed = Map<string, FileIdentity & { path: string }>;
+type Run = TreeRun<BundleCall>;
+type PlannedBundleRun = PlannedRun<BundleCall, BundlePlan>;
+
+const STEPS: TreeSteps<BundleCall, BundlePlan> = { kind: 'subdirectory', plan, fetch, install, report };
 
 /**
  * Fills the existing directory `root`. It ends with its call, which keeps what was fetched, or by `cancel_download`.
  * @throws MtError as `downloadSubdirectory`
  */
-export function downloadBundleInto(
+export async function downloadBundleInto(
   root: string,
-  wanted: Pick<Run, 'request' | 'file'>,
-  call: DownloadPorts & DownloadCallOptions,
-): Promise<DownloadResult> {
-  const named = { groupId: call.groupId, fileName: wanted.request.file_name };
-  return call.trees.cancellable(named, call.signal, (signal) => {
-    const isCancelled = (): boolean => signal.aborted && !call.signal.aborted;
-    return fill(root, wanted, { ...call, signal, isCancelled });
-  });
-}
-
-async function fill(
-  root: string,
-  { request, file }: Pick<Run, 'request' | 'file'>,
-  call: DownloadPorts & DownloadCallOptions & { isCancelled(): boolean },
-): Promise<DownloadResult> {
-  const { group_id, file_name, force } = request;
+  { request, file }: Pick<BundleCall, 'request' | 'file'>,
+  ports: DownloadPorts & DownloadCallOptions,
+): Promise<TreeResult> {
+  const { group_id, file_name, peer } = request;
   const source = pathOfFileName(file_name);
-  const staging = stagingName({ group_id, path: source });
-  const changes = new LocalChanges(root, { ...call, force, refusesInFolder: false });
-  await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
   const row = { group_id, file_name, destination: root, state: 'downloading', peers: 0, reason_code: null } as const;
-  const report = ({ bytes_done, size, rate = 0, reason = null }: TreeProgressEvent): void =>
-    call.onProgress({ ...row, bytes_done, size, rate, reason, ends_with_call: true });
-  report({ bytes_done: 0, size: file.size });
-  using progress = new TreeProgress(file.size, report);
+  const onProgress = ({ bytes_done, size, rate = 0, reason = null }: TreeProgressEvent): void =>
+    ports.onProgress({ ...row, bytes_done, size, rate, reason, ends_with_call: true });
 
-  const work = async (turn: Turn): Promise<DownloadResult> => {
-    const begin = async (): Promise<Run> => {
-      const destination = await Destination.open({ path: root, kind: 'subdirectory', source }, call);
-      return { ...call, ...turn, request, file, source, directory, staging, destination, changes, progress };
-    };
-    if (request.dry_run) return await preview(await begin());
-
-    using lock = await turn.lock();
-    return await synchronize({ ...(await begin()), lock }).catch(async (error: unknown) => {
-      if (call.isCancelled() && lock.isHeld) {
-        await call.transfers.discardStaging(join(directory.path, staging), new Set());
-        await rm(directory.at(staging), { recursive: true, force: true });
-      }
-      throw error;
-    });
-  };
-  return await call.trees.run({ ...call, directory, progress }, work).catch((error: unknown) => {
-    throw changes.explain(error);
+  return await ports.trees.cancellable({ groupId: group_id, fileName: file_name }, ports.signal, async (signal) => {
+    await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
+    onProgress({ bytes_done: 0, size: file.size });
+    const isCancelled = (): boolean => signal.aborted && !ports.signal.aborted;
+    const staging = stagingName({ group_id, path: source });
+    // No download of it goes on without the call.
+    const tree = { request: { ...request, detach: false }, directory, source, staging, size: file.size, peer };
+    return await downloadTree(STEPS, { ...ports, ...tree, file, signal, onProgress, isCancelled });
   });
 }
 
-/**
- * Finds the bundle's members, and plans their installation.
- * @param fetch stages the bundle. The trackers know no member's content.
- */
-async function planBundle(run: Run, fetch: (local: HashedCopy | null) => Promise<Bundle>): Promise<Planned> {
-  const { file, destination, progress } = run;
+/** Stages the bundle unless the directory is that bundle, because the trackers know no member's content. */
+async function plan(run: Run, earlier?: BundlePlan): Promise<BundlePlan> {
+  const { request, file, destination, progress } = run;
+  const planFor = (wanted: ReadonlyMap<string, Signature>): Promise<Plan<Found>> =>
+    destination.plan({ wanted, update: request.update ?? false, skipsExtras: true, comparesModes: false });
+  if (earlier) return { ...earlier, plan: await planFor(earlier.wanted) };
+
   const local = await readLocal(run);
   const isExplained = destination.written !== null || (await adoptVersion(local, run));
   const isLocal = local?.hash === hexOf(file.manifest_hash);
   const bundle = isLocal
     ? { ...local, tree: local.tree!, members: await readMembers(local.tree!, destination.scanner) }
-    : await fetch(local);
+    : await stage(local, run);
   progress.complete({ path: STAGED, size: file.size });
 
   const { allowed: entries, refusals } = screenEntries(bundle.members);
   const wanted = signaturesOf(entries);
-  const plan = await planMembers(wanted, run);
+  const plan = await planFor(wanted);
   if (!isExplained && !isLocal) destination.unverified = await findUnverified(wanted, run);
-  return { bundle, unstaged: isLocal ? local : null, entries, refusals, wanted, plan };
+  const unstaged = isLocal ? local : null;
+  const oldBundle = !isLocal && local && pathsOf(local).length > 0 ? local : null;
+  const warning = leftOutWarning(run.source, refusals);
+  return { entries, wanted, plan, warning, oldBundle, bundle, unstaged, refusals, installed: [] };
 }
 
-function planMembers(wanted: ReadonlyMap<string, Signature>, { destination, request }: Run): Promise<Plan<Found>> {
-  return destination.plan({ wanted, update: request.update ?? false, skipsExtras: true, comparesModes: false });
+/** Stages what replaces a file that has changed since it was read, or a database with a log. */
+async function fetch(run: PlannedBundleRun): Promise<void> {
+  if (run.unstaged && run.missing.length > 0) await stage(run.unstaged, run);
 }
 
-/** Plans as `synchronize` does. A bundle that the directory lacks is staged in the data directory meanwhile. */
-async function preview(run: Run): Promise<DownloadResult> {
-  const { request, file, directory, groupId } = run;
-  const scratch = join(run.dataDir, stagingName({ group_id: groupId, path: directory.path }));
-  const fetch = async (local: HashedCopy | null): Promise<Bundle> => {
-    try {
-      return await fetchBundle(local, scratch, run);
-    } finally {
-      await run.transfers.discardStaging(scratch, new Set());
-      await rm(scratch, { recursive: true, force: true });
-      const named = { groupId, fileName: request.file_name };
-      await run.shares.retractPartials([{ file: named, manifestHash: file.manifest_hash }]);
+/** Moves the missing entries into place, parents first. */
+async function install(run: PlannedBundleRun): Promise<void> {
+  const { directory, destination, installer, plan, modes, installed } = run;
+  destination.allow(run.wanted);
+  destination.save({ bundlePaths: [...run.wanted.keys()] }, { isDurable: true });
+  const writable = await installer.prepare(run.missing, plan, modes);
+
+  for (const entry of run.entries.filter(({ path }) => !installer.blocked.has(path))) {
+    const { path, kind, executable } = entry;
+    const current = plan.current.get(path);
+    if (kind === 'file' && current) {
+      if (current.signature !== signatureOf(entry) && destination.features()?.hasModes && run.lock.isHeld)
+        setPermissions(installer.at(path), { bits: null, executable });
+      installed.push({ ...current.content!, path: current.diskPath });
+    } else if (kind === 'file') {
+      const staged = `${run.staging}/${STAGED}/${path}`;
+      await resetModes(directory.at(staged), entry, modes);
+      if (!(await installer.install(entry, staged))) continue;
+      installed.push({ ...identityOf(lstatSync(installer.at(path), { bigint: true })), path });
     }
-  };
-  const { bundle, refusals, wanted, plan } = await planBundle(run, fetch);
-
-  const search = { ...run, wanted, deletes: request.delete === true, awaited: new Set<string>() };
-  const { steps, fields, warning } = await previewTree(plan, run.changes, search);
-  return {
-    ...resultOf(bundle, run),
-    ...fields,
-    up_to_date: steps.length === 0,
-    warning: joinWarnings(leftOutWarning(run.source, refusals), warning),
-    steps,
-  };
-}
-
-function resultOf({ manifest }: Bundle, { groupId, request, file, directory, progress }: Run): DownloadResult {
-  const copy = { manifest, groupId, fileName: request.file_name, path: directory.path };
-  return { ...upToDateResult(copy, request.version ?? file.version ?? 1), bytes_fetched: progress.bytesFetched };
-}
-
-async function synchronize(run: LockedRun): Promise<DownloadResult> {
-  const { request, file, destination, directory, changes } = run;
-  const planned = await planBundle(run, (local) => stage(local, run));
-  const { bundle, unstaged, entries, refusals, wanted } = planned;
-  const plan = respell(planned.plan, run) ? await planMembers(wanted, run) : planned.plan;
-  // Nothing is staged to replace a file that has changed since it was read, or a database with a log.
-  if (unstaged && plan.missing.length > 0) await stage(unstaged, run);
-  const bundlePaths = [...wanted.keys()];
-  destination.allow(wanted);
-  destination.save({ bundlePaths }, { isDurable: true });
-  using installer = new Installer({ ...run, wanted, removals: plan.removals });
-  const installed = await install(entries, plan, installer, run);
-
-  const refused = [...installer.refused].sort();
-  const deletes = refused.length === 0 && request.delete === true;
-  const leftovers = await settleLeftovers({ ...run, wanted, deletes, awaited: new Set() });
-  destination.save({ bundlePaths });
-  if (run.lock.isHeld) await rm(directory.at(run.staging), { recursive: true, force: true });
-  if (refused.length + refusals.length > 0) {
-    const named = { groupId: run.groupId, fileName: request.file_name };
-    await run.shares.retractPartials([{ file: named, manifestHash: file.manifest_hash }]);
+    destination.recorded.set(path, [signatureOf(entry)]);
   }
-  if (refused.length > 0) throw changes.refusal(refused);
 
-  const warning = joinWarnings(
-    leftOutWarning(run.source, refusals) ?? (await share(bundle, installed, run)),
-    leftovers.warning,
-  );
-  return {
-    ...resultOf(bundle, run),
-    ...changes.report(),
-    ...leftovers.fields,
-    up_to_date: plan === planned.plan && plan.missing.length === 0 && leftovers.isClean,
-    warning,
-  };
+  const parents = new Set(writable.map(({ path }) => join(directory.path, parentOf(path))));
+  await flush(directory.path, [], [...parents]);
+}
+
+async function report(run: PlannedBundleRun): Promise<Outcome> {
+  const refused = [...run.installer.refused].sort();
+  const isWhole = refused.length + run.refusals.length === 0;
+  if (!isWhole) retract(run);
+  const failure = refused.length > 0 ? run.aside.refusal(refused) : null;
+  const outcome = await reportWithLeftovers(run, { failure, record: { bundlePaths: [...run.wanted.keys()] } });
+  return { ...outcome, warning: joinWarnings(isWhole ? await share(run) : null, outcome.warning) };
+}
+
+/** Has the trackers notified that this daemon is no source of the bundle. */
+function retract({ announced, groupId, request, file }: Run): void {
+  announced.push({ file: { groupId, fileName: request.file_name }, manifestHash: file.manifest_hash });
 }
 
 /** Hashes the directory as a bundle: the paths of the last run or, without a record, all that a bundle can have. */
@@ -266,9 +200,20 @@ async function findUnverified(wanted: ReadonlyMap<string, Signature>, run: Run):
   return isOnlyVersion ? [] : others.map(({ diskPath }) => diskPath);
 }
 
-function stage(local: HashedCopy | null, run: LockedRun): Promise<Bundle> {
-  run.lock.check();
-  return fetchBundle(local, join(run.directory.path, run.staging), run);
+/** A dry run stages the bundle in the data directory, and only until its members are known. */
+async function stage(local: HashedCopy | null, run: Run): Promise<Bundle> {
+  const { lock, directory } = run;
+  lock?.check();
+  if (lock) return await fetchBundle(local, join(directory.path, run.staging), run);
+
+  const scratch = join(run.dataDir, stagingName({ group_id: run.groupId, path: directory.path }));
+  retract(run);
+  try {
+    return await fetchBundle(local, scratch, run);
+  } finally {
+    await run.transfers.discardStaging(scratch, new Set());
+    await rm(scratch, { recursive: true, force: true });
+  }
 }
 
 /** Fetches the bundle into a staging directory, reusing what the destination has. */
@@ -285,51 +230,17 @@ async function fetchBundle(local: HashedCopy | null, staging: string, run: Run):
     const { manifest, tree } = await fetch({ destination, onProgress: (bytes) => progress.advance(STAGED, bytes) });
     bundle = { manifest, tree: tree!, members: await readMembers(tree!, new TreeScanner(destination, run)) };
   };
-  await fetchContents<Wanted>([{ ...content, isBundle: true }], { ...run, peer: request.peer }, { stage });
+  await fetchContents<Wanted>([{ ...content, isBundle: true }], run, { stage });
   return bundle!;
 }
 
-/** Moves the missing entries into place, parents first. */
-async function install(
-  entries: readonly SubtreeEntry[],
-  plan: Plan<Found>,
-  installer: Installer,
-  run: LockedRun,
-): Promise<Installed> {
-  const { directory, destination } = run;
-  const modes = newModesIn(directory.path, run.request.umask);
-  const missing = entries.filter(({ path }) => !plan.current.has(path));
-  const writable = new Set(await installer.prepare(missing, plan, modes));
-
-  const installed: Installed = new Map();
-  for (const entry of entries) {
-    const { path, kind, executable } = entry;
-    const current = plan.current.get(path);
-    if (!current && !writable.has(entry)) continue;
-    if (kind === 'file' && current) {
-      if (current.signature !== signatureOf(entry) && destination.features()?.hasModes && run.lock.isHeld)
-        setPermissions(installer.at(path), { bits: null, executable });
-      installed.set(path, { ...current.content!, path: current.diskPath });
-    } else if (kind === 'file') {
-      const staged = `${run.staging}/${STAGED}/${path}`;
-      await resetModes(directory.at(staged), entry, modes);
-      if (!(await installer.install(entry, staged))) continue;
-      installed.set(path, { ...identityOf(lstatSync(installer.at(path), { bigint: true })), path });
-    }
-    destination.recorded.set(path, [signatureOf(entry)]);
-  }
-
-  const parents = new Set([...writable].map(({ path }) => join(directory.path, parentOf(path))));
-  await flush(directory.path, [], [...parents]);
-  return installed;
-}
-
 /** Serves the bundle from the directory. Its other files are not in the index. @returns a warning, or null. */
-async function share({ manifest, tree: verified }: Bundle, installed: Installed, run: Run): Promise<string | null> {
+async function share(run: PlannedBundleRun): Promise<string | null> {
+  const { manifest, tree: verified } = run.bundle;
   const { groupId, request, file, shares } = run;
   const { path, inode } = run.directory;
   const named = { groupId, fileName: request.file_name };
-  const tree = encodeTreeIndex(readTreeIndex(verified).document, [...installed.values()]);
+  const tree = encodeTreeIndex(readTreeIndex(verified).document, run.installed);
   const known = shares.record(named);
   if (known?.path === path && known.tree && sameBytes(known.tree, tree)) return null;
   const content = { manifest, manifestHash: file.manifest_hash, sizeBytes: file.size };

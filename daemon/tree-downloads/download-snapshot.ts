@@ -4,29 +4,25 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { prefixReason } from '../../codec/causes/causes.ts';
 import type { TreeProgressEvent } from '../../codec/control/tree-progress.ts';
-import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
-import type { FileRef } from '../../codec/ids.ts';
 import type { SnapshotEntry } from '../../codec/tracker/rewind-rpc.ts';
 import { allSettled } from '../base/system/concurrently.ts';
 import { DirectoryHandle } from '../base/system/directory-handle.ts';
 import { diskPathWithin } from '../folder/disk/root.ts';
 import { newModesIn } from '../storage/disk/permissions.ts';
 import { LOCK_NAME, STAGING } from './base/directory-lock.ts';
+import { flush } from './base/flush.ts';
 import { signaturesOf, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
-import type { Found } from './base/scan-tree.ts';
-import type { Turn } from './base/tree-downloads.ts';
-import { TreeProgress } from './base/tree-progress.ts';
+import { type Found, TreeScanner } from './base/scan-tree.ts';
 import { applyNewModes, listed, screenEntries, storableEntries, totalSize, treeError } from './base/write-subtree.ts';
-import type { Plan } from './core/download-plan.ts';
-import { flush } from './fetch/fetch-contents.ts';
+import { hashesAmong, isSameSignature, type Plan } from './core/download-plan.ts';
+import { downloadTree, type TreeResult, type TreeSteps } from './download-tree.ts';
 import { flushStaged, STAGED_TREE, stageSnapshot } from './fetch/stage-snapshot.ts';
-import { Installer } from './install/installer.ts';
-import { findLastCopiesIn, type Replaced, withReplaced } from './install/last-copies.ts';
-import { LocalChanges } from './install/local-changes.ts';
+import { candidateOf } from './install/eviction-gate.ts';
+import type { Outcome, Planned, PlannedRun, TreeCall, TreeRun } from './install/tree-run.ts';
 import { compare, compareIfEqual, type Exclusion, excluding, holdsNothing } from './plan/compare-snapshot.ts';
 import { Destination } from './plan/destination.ts';
 import { Stamps } from './plan/stamps.ts';
@@ -49,29 +45,19 @@ interface Request {
   readonly umask: number | undefined;
 }
 
-export interface SnapshotOutcome {
-  readonly bytesFetched: number;
-  readonly wasUpToDate: boolean;
-  readonly changes: LocalChanges | null;
-  readonly lastCopies: readonly Replaced[];
-  readonly warning: string | null;
-}
-
-interface Run extends SnapshotPorts, Turn {
+interface SnapshotCall extends TreeCall, Pick<SnapshotPorts, 'snapshots'> {
   readonly request: Request;
-  readonly directory: DirectoryHandle;
-  readonly changes: LocalChanges;
-  readonly progress: TreeProgress;
-  onAnnounced(fileName: string, manifestHash: Uint8Array): void;
+  /** The entries that are not excluded. */
+  readonly all: readonly SnapshotEntry[];
 }
 
-const UP_TO_DATE: SnapshotOutcome = {
-  bytesFetched: 0,
-  wasUpToDate: true,
-  changes: null,
-  lastCopies: [],
-  warning: null,
-};
+interface SnapshotPlan extends Planned<SnapshotEntry> {
+  readonly stamps: Stamps;
+}
+
+type Run = PlannedRun<SnapshotCall, SnapshotPlan>;
+
+const STEPS: TreeSteps<SnapshotCall, SnapshotPlan> = { kind: 'snapshot', skip, plan, fetch, install, report };
 
 /**
  * Writes a snapshot into a directory. After a failure, the same request continues with what was fetched.
@@ -81,7 +67,7 @@ export async function writeSnapshot(
   entries: readonly SnapshotEntry[],
   request: Request,
   ports: SnapshotPorts,
-): Promise<SnapshotOutcome> {
+): Promise<TreeResult> {
   const [refusal] = screenEntries(entries).refusals;
   if (refusal) {
     const advice = withCommand('Nothing was written. Leave that path out with ', '--exclude', '.');
@@ -95,34 +81,12 @@ export async function writeSnapshot(
   }
 
   await using directory = await DirectoryHandle.openUserPath(request.directory);
-  using progress = new TreeProgress(totalSize(entries), ports.onProgress);
   const root = directory.path;
   if (ports.folderRoots.some((folder) => folder === root || diskPathWithin(root, folder) !== null))
     throw new MtError('DESTINATION_EXISTS', `${root} is or contains a synced folder`, 'Name a new directory.');
   ports.onDestination(root);
-  const changes = new LocalChanges(root, { ...ports, force: request.force, refusesInFolder: true });
-  const announced: { file: FileRef; manifestHash: Uint8Array }[] = [];
-  const onAnnounced = (fileName: string, manifestHash: Uint8Array): void => {
-    announced.push({ file: { groupId: ports.groupId, fileName }, manifestHash });
-  };
-  return await ports.trees.run({ ...ports, directory, progress }, async (turn) => {
-    const destination = await Destination.open({ path: root, kind: 'snapshot', source: '' }, ports);
-    try {
-      return await synchronize(destination, entries, {
-        ...ports,
-        ...turn,
-        request,
-        directory,
-        changes,
-        progress,
-        onAnnounced,
-      });
-    } catch (error) {
-      throw explainUnfinished(changes.explain(error), destination);
-    } finally {
-      await ports.shares.retractPartials(announced);
-    }
-  });
+  const tree = { request, directory, source: '', staging: STAGING, size: totalSize(entries), peer: null };
+  return await downloadTree(STEPS, { ...ports, ...tree, all: entries });
 }
 
 /** Compares a directory with a snapshot. @throws MtError INTEGRITY, naming the differences. */
@@ -130,10 +94,10 @@ export async function checkSnapshot(
   entries: readonly SnapshotEntry[],
   { directory, exclusion }: Request,
   ports: SnapshotPorts,
-): Promise<SnapshotOutcome> {
+): Promise<TreeResult> {
   const destination = await Destination.open({ path: await realpath(directory), kind: 'snapshot', source: '' }, ports);
   const { differences, warning } = await compare(destination, entries, exclusion);
-  if (differences.length === 0) return { ...UP_TO_DATE, warning };
+  if (differences.length === 0) return { up_to_date: true, bytes_fetched: 0, warning };
   // A corrupt file keeps its stamp, and the update that is advised here must find it too.
   destination.forgetStamps();
   throw new MtError(
@@ -147,88 +111,80 @@ export async function checkSnapshot(
   );
 }
 
-async function synchronize(
-  destination: Destination,
-  all: readonly SnapshotEntry[],
-  run: Run,
-): Promise<SnapshotOutcome> {
-  const { request, changes, progress } = run;
-  const { update, exclusion } = request;
-  const root = run.directory.path;
-  const stamps = new Stamps(root, all, destination.written?.stamps);
+/** Recognises an exact copy without the lock, which would change the directory's mtime. `make` may rely on that. */
+async function skip({ request, destination, all, progress }: TreeRun<SnapshotCall>): Promise<Outcome | null> {
+  const isIdle = (): boolean => !statOrNull(join(destination.root, STAGING));
+  if (!request.update || !isIdle()) return null;
+  const stamps = new Stamps(destination.root, all, destination.written?.stamps);
+  const copy = await compareIfEqual(destination, all, request.exclusion, { trusted: stamps.trust });
+  if (!copy || !isIdle()) return null;
+  for (const entry of all) if (entry.hash) progress.complete(entry);
+  recordFinished(destination, all, request.exclusion, stamps);
+  return { up_to_date: true, warning: copy.warning };
+}
 
-  // Taking the lock would change the directory's mtime, on which `make` may rely.
-  const mayBeEqual = update && !statOrNull(join(root, STAGING));
-  const copy = mayBeEqual && (await compareIfEqual(destination, all, exclusion, { trusted: stamps.trust }));
-  if (copy && !statOrNull(join(root, STAGING))) {
-    for (const entry of all) if (entry.hash) progress.complete(entry);
-    recordFinished(destination, all, exclusion, stamps);
-    return { ...UP_TO_DATE, warning: copy.warning };
-  }
-
-  using lock = await run.lock();
-  await requireUsable(destination, all, run);
+async function plan(run: TreeRun<SnapshotCall>): Promise<SnapshotPlan> {
+  const { request, destination, all, aside } = run;
+  await requireUsable(run);
   const features = destination.features();
   const { entries, warning } = storableEntries(all, features);
   const wanted = signaturesOf(entries);
-  const comparesModes = features?.hasModes ?? true;
+  const stamps = new Stamps(destination.root, all, destination.written?.stamps);
   const plan = await destination.plan({
     wanted,
-    update,
-    comparesModes,
-    isExcluded: exclusion.isExcluded,
+    update: request.update,
+    comparesModes: features?.hasModes ?? true,
+    isExcluded: request.exclusion.isExcluded,
     snapshots: run.snapshots(),
     // Unchanged files are read too, because they may supply the content of missing ones.
     trusted: stamps.take,
   });
-  if (plan.changed.length > 0 && !changes.mayMove) throw changes.refusal(plan.changed);
-
-  const missing = entries.filter(({ path }) => !plan.current.has(path));
-  const obsolete = [...plan.removals.values()].flat().map(({ entry }) => entry);
-  const bases = new Map(obsolete.flatMap(({ path, content }) => (content ? [[path, content.hash]] : [])));
-  for (const { content } of [...obsolete, ...plan.current.values()])
-    if (content) run.offers.own.set(content.hash, content);
-  for (const entry of entries) if (entry.hash && plan.current.has(entry.path)) progress.complete(entry);
-  requireSources(missing, run);
-  requireNoTwins(plan, root);
-  const lastCopies = await findLastCopiesIn(plan, wanted, run);
-
-  const wasUpToDate = missing.length + obsolete.length === 0;
-  if (!wasUpToDate) {
-    lock.check();
-    const modes = newModesIn(root, request.umask);
-    const staged = withAncestors(missing, entries);
-    await stageSnapshot(staged, { ...run, root, bases, modes, lock, peer: null });
-    for (const entry of missing.filter(({ kind }) => kind === 'bundle'))
-      await destination.noteBundle(entry, join(root, STAGED_TREE, entry.path));
-    await allSettled([flushStaged(staged, root), stamps.takeStaged(missing, join(root, STAGED_TREE))]);
-
-    destination.allow(wanted);
-    destination.save({ unfinished: request.name }, { isDurable: true });
-    using installer = new Installer({ ...run, lock, wanted, removals: plan.removals, staging: STAGING });
-    await install(missing, plan, installer, { ...run, stamps }).catch((error: unknown) => {
-      throw withReplaced(error, lastCopies);
-    });
-    lock.check();
-  }
-  if (lock.isHeld) await clearStaging(run);
-  recordFinished(destination, entries, exclusion, stamps);
-  return { bytesFetched: progress.bytesFetched, wasUpToDate, changes, lastCopies, warning };
+  if (plan.changed.length > 0 && !aside.mayMove) throw aside.refusal(plan.changed);
+  return { entries, wanted, plan, warning, stamps };
 }
 
-/** Adds to an error that the directory holds no whole snapshot, if an installation has stopped half-way. */
-function explainUnfinished(error: unknown, { root, unfinished }: Destination): unknown {
-  if (unfinished === null || !isMtError(error)) return error;
-  const lead = `Writing ${unfinished} has stopped half-way, so ${root} may lack files or mix two snapshots. `;
-  return new MtError(
-    error.code,
-    prefixReason(lead, error.reason),
-    error.advice ?? 'Correct that, then repeat the command.',
-  );
+/** Stages the missing entries, and makes them durable. */
+async function fetch(run: Run): Promise<void> {
+  const { entries, missing, plan, destination, groupId } = run;
+  const { root } = destination;
+  for (const { content } of plan.current.values()) if (content) run.offers.own.set(content.hash, content);
+  for (const entry of entries) if (entry.hash && plan.current.has(entry.path)) run.progress.complete(entry);
+  requireSources(missing, run);
+  requireNoTwins(plan, root);
+  await keepStaged(run);
+  if (isUpToDate(run)) return;
+
+  run.lock.check();
+  const obsolete = [...plan.removals.values()].flat().map(({ entry }) => entry);
+  const bases = new Map(obsolete.flatMap(({ path, content }) => (content ? [[path, content.hash]] : [])));
+  const onAnnounced = (fileName: string, manifestHash: Uint8Array): void => {
+    run.announced.push({ file: { groupId, fileName }, manifestHash });
+  };
+  const staged = withAncestors(missing, entries);
+  await stageSnapshot(staged, { ...run, root, bases, onAnnounced });
+  for (const entry of missing.filter(({ kind }) => kind === 'bundle'))
+    await destination.noteBundle(entry, join(root, STAGED_TREE, entry.path));
+  await allSettled([flushStaged(staged, root), run.stamps.takeStaged(missing, join(root, STAGED_TREE))]);
+}
+
+/** Passes through the gate what another snapshot's unfinished installation has staged. It may be a moved file's only copy. */
+async function keepStaged(run: Run): Promise<void> {
+  const { unfinished, root, recorded } = run.destination;
+  const tree = join(root, STAGED_TREE);
+  if (unfinished === null || !statOrNull(tree)) return;
+  for (const found of await new TreeScanner(tree, run).scan({ wanted: new Map(), recorded })) {
+    const copy = isSameSignature(found.signature, run.wanted.get(found.path)) ? null : candidateOf(found);
+    if (copy && (await run.gate.refusalOf(copy))) run.aside.keepLastCopy(found.path, join(tree, found.diskPath), copy);
+  }
+}
+
+function isUpToDate({ missing, plan }: Run): boolean {
+  return missing.length + plan.removals.size === 0;
 }
 
 /** @throws MtError DESTINATION_EXISTS if this request may not write to the directory. */
-async function requireUsable(destination: Destination, entries: readonly SnapshotEntry[], run: Run): Promise<void> {
+async function requireUsable(run: TreeRun<SnapshotCall>): Promise<void> {
+  const { destination, all: entries } = run;
   const { name, directory, update, force, exclusion } = run.request;
   if (destination.written && (update || destination.written.unfinished === name)) return;
   if (await holdsNothing(destination, exclusion)) return;
@@ -253,12 +209,14 @@ async function requireUsable(destination: Destination, entries: readonly Snapsho
 }
 
 /** Removes and replaces first, because on a disk that ignores case an old name may block a new one. */
-async function install(
-  missing: readonly SnapshotEntry[],
-  { removals }: Plan<Found>,
-  installer: Installer,
-  { directory, changes, stamps }: Run & { readonly stamps: Stamps },
-): Promise<void> {
+async function install(run: Run): Promise<void> {
+  const { missing, directory, destination, installer, aside, stamps } = run;
+  const { removals } = run.plan;
+  if (isUpToDate(run)) return;
+  destination.allow(run.wanted);
+  destination.save({ unfinished: run.request.name }, { isDurable: true });
+  for (const hash of hashesAmong(run.wanted)) run.gate.staying.add(hash);
+
   const staged = new Map(missing.map((entry) => [entry.path, entry]));
   // A new directory moves with its descendants.
   const outermost = [...staged.keys()].filter((path) => !staged.has(parentOf(path)));
@@ -270,11 +228,18 @@ async function install(
     const isDone = await step.catch((error: unknown) => {
       throw treeError(error, join(directory.path, path));
     });
-    if (!isDone) throw changes.refusal([...installer.refused]);
+    if (!isDone) throw aside.refusal([...installer.refused]);
     await stamps.takeRenamed(path, before);
   }
   const parents = [...new Set(paths.map(parentOf))].map((path) => join(directory.path, path));
   await flush(directory.path, [], parents.filter(existsSync));
+  run.lock.check();
+}
+
+async function report(run: Run): Promise<Outcome> {
+  if (run.lock.isHeld) await clearStaging(run);
+  recordFinished(run.destination, run.entries, run.request.exclusion, run.stamps);
+  return { up_to_date: isUpToDate(run), warning: run.warning };
 }
 
 async function clearStaging({ directory, transfers }: Run): Promise<void> {
@@ -304,7 +269,7 @@ function makeWithParents(path: string, umask: number | undefined): void {
   if (mkdirSync(path, { recursive: true })) applyNewModes(path, newModesIn(path, umask));
 }
 
-function requireSources(entries: readonly SnapshotEntry[], { copies, groupId }: SnapshotPorts): void {
+function requireSources(entries: readonly SnapshotEntry[], { copies, groupId }: DownloadPorts): void {
   const lost = entries.filter(
     ({ hash, size, source }) =>
       hash && size > 0 && source === null && !copies.has({ groupId, manifestHash: hash }, 'own'),

@@ -2,7 +2,6 @@
 // arrives, and becomes a share. The user's changes are refused last. leftovers.ts handles what the group lacks.
 
 import { type BigIntStats, symlinkSync, unlinkSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { prefixReason } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
@@ -19,14 +18,11 @@ import { hidesMappedWrites } from '../base/system/local-disks.ts';
 import { TEMPORARY_PREFIX } from '../folder/rules/ignore.ts';
 import { FEW_FILES_MAX } from '../queue/queue.ts';
 import type { ServableShare } from '../storage/database/share-table.ts';
-import { newModesIn, setPermissions } from '../storage/disk/permissions.ts';
+import { setPermissions } from '../storage/disk/permissions.ts';
 import { isUntouched } from '../transfers/download/newer-version.ts';
 import { isWrittenBefore } from '../transfers/download/old-content.ts';
 import { kindOf, signatureOf, signaturesOf, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
-import type { Found } from './base/scan-tree.ts';
-import type { Turn } from './base/tree-downloads.ts';
-import { TreeProgress } from './base/tree-progress.ts';
 import {
   joinWarnings,
   leftOutWarning,
@@ -38,33 +34,23 @@ import {
   storableEntries,
   totalSize,
 } from './base/write-subtree.ts';
-import { hashesAmong, isSameSignature, type Plan, type Signature } from './core/download-plan.ts';
+import { isSameSignature, type Signature } from './core/download-plan.ts';
+import { downloadTree, reportWithLeftovers, type TreeResult, type TreeSteps } from './download-tree.ts';
 import { isSmall } from './fetch/fetch-contents.ts';
 import { downloadEach, isObstructed } from './fetch/ordinary-downloads.ts';
 import { StagedFiles } from './fetch/staged-files.ts';
-import { complete, type SubdirectoryRun, share } from './fetch/subdirectory-run.ts';
-import { Installer } from './install/installer.ts';
-import { findLastCopiesIn, reportReplaced, withReplaced } from './install/last-copies.ts';
-import { settleLeftovers } from './install/leftovers.ts';
-import { LocalChanges } from './install/local-changes.ts';
-import { type Preview, previewNewTree, previewTree } from './install/preview.ts';
-import { respell } from './install/respell.ts';
+import { complete, type SubdirectoryCall, type SubdirectoryRun, share } from './fetch/subdirectory-run.ts';
+import { previewNewTree } from './install/preview.ts';
+import type { Outcome, Planned, TreeRun } from './install/tree-run.ts';
 import { chooseRoot, runningDownloads, type SubdirectoryRequest, stagingName } from './plan/choose-root.ts';
-import { Destination } from './plan/destination.ts';
 import { shareFor } from './single-destination.ts';
 
 /** How long a detached run fetches small files itself: at least, and for each file. */
 const AT_ONCE_MS = { first: 1_000, each: 1 };
 
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
-type Outcome = Pick<Fetched, 'state' | 'warning' | 'up_to_date' | 'steps'>;
 
-interface Start extends DownloadPorts, Turn {
-  readonly request: SubdirectoryRequest;
-  readonly directory: DirectoryHandle;
-  readonly changes: LocalChanges;
-  readonly progress: TreeProgress;
-}
+const STEPS: TreeSteps<SubdirectoryCall, Planned<NamedEntry>> = { kind: 'subdirectory', plan, fetch, install, report };
 
 /**
  * Downloads a subdirectory's files.
@@ -77,149 +63,47 @@ export async function downloadSubdirectory(
   request: SubdirectoryRequest,
   ports: DownloadPorts & { onProgress(event: TreeProgressEvent): void; onDestination(root: string): void },
 ): Promise<Fetched> {
-  const { group_id, path, force } = request;
-  const { allowed: entries, refusals } = screenEntries(
+  const { group_id, path, peer } = request;
+  const { allowed: all, refusals } = screenEntries(
     below.map((entry) => ({ ...entry, fileName: fileNameOfPath(entry.path), path: entry.path.slice(path.length + 1) })),
   );
-  const { root, warning } = await chooseRoot({ ...ports, request, entries });
+  const { root, warning } = await chooseRoot({ ...ports, request, entries: all });
   ports.onDestination(root);
 
-  const size = totalSize(entries);
-  using progress = new TreeProgress(size, ports.onProgress);
-  const changes = new LocalChanges(root, { ...ports, force, refusesInFolder: false });
-  const work = async (): Promise<Outcome> => {
-    if (request.dry_run && !statOrNull(root)) return outcomeOf(previewNewTree(signaturesOf(entries)));
+  const size = totalSize(all);
+  const detached: NamedEntry[] = [];
+  const download = async (): Promise<TreeResult> => {
+    if (request.dry_run && !statOrNull(root)) return { ...previewNewTree(signaturesOf(all)), bytes_fetched: 0 };
     await using directory = await DirectoryHandle.reopen({ path: root, inode: null });
-    return await ports.trees.run({ ...ports, directory, progress }, (turn) => {
-      const start = { ...ports, ...turn, request, directory, changes, progress };
-      return request.dry_run ? preview(entries, start) : synchronize(entries, start);
-    });
+    const tree = { request, directory, source: path, staging: stagingName(request), size, peer };
+    return await downloadTree(STEPS, { ...ports, ...tree, all, detached, failures: [], shareWarning: null });
   };
-  const outcome = await work().catch((error: unknown) => {
-    throw changes.explain(error);
-  });
-
+  const result = await download();
   return {
     group_id,
     file_name: fileNameOfPath(path),
     path,
     destination: root,
-    files: entries.filter(({ hash }) => hash).length,
+    files: all.filter(({ hash }) => hash).length,
     size,
-    bytes_fetched: progress.bytesFetched,
-    ...outcome,
-    ...changes.report(),
-    warning: joinWarnings(warning, leftOutWarning(path, refusals), outcome.warning),
+    state: detached.length > 0 ? 'downloading' : 'complete',
+    ...result,
+    warning: joinWarnings(warning, leftOutWarning(path, refusals), result.warning),
   };
 }
 
-async function synchronize(all: readonly NamedEntry[], start: Start): Promise<Outcome> {
-  const { request, directory, changes } = start;
-  using lock = await start.lock();
-  const destination = await openDestination(start);
-  const { entries, warning } = storableEntries(all, destination.features());
+async function plan({
+  request,
+  destination,
+  all,
+  lock,
+  shares,
+  groupId,
+}: TreeRun<SubdirectoryCall>): Promise<Planned<NamedEntry>> {
+  const oldBundle = await destination.adoptBundle();
+  // Finding out what the disk can store writes to it.
+  const { entries, warning } = storableEntries(all, lock ? destination.features() : destination.knownFeatures());
   const wanted = signaturesOf(entries);
-  const first = await planSubdirectory(destination, wanted, start);
-  const isRespelled = respell(first, { directory, destination, lock });
-  const plan = isRespelled ? await planSubdirectory(destination, wanted, start) : first;
-  const { removals } = plan;
-  const lastCopies = await findLastCopiesIn(plan, wanted, start);
-  for (const [removal] of removals.values()) {
-    const { content } = removal!.entry;
-    if (content) start.offers.own.set(content.hash, content);
-  }
-
-  const staging = stagingName(request);
-  using installer = new Installer({ ...start, lock, staging, wanted, removals });
-  const run: SubdirectoryRun = {
-    ...start,
-    staging,
-    destination,
-    removals,
-    installer,
-    lock,
-    modes: newModesIn(directory.path, request.umask),
-    peer: request.peer,
-    failures: [],
-    state: 'complete',
-    warning: null,
-  };
-  await keepCurrent(entries, plan, run);
-
-  const missing = entries.filter(({ path }) => !plan.current.has(path));
-  if (missing.length > 0) {
-    lock.check();
-    makeDirectory(join(directory.path, staging), { mode: 0o700 });
-    destination.allow(wanted);
-    destination.save({}, { isDurable: true });
-    await writeEntries(missing, plan, run).catch((error: unknown) => {
-      throw withReplaced(error, lastCopies);
-    });
-    // A replaced file may have been the copy of a removed one, on which others must no longer count.
-    if (removals.size > 0) start.shares.versions.check(0).catch(() => {});
-    lock.check();
-  }
-
-  const failure = failureOf(entries, changes, run);
-  const awaited = new Set(request.detach ? missing.flatMap(({ hash }) => (hash ? hexOf(hash) : [])) : []);
-  // A failed run deletes nothing: a leftover may be the last copy of a moved file that has not arrived.
-  const deletes = !failure && request.delete === true;
-  const leftovers = await settleLeftovers({ ...run, wanted, source: request.path, deletes, awaited });
-  destination.save(failure || run.state !== 'complete' ? {} : { verifiedAtMs: Date.now() });
-  if (lock.isHeld) await rm(directory.at(staging), { recursive: true, force: true });
-  if (failure) throw withReplaced(failure, lastCopies);
-  const replaced = reportReplaced(lastCopies);
-  return {
-    ...leftovers.fields,
-    ...replaced.fields,
-    state: run.state,
-    warning: joinWarnings(warning, run.warning, replaced.warning, leftovers.warning),
-    up_to_date: !isRespelled && missing.length === 0 && leftovers.isClean,
-  };
-}
-
-/** Plans as `synchronize` does, without the lock, which would write to the directory. */
-async function preview(all: readonly NamedEntry[], start: Start): Promise<Outcome> {
-  const { request, changes } = start;
-  const destination = await openDestination(start);
-  const { entries, warning } = storableEntries(all, destination.knownFeatures());
-  const wanted = signaturesOf(entries);
-  const plan = await planSubdirectory(destination, wanted, start);
-  const replaced = reportReplaced(await findLastCopiesIn(plan, wanted, start));
-
-  const awaited = hashesAmong(new Map(request.detach ? plan.missing.map((path) => [path, wanted.get(path)!]) : []));
-  const deletes = request.delete === true;
-  const planned = await previewTree(plan, changes, {
-    ...start,
-    destination,
-    wanted,
-    source: request.path,
-    deletes,
-    awaited,
-  });
-  return {
-    ...outcomeOf(planned),
-    ...replaced.fields,
-    warning: joinWarnings(warning, replaced.warning, planned.warning),
-  };
-}
-
-function outcomeOf({ steps, fields, warning }: Preview): Outcome {
-  return { ...fields, state: 'complete', warning, up_to_date: steps.length === 0, steps };
-}
-
-async function openDestination(start: Start): Promise<Destination> {
-  const key = { path: start.directory.path, kind: 'subdirectory', source: start.request.path } as const;
-  const destination = await Destination.open(key, start);
-  await destination.adoptBundle();
-  return destination;
-}
-
-async function planSubdirectory(
-  destination: Destination,
-  wanted: ReadonlyMap<string, Signature>,
-  { request, shares, groupId }: Start,
-): Promise<Plan<Found>> {
   const update = request.update ?? false;
   const fetchesAgain = request.force && !update;
   const trustsTimes = !fetchesAgain && !hidesMappedWrites(destination.root);
@@ -235,19 +119,60 @@ async function planSubdirectory(
     const isOlder = isWrittenBefore(stats.ctimeNs, destination.written?.verifiedAtMs ?? 0);
     return isOlder && stats.isFile() && sameFile(identityOf(stats), record) ? signature : null;
   };
-  return await destination.plan({ wanted, update, trusted, fetchesAgain, skipsExtras: true, comparesModes: false });
+  const options = { wanted, update, trusted, fetchesAgain, skipsExtras: true, comparesModes: false };
+  return { entries, wanted, warning, oldBundle, plan: await destination.plan(options) };
+}
+
+/** Writes the directories, then fetches the files. Each is installed as it arrives. */
+async function fetch(run: SubdirectoryRun): Promise<void> {
+  const { directory, destination, missing } = run;
+  await keepCurrent(run);
+  if (missing.length === 0) return;
+  run.lock.check();
+  makeDirectory(join(directory.path, run.staging), { mode: 0o700 });
+  destination.allow(run.wanted);
+  destination.save({}, { isDurable: true });
+
+  const writable = await run.installer.prepare(missing, run.plan, run.modes);
+  for (const entry of writable) if (entry.kind === 'directory') complete(entry, run);
+  await using staging = await directory.enter(run.staging);
+  const files = writable.filter(({ hash }) => hash);
+  await fetchFiles(run.request.detach ? await fetchAtOnce(files, staging, run) : files, staging, run);
+}
+
+/** Writes the symlinks. They come last, so that nothing is written through one. */
+async function install(run: SubdirectoryRun): Promise<void> {
+  const { installer, missing } = run;
+  for (const entry of missing.filter(({ kind, path }) => kind === 'link' && !installer.blocked.has(path))) {
+    // It is made beside its place: that may be on another disk, and Windows needs to see what kind its target is.
+    const temporary = joinNames(parentOf(entry.path), `${TEMPORARY_PREFIX}link`);
+    const discard = (): void => {
+      if (statOrNull(installer.at(temporary))) unlinkSync(installer.at(temporary));
+    };
+    discard();
+    symlinkSync(entry.target.normalize(), installer.at(temporary));
+    if (await installer.install(entry, temporary).finally(discard)) complete(entry, run);
+  }
+  // A replaced file may have been the copy of a removed one, on which others must no longer count.
+  if (run.plan.removals.size > 0) run.shares.versions.check(0).catch(() => {});
+  if (missing.length > 0) run.lock.check();
+}
+
+async function report(run: SubdirectoryRun): Promise<Outcome> {
+  const failure = failureOf(run);
+  const record = failure || run.detached.length > 0 ? {} : { verifiedAtMs: Date.now() };
+  return await reportWithLeftovers(
+    { ...run, warning: joinWarnings(run.warning, run.shareWarning) },
+    { failure, record },
+  );
 }
 
 /** Gives the files that have the wanted content their executable bit and their share, where those are missing. */
-async function keepCurrent(
-  entries: readonly NamedEntry[],
-  { current }: Plan<Found>,
-  run: SubdirectoryRun,
-): Promise<void> {
-  const { destination } = run;
+async function keepCurrent(run: SubdirectoryRun): Promise<void> {
+  const { entries, destination } = run;
   const unshared: ServableShare[] = [];
   for (const entry of entries) {
-    const found = current.get(entry.path);
+    const found = run.plan.current.get(entry.path);
     if (!found) continue;
     await timeSliced(() => {
       // A bit that the user has set stays.
@@ -260,28 +185,6 @@ async function keepCurrent(
     });
   }
   await share(unshared, run);
-}
-
-/** Writes directories, then files, then symlinks, so that nothing is written through a symlink. */
-async function writeEntries(missing: readonly NamedEntry[], plan: Plan<Found>, run: SubdirectoryRun): Promise<void> {
-  const { installer } = run;
-  const writable = await installer.prepare(missing, plan, run.modes);
-  for (const entry of writable) if (entry.kind === 'directory') complete(entry, run);
-
-  await using staging = await run.directory.enter(run.staging);
-  const files = writable.filter(({ hash }) => hash);
-  await fetchFiles(run.request.detach ? await fetchAtOnce(files, staging, run) : files, staging, run);
-
-  for (const entry of writable.filter(({ kind }) => kind === 'link')) {
-    // It is made beside its place: that may be on another disk, and Windows needs to see what kind its target is.
-    const temporary = joinNames(parentOf(entry.path), `${TEMPORARY_PREFIX}link`);
-    const discard = (): void => {
-      if (statOrNull(installer.at(temporary))) unlinkSync(installer.at(temporary));
-    };
-    discard();
-    symlinkSync(entry.target.normalize(), installer.at(temporary));
-    if (await installer.install(entry, temporary).finally(discard)) complete(entry, run);
-  }
 }
 
 /**
@@ -329,14 +232,14 @@ async function fetchFiles(files: readonly NamedEntry[], staging: DirectoryHandle
 }
 
 /** Returns the error for the files that are not as wanted at the end of a run. */
-function failureOf(entries: readonly NamedEntry[], changes: LocalChanges, run: SubdirectoryRun): MtError | null {
-  const { installer, failures, shares, groupId, directory } = run;
+function failureOf(run: SubdirectoryRun): MtError | null {
+  const { entries, aside, installer, failures, shares, groupId, directory } = run;
   const refused = [...installer.refused].sort();
   const isCorrupt = (path: string): boolean => {
     const record = shares.record({ groupId, fileName: fileNameOfPath(`${run.request.path}/${path}`) });
     return record?.path === join(directory.path, path) && Boolean(record.corrupt);
   };
-  if (!refused.every(isCorrupt)) return changes.refusal(refused);
+  if (!refused.every(isCorrupt)) return aside.refusal(refused);
   if (refused.length > 0) {
     const advice = withCommand('The daemon repairs them once a source is online. Or add ', '--force', '.');
     return new MtError('ALREADY_DOWNLOADED', `Files in ${directory.path} are corrupt: ${listed(refused)}`, advice);

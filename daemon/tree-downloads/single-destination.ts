@@ -22,14 +22,13 @@ import type {
 } from '../network/flow/ports.ts';
 import type { ServableShare } from '../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../storage/disk/sqlite-logs.ts';
-import { compareShare } from '../storage/disk/tree/tree-index.ts';
 import { editedCopyError, lastNameOf } from '../transfers/download/destination.ts';
+import { stepsAt } from '../transfers/download/results.ts';
 import { previewResult, upToDateResult } from '../transfers/download/up-to-date.ts';
 import { type HashedCopy, inspect, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
-import { hashIn } from './core/download-plan.ts';
 import { downloadBundleInto } from './download-bundle.ts';
-import { findLastCopies, type Replaced } from './install/last-copies.ts';
+import { candidateOf, EvictionGate } from './install/eviction-gate.ts';
 import { runningDownloads } from './plan/choose-root.ts';
 import { excluding, holdsNothing } from './plan/compare-snapshot.ts';
 import { Destination } from './plan/destination.ts';
@@ -70,23 +69,15 @@ export class SingleDestination {
     );
   }
 
-  /** Returns the file's contents that this daemon has shared or written here, and that a stat still finds. */
-  async knownCopies(): Promise<Replaced[]> {
-    if (!this.#stat()) return [];
-    const path = this.#path!;
-    const shared = this.#call.shares.copiesAt(this.#file, path);
-    const written =
-      shared.length === 0 && hashIn(this.#call.trees.records.ofFile({ ...this.#file, path })?.signature ?? '');
-    const hashes = written ? [written] : [];
-    for (const copy of shared) if ((await compareShare(copy)) === 'intact') hashes.push(hexOf(copy.manifestHash));
-    return hashes.map((hash) => ({ path, absolute: path, hash }));
-  }
-
-  /** Returns the last copies among `old`, unless the download has brought the same content again. */
-  async lastAmong(old: readonly Replaced[]): Promise<Replaced[]> {
-    const last = old.length > 0 ? await findLastCopies(old, this.#call) : [];
-    const wanted = last.length > 0 && hexOf((await this.#locate()).manifest_hash);
-    return last.filter(({ hash }) => hash !== wanted);
+  /** Corrects a dry run's steps if the gate would keep what they replace. */
+  async previewLastCopy(result: DownloadResult): Promise<DownloadResult> {
+    const path = result.destination;
+    if (result.steps?.[0]?.action !== 'replace' || result.steps[0].path !== path) return result;
+    const old = candidateOf(await inspect(path, this.#call));
+    using gate = new EvictionGate(this.#call, { isDryRun: true });
+    const isRenewed = old?.hash === hexOf((await this.#locate()).manifest_hash);
+    if (!old || isRenewed || !(await gate.refusalOf(old))) return result;
+    return { ...result, steps: await stepsAt(path, { setsAside: true }), last_copies_replaced: 1 };
   }
 
   /** Returns the result of a dry run that ends with this refusal. */
@@ -109,14 +100,26 @@ export class SingleDestination {
   }
 
   async fill(): Promise<DownloadResult> {
-    return await downloadBundleInto(this.#path!, { request: this.request, file: await this.#locate() }, this.#call);
+    const { request } = this;
+    const file = await this.#locate();
+    const destination = this.#path!;
+    return {
+      group_id: request.group_id,
+      file_name: request.file_name,
+      destination,
+      size: file.size,
+      sha1: hexOf(file.sha1),
+      version: request.version ?? file.version ?? 1,
+      state: 'complete',
+      ...(await downloadBundleInto(destination, { request, file }, this.#call)),
+    };
   }
 
   /** Implements `DownloadCallOptions.examine`. @throws MtError DESTINATION_EXISTS for an edited earlier download. */
   async examine({ isDuplicate }: { readonly isDuplicate: boolean }): Promise<DestinationVerdict> {
     const { force, update, no_target_directory } = this.request;
     const stats = this.#stat();
-    // A plain --force overwrites a file unread. With --update, it is the last resort.
+    // A plain --force overwrites any file. With --update, it is the last resort.
     if (!stats || (force && !update && !stats.isDirectory() && !(await this.#isBundle()))) return null;
 
     const path = this.#path!;

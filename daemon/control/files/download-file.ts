@@ -2,10 +2,9 @@
 
 import type { DownloadProgress } from '../../../codec/control/control-api.ts';
 import type { PublicationEvent } from '../../../codec/control/download-fields.ts';
-import { isMtError, nullOn } from '../../../codec/errors.ts';
+import { isMtError } from '../../../codec/errors.ts';
 import type { DownloadRequest, DownloadResult } from '../../network/flow/ports.ts';
 import { joinWarnings } from '../../tree-downloads/base/write-subtree.ts';
-import { reportReplaced } from '../../tree-downloads/install/last-copies.ts';
 import { SingleDestination } from '../../tree-downloads/single-destination.ts';
 import type { ControlContext } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner, sourcesOfCall } from '../base/downloads.ts';
@@ -36,7 +35,6 @@ export async function downloadFile(
 
   const call = { ...ports, onProgress, isBulk };
   const destination = await SingleDestination.open(params, call);
-  const old = await destination.knownCopies();
   const download = async (): Promise<DownloadResult> => {
     if (await destination.mustBeFilled()) return await destination.fill();
     return await context.dataPlane.download(destination.request, {
@@ -45,15 +43,10 @@ export async function downloadFile(
     });
   };
   const result = await (params.dry_run ? preview(download, destination) : download());
-
-  // The download has succeeded, even if the trackers no longer answer.
-  const isUnchanged = result.up_to_date || result.steps?.some(({ action }) => action === 'refuse');
-  const replaced = reportReplaced(isUnchanged ? [] : ((await destination.lastAmong(old).catch(nullOn())) ?? []));
   return {
     ...result,
-    ...replaced.fields,
     ...(await sources.atEnd()),
-    warning: joinWarnings(warnAbout(result.destination), result.warning, replaced.warning),
+    warning: joinWarnings(warnAbout(result.destination), result.warning),
   };
 }
 
@@ -63,7 +56,7 @@ async function preview(
   destination: SingleDestination,
 ): Promise<DownloadResult> {
   try {
-    return { steps: [], ...(await download()) };
+    return await destination.previewLastCopy({ steps: [], ...(await download()) });
   } catch (error) {
     if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED')) throw error;
     return await destination.previewRefusal(error);

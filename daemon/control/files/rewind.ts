@@ -15,7 +15,6 @@ import type { CallSettings } from '../../network/trackers/client.ts';
 import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { joinWarnings, totalSize, treeError } from '../../tree-downloads/base/write-subtree.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../tree-downloads/download-snapshot.ts';
-import { reportReplaced } from '../../tree-downloads/install/last-copies.ts';
 import { excluding } from '../../tree-downloads/plan/compare-snapshot.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { downloadPortsOf, publicationWarner } from '../base/downloads.ts';
@@ -90,17 +89,13 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const outcome = await (check ? checkSnapshot : writeSnapshot)(entries, request, ports).catch((error: unknown) => {
         throw treeError(error, directory);
       });
-      const replaced = reportReplaced(outcome.lastCopies);
       const published = check ? null : warnAbout(await realpath(directory));
       return {
         files: entries.filter(({ hash }) => hash !== null).length,
         size: totalSize(entries),
-        bytes_fetched: outcome.bytesFetched,
         excluded: exclusion.counted.size,
-        up_to_date: outcome.wasUpToDate,
-        warning: joinWarnings(published, outcome.warning, replaced.warning),
-        ...replaced.fields,
-        ...outcome.changes?.report(),
+        ...outcome,
+        warning: joinWarnings(published, outcome.warning),
       };
     },
   };

@@ -4,7 +4,7 @@
 import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
-import { isMtError, nullOn } from '../../../codec/errors.ts';
+import { nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { joinWarnings, treeError } from '../../tree-downloads/base/write-subtree.ts';
@@ -34,13 +34,7 @@ export function treeHandlers(
     download_subdirectory: async (request, { signal, emit }) => {
       const { group_id: groupId, path } = request;
       const query = { group_id: groupId, paths: [path], descendants: true };
-      const [top, ...below] = await listTree(context.client, query, callOptions(request, signal)).catch(
-        (error: unknown) => {
-          // Trackers of earlier releases have no tree.
-          if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
-          throw error;
-        },
-      );
+      const [top, ...below] = await listTree(context.client, query, callOptions(request, signal));
       if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
 
       const isOwnPlace = (group: string, place: string): boolean => group === groupId && place === path;

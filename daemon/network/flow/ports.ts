@@ -13,7 +13,7 @@ import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { BanReason } from '../../pieces/types.ts';
-import type { Placement } from '../../storage/database/download-table.ts';
+import type { DownloadRecord, Placement } from '../../storage/database/download-table.ts';
 import type { LocalVersion, ServableShare } from '../../storage/database/share-table.ts';
 import type { HashedManifest } from '../../storage/disk/hash-bytes.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
@@ -298,10 +298,20 @@ export interface PeerPorts {
   readonly identity: IdentityPort;
 }
 
+/** The file or bundle at a download's destination. This daemon confirms no copy of it until this is disposed of. */
+export interface ReplacedFile extends Disposable {
+  /** Reports whether the group does not need its content, or another daemon has just confirmed a copy. */
+  mayDestroy(): Promise<boolean>;
+  /** Moves it to where no folder publishes it. @returns its new path. */
+  setAside(): Promise<string>;
+}
+
 /** Everything that the data plane needs from the rest of the daemon. */
 export interface DataPlanePorts extends PeerPorts {
   readonly shares: SharePort;
   readonly folders: NamedFolderFiles;
   /** Hashes a file or bundle; null for anything else. Only downloads with a `placement` need it. */
   hashCopy?(path: string, expectedHashes: readonly string[]): Promise<(HashedFile & HashedManifest) | null>;
+  /** Takes a content that a download is about to replace through the gate for deletions. */
+  guardReplaced?(record: DownloadRecord, old: HashedFile & { readonly hash: string }): ReplacedFile;
 }

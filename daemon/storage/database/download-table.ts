@@ -23,6 +23,8 @@ export interface Placement {
   readonly replaces?: readonly string[];
   /** The destination is a changed copy that is no share. `force` keeps it beside the new one. */
   readonly setsAside?: boolean;
+  /** The directory of the tree that the file belongs to. A replaced content without proof is kept beside that. */
+  readonly root?: string;
 }
 
 export interface DownloadRecord extends FileRef {

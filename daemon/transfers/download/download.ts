@@ -114,6 +114,10 @@ export class Download {
     return this.#state.isWithdrawn;
   }
 
+  get lastCopy(): string | null {
+    return this.#state.lastCopy;
+  }
+
   get open(): OpenDownload | null {
     return this.#open;
   }

@@ -10,7 +10,8 @@ import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import { bootId } from '../../../codec/system/process/boot.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { exists } from '../../base/system/exists.ts';
-import type { SharePort } from '../../network/flow/ports.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { ReplacedFile, SharePort } from '../../network/flow/ports.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { moveIntoPlace } from '../../storage/disk/into-place.ts';
@@ -51,7 +52,7 @@ export async function finishWhole(
   open: Whole,
   isCancelled: () => boolean,
 ): Promise<{ readonly index: Uint8Array | null } | 'damaged' | 'cancelled'> {
-  const { ctimeNs, isReplaceable, checkEarlier } = await examineDestination(state, ports);
+  const { ctimeNs, replaceable, checkEarlier } = await examineDestination(state, ports);
   let found = await checkEarlier();
   await requireFreeName(state.record, found);
 
@@ -59,16 +60,21 @@ export async function finishWhole(
   try {
     if (!(await checkWhole(state.record, open))) return 'damaged';
     // An edit can keep the size and the time, so the old content is read before it is replaced.
-    const mayHideEdit = found === 'untouched' && !isReplaceable;
-    const isHiddenEdit = mayHideEdit && !(await isOldContent(state.record, ports.shares, isCancelled));
+    const verified =
+      found === 'untouched' ? (replaceable ?? (await findOldContent(state.record, ports.shares, isCancelled))) : null;
+    const isHiddenEdit = found === 'untouched' && !verified;
     if (isHiddenEdit) found = 'differing';
-    // A cancelled comparison also reports a difference.
-    if (found === 'differing' && isCancelled()) return 'cancelled';
+
+    using replaced = found === 'differing' ? null : await guardDestination(state.record, verified, ports);
+    const mayDestroy = async (): Promise<boolean> => (await replaced?.mayDestroy()) ?? true;
+    const isDispensable = await mayDestroy();
+    // A cancelled comparison also reports a difference, and a stopping daemon gets no proof.
+    if ((found === 'differing' || !isDispensable) && isCancelled()) return 'cancelled';
 
     let unpacked: UnpackedTree | null = null;
     if (isDirectory(state.record)) {
-      // An edited or moved basis is kept, so it must share no files with the new directory.
-      const basisFiles = open.references?.asBasisFiles(found === 'untouched') ?? null;
+      // An edited, moved or needed basis is kept, so it must share no files with the new directory.
+      const basisFiles = open.references?.asBasisFiles(found === 'untouched' && isDispensable) ?? null;
       const onMade = (inode: bigint) => state.noteDirectory(inode);
       unpacked = await unpackDownload(state.record, { fd: open.file.fd, basisFiles }, { onMade, isCancelled });
       if (!unpacked) return 'cancelled';
@@ -80,10 +86,16 @@ export async function finishWhole(
     await setFinalPermissions(state.record, open.file.fd);
     if (unpacked) await requireHardLinksUnchanged(state.record, unpacked);
 
-    // The steps above take a while, and the user may have edited the destination meanwhile.
+    // The steps above take a while. The proof may have expired, and the user may have edited the destination.
+    const isKept = !isDispensable || !(await mayDestroy());
     const last = await checkEarlier();
-    const old = last === 'untouched' && found === 'differing' ? found : last;
+    let old = last === 'untouched' && found !== 'untouched' ? 'differing' : last;
     const isHardLinked = Boolean(unpacked?.linked.paths.length);
+    if (isKept && (old === 'untouched' || state.record.force) && (await exists(state.record.destination))) {
+      if (isHardLinked) return 'damaged';
+      state.noteLastCopy(await replaced!.setAside());
+      old = null;
+    }
     const keptAs = await giveFinalName(state.record, old, { isHardLinked, ctimeNs });
     if (keptAs !== null) state.noteOldCopy(keptAs, { isHiddenEdit });
 
@@ -96,12 +108,16 @@ export async function finishWhole(
 
 /**
  * Examines what the destination holds before finishing begins.
- * @returns its ctime, whether its content was found to be replaceable, and a function that gives its current state.
+ * @returns its ctime, its content if that was found to be replaceable, and a function that gives its current state.
  */
 async function examineDestination(
   state: DownloadState,
   ports: DownloadContext['ports'],
-): Promise<{ ctimeNs: bigint | null; isReplaceable: boolean; checkEarlier: () => Promise<EarlierVersionState> }> {
+): Promise<{
+  ctimeNs: bigint | null;
+  replaceable: ServableShare | null;
+  checkEarlier: () => Promise<EarlierVersionState>;
+}> {
   const ctimeNs = await ctimeOf(state.record.destination);
   const { placement } = state.record;
   const replaceable = await findReplaceable(state.record, ports);
@@ -116,14 +132,33 @@ async function examineDestination(
     // With `replaces`, only those contents may be overwritten, whatever this daemon shares from that path.
     return placement.replaces && !force ? null : await earlierVersionStateOf(state.record, ports);
   };
-  return { ctimeNs, isReplaceable: Boolean(replaceable), checkEarlier };
+  return { ctimeNs, replaceable, checkEarlier };
 }
 
-/** Reports whether the destination still has the content of a version that was recorded at that path. */
-async function isOldContent(record: DownloadRecord, shares: SharePort, isCancelled: () => boolean): Promise<boolean> {
+/** Returns the version that was recorded at the destination, if that still has its content. */
+async function findOldContent(
+  record: DownloadRecord,
+  shares: SharePort,
+  isCancelled: () => boolean,
+): Promise<ServableShare | null> {
   for (const copy of shares.copiesAt(record, record.destination))
-    if (await hasRecordedContent(copy, isCancelled)) return true;
-  return false;
+    if (await hasRecordedContent(copy, isCancelled)) return copy;
+  return null;
+}
+
+/**
+ * Returns the guard of the content that the download would destroy, or null if there is none.
+ * @param verified the unchanged version at the destination. Any other file there is read, because `force` overwrites it.
+ */
+async function guardDestination(
+  record: DownloadRecord,
+  verified: ServableShare | null,
+  ports: DownloadContext['ports'],
+): Promise<ReplacedFile | null> {
+  const isForced = !verified && record.force && (await lstat(record.destination).catch(() => null))?.isFile();
+  const forced = isForced ? await ports.hashCopy?.(record.destination, []) : null;
+  const old = verified ? { ...verified, hash: hexOf(verified.manifestHash) } : forced;
+  return old && old.hash !== hexOf(record.manifestHash) ? (ports.guardReplaced?.(record, old) ?? null) : null;
 }
 
 /**

@@ -13,7 +13,7 @@ export function destinationBusyError(destination: string): MtError {
   );
 }
 
-export function downloadResultOf({ record, manifest }: Download, warning: string | null): DownloadResult {
+export function downloadResultOf({ record, manifest, lastCopy }: Download, warning: string | null): DownloadResult {
   return {
     group_id: record.groupId,
     file_name: record.fileName,
@@ -23,8 +23,19 @@ export function downloadResultOf({ record, manifest }: Download, warning: string
     version: record.version,
     bytes_fetched: record.bytesFetched,
     state: record.phase === 'finishing' ? 'downloading' : record.phase,
-    warning,
+    warning: [lastCopy && lastCopiesWarning([lastCopy]), warning].filter(Boolean).join(' ') || null,
+    ...(lastCopy && { last_copies_replaced: 1 }),
   };
+}
+
+/** Describes the replaced contents that were kept for lack of proof. @param paths where they are now. */
+export function lastCopiesWarning(paths: readonly string[]): string | null {
+  if (paths.length === 0) return null;
+  const kept =
+    paths.length === 1
+      ? `A replaced file is kept as ${paths[0]}`
+      : `${paths.length} replaced files are kept, such as ${paths[0]}`;
+  return `${kept}: a snapshot or a current file may need that content, and no other computer has confirmed a copy.`;
 }
 
 /** Returns a dry run's steps for a file or bundle that is written as a whole. */

@@ -24,6 +24,8 @@ const FAILED_FLUSH = 'failed flush';
 export class DownloadState {
   /** This run has set the finished directory aside after a failed flush. */
   wasSetAside = false;
+  /** Where the replaced content was kept for lack of proof. A tree's run reports that by itself. */
+  lastCopy: string | null = null;
   readonly #table: DownloadTable;
   readonly #log: Logger;
   readonly #beganMs = performance.now();
@@ -101,6 +103,12 @@ export class DownloadState {
     const how = isHiddenEdit ? ' without a new modification time' : '';
     this.#oldCopyWarning = `"${destination}" had been changed${how}. It is kept as "${path}".`;
     this.#log.warn({ group: groupId, file: fileName, kept: path }, 'the replaced copy differed from its version');
+  }
+
+  noteLastCopy(path: string): void {
+    const { groupId, fileName, placement } = this.#record;
+    if (!placement.root) this.lastCopy = path;
+    this.#log.warn({ group: groupId, file: fileName, kept: path }, 'no other copy of the replaced one was confirmed');
   }
 
   /** Clears the reason for a pause. */

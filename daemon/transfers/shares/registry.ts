@@ -95,6 +95,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.#deps.table.namesOf(userId, groupId, manifestHash);
   }
 
+  /** Returns the groups of the logged-in user's shares and earlier copies. */
+  groups(): Set<string> {
+    return new Set([...this.records().map(({ groupId }) => groupId), ...this.versions.groups()]);
+  }
+
   /** Returns the group's directories among the shares and earlier copies. */
   bundles(groupId: string): LocalVersion[] {
     const own = [...this.#records.bundles].filter(({ userId }) => userId === this.session?.userId);

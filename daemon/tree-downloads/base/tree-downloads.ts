@@ -10,7 +10,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import type { DestinationTable } from '../../storage/database/destination-table.ts';
 import type { ContentKey, CopyPurpose, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
 import { DirectoryLock } from './directory-lock.ts';
-import type { HashedCopy } from './inspect.ts';
+import type { Candidate, HashedCopy } from './inspect.ts';
 import type { TreeProgress } from './tree-progress.ts';
 
 /** A run's contents by hash. Those in `own` are in the user's directory, and no peer gets them. */
@@ -54,6 +54,8 @@ export class TreeDownloads implements Holder {
   readonly #runs = new Map<string, Run>();
   /** The running commands for subdirectories and bundles, with the function that cancels each and waits for its end. */
   readonly #commands = new Map<FileRef, () => Promise<unknown>>();
+  /** By directory, where its latest run sets contents aside. Its downloads may outlive that run. */
+  readonly asides = new Map<string, { keepLastCopy(path: string, source: string, copy: Candidate): string }>();
   #sweep: Promise<void> | null = null;
 
   constructor({ records, daemonId, userId }: Deps) {

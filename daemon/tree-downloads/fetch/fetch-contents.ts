@@ -1,15 +1,10 @@
 // Has the fetch service deliver a tree's contents, and repeats what found no source.
 
 import { randomUUID } from 'node:crypto';
-import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import { FSYNC_OPEN_FLAGS, syncDirectory } from '../../../codec/system/files/durable.ts';
-import { syncWholeDisk } from '../../../codec/system/process/syncfs.ts';
-import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
 import type { FolderTransfers, Receiver, Wanted } from '../../network/flow/folder-ports.ts';
 import type { SourceTally } from '../../network/flow/source-tally.ts';
 import { AWAITING_TURN } from '../../transfers/fetch/reasons.ts';
@@ -19,9 +14,6 @@ import type { SubtreeEntry } from '../base/write-subtree.ts';
 /** How long to wait for a source: the same as for a single download. */
 const SOURCELESS_MS_MAX = 30_000;
 const RETRY_MS = 1_000;
-/** For more paths, one flush of the whole disk is cheaper. */
-const FSYNCS_MAX = 64;
-const FSYNCS_AT_ONCE = 4;
 
 export interface Transfer {
   readonly groupId: string;
@@ -103,19 +95,4 @@ export async function fetchContents<T extends Wanted>(
     await transfers.fetches.request([...pending], { ...order, priority: 'bulk' });
     if (pending.size > 0) await sleep(RETRY_MS, null, { signal }).catch(() => {});
   }
-}
-
-/** Makes files and directories on the disk of `root` durable, so that a power cut leaves no empty files. */
-export async function flush(root: string, files: readonly string[], directories: readonly string[]): Promise<void> {
-  if (
-    files.length + directories.length > FSYNCS_MAX &&
-    (await isOnLocalFileSystem(root)) &&
-    (await syncWholeDisk(root))
-  )
-    return;
-  await forEachConcurrently(files, FSYNCS_AT_ONCE, async (path) => {
-    await using file = await open(path, FSYNC_OPEN_FLAGS);
-    await file.sync();
-  });
-  await forEachConcurrently(directories, FSYNCS_AT_ONCE, syncDirectory);
 }

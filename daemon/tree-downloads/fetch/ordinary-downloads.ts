@@ -46,7 +46,7 @@ export async function downloadEach(
 }
 
 /** Reports whether the file's path has something that only the installer can remove. */
-export function isObstructed({ path }: NamedEntry, { removals }: SubdirectoryRun): boolean {
+export function isObstructed({ path }: NamedEntry, { plan: { removals } }: SubdirectoryRun): boolean {
   return removals.get(path)?.some(({ entry, isChanged }) => isChanged || !entry.content) ?? false;
 }
 
@@ -80,14 +80,15 @@ async function download(
 
   const destination = join(run.directory.path, file.path);
   const params = { group_id, file_name: file.fileName, destination, force: false, detach, peer, umask };
-  const old = isObstructed(file, run) ? null : run.removals.get(file.path)?.[0]?.entry.content;
+  const old = isObstructed(file, run) ? null : run.plan.removals.get(file.path)?.[0]?.entry.content;
   // A download of an earlier run, or another daemon, may deliver the same version meanwhile.
   const replaces = old ? [old.hash, hexOf(file.hash!)] : [hexOf(file.hash!)];
   const onProgress = (row: DownloadRow): void => {
     progress.advance(file.path, Math.min(row.bytes_done, file.size));
     progress.downloads.set(file.path, row);
   };
-  const options = { ...call, onProgress, tally: run.tally, placement: { replaces, executable: file.executable } };
+  const placement = { replaces, executable: file.executable, root: run.directory.path };
+  const options = { ...call, onProgress, tally: run.tally, placement };
   const bytesBefore = progress.bytesDone;
   const result = await run.transfers
     .download({ ...params, no_target_directory: true }, options)
@@ -99,9 +100,9 @@ async function download(
   if (!result) return download(file, run, { ...call, umask });
 
   progress.bytesFetched += result.bytes_fetched ?? 0;
-  run.warning ??= result.warning;
+  run.shareWarning ??= result.warning;
   if (result.state === 'complete') {
     await run.destination.noteBundle(file, destination);
     complete(file, run);
-  } else run.state = 'downloading';
+  } else run.detached.push(file);
 }

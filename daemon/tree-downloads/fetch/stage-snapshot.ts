@@ -19,12 +19,13 @@ import type { Staging as Place, StagedContent } from '../../network/flow/folder-
 import { ifSupported, isUnsupported, type NewModes } from '../../storage/disk/permissions.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import { type DirectoryLock, STAGING } from '../base/directory-lock.ts';
+import { flush } from '../base/flush.ts';
 import { type HashedCopy, type Hashing, hashCopy, signaturesOf, statOrNull } from '../base/inspect.ts';
 import { TreeScanner } from '../base/scan-tree.ts';
 import type { Offers } from '../base/tree-downloads.ts';
 import { applyNewModes, destinationExistsError, makeDirectory, resetModes } from '../base/write-subtree.ts';
 import { isSameSignature } from '../core/download-plan.ts';
-import { type Content, contentsOf, fetchContents, flush, isSmall, type Transfer } from './fetch-contents.ts';
+import { type Content, contentsOf, fetchContents, isSmall, type Transfer } from './fetch-contents.ts';
 
 export const STAGED_TREE = `${STAGING}/tree`;
 

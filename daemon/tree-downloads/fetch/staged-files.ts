@@ -11,9 +11,10 @@ import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { StagedContent, Staging } from '../../network/flow/folder-ports.ts';
 import type { LocalVersion, ServableShare } from '../../storage/database/share-table.ts';
+import { flush } from '../base/flush.ts';
 import { inspect } from '../base/inspect.ts';
 import { applyNewModes, type NamedEntry, resetModes } from '../base/write-subtree.ts';
-import { contentsOf, fetchContents, flush, isSmall, type Transfer } from './fetch-contents.ts';
+import { contentsOf, fetchContents, isSmall, type Transfer } from './fetch-contents.ts';
 import { complete, type SubdirectoryRun, share } from './subdirectory-run.ts';
 
 interface Verified {
@@ -51,7 +52,7 @@ export class StagedFiles {
       .filter((file) => !isSmall(file))
       .map((file) => ({
         ...contentsOf([file], nameOf)[0]!,
-        basis: run.removals.get(file.path)?.[0]?.entry.content?.hash ?? null,
+        basis: run.plan.removals.get(file.path)?.[0]?.entry.content?.hash ?? null,
       }));
     await fetchContents(
       [...contentsOf(small, nameOf), ...large],

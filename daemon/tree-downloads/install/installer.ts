@@ -1,5 +1,5 @@
-// Carries out a tree download's plan. It deletes only what it has just read again and found unchanged. Each step is
-// atomic, so after a crash a path has its old entry, its new one, or none.
+// Carries out a tree download's plan. It deletes only what it has just read again and found unchanged, and what the
+// gate lets go. Each step is atomic, so after a crash a path has its old entry, its new one, or none.
 
 import { closeSync, constants, openSync, readdirSync, renameSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -9,6 +9,7 @@ import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { type DirectoryHandle, PathResolver } from '../../base/system/directory-handle.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import { type NewModes, setBundlePermissions, setPermissions } from '../../storage/disk/permissions.ts';
 import { hasDatabaseLog, SIDECAR_ENDINGS } from '../../storage/disk/sqlite-logs.ts';
 import type { DirectoryLock } from '../base/directory-lock.ts';
@@ -16,7 +17,8 @@ import { type Hashing, ignoredAs, inspect, isUntouched, statOrNull } from '../ba
 import type { Found } from '../base/scan-tree.ts';
 import { applyNewModes, makeDirectory, type SubtreeEntry } from '../base/write-subtree.ts';
 import type { Plan, Removal, Signature } from '../core/download-plan.ts';
-import type { LocalChanges } from './local-changes.ts';
+import { candidateOf, type EvictionGate } from './eviction-gate.ts';
+import type { SetAside } from './set-aside.ts';
 
 interface Installation extends Hashing {
   readonly directory: DirectoryHandle;
@@ -24,7 +26,8 @@ interface Installation extends Hashing {
   readonly staging: string;
   readonly wanted: ReadonlyMap<string, Signature>;
   readonly removals: Plan<Found>['removals'];
-  readonly changes: LocalChanges;
+  readonly aside: SetAside;
+  readonly gate: EvictionGate;
   readonly lock: DirectoryLock;
 }
 
@@ -37,6 +40,8 @@ interface Staged {
 export class Installer implements Disposable {
   /** The changed paths that were left as they are. */
   readonly refused = new Set<string>();
+  /** The missing paths that `prepare` has found blocked by those changes. */
+  readonly blocked = new Set<string>();
   readonly #run: Installation;
   readonly #target: PathResolver;
   readonly #staged: PathResolver;
@@ -57,9 +62,9 @@ export class Installer implements Disposable {
     { changed }: Plan<Found>,
     modes: NewModes,
   ): Promise<T[]> {
-    const { removals, changes } = this.#run;
-    if (!changes.mayMove) for (const path of changed) this.refused.add(path);
-    const blocked = new Set<string>();
+    const { removals, aside } = this.#run;
+    if (!aside.mayMove) for (const path of changed) this.refused.add(path);
+    const { blocked } = this;
     for (const { path, kind } of missing) {
       const isRefused = removals.get(path)?.some(({ entry }) => this.refused.has(entry.path));
       if (isRefused || blocked.has(parentOf(path))) blocked.add(path);
@@ -72,8 +77,10 @@ export class Installer implements Disposable {
   }
 
   /** Renames a staged entry into place. @returns false if a change of the user's is in the way. */
-  install(entry: SubtreeEntry, stagedPath: string): Promise<boolean> {
-    return this.#replace(entry.path, { entry, path: stagedPath });
+  async install(entry: SubtreeEntry, stagedPath: string): Promise<boolean> {
+    const isDone = await this.#replace(entry.path, { entry, path: stagedPath });
+    if (isDone && entry.hash) this.#run.gate.staying.add(hexOf(entry.hash));
+    return isDone;
   }
 
   /** Frees a path. @returns false if a change of the user's stays there. */
@@ -121,7 +128,14 @@ export class Installer implements Disposable {
     const { diskPath } = entry;
     const before = this.#stat(diskPath);
     if (!before) return 'removed';
+    const copy = isChanged ? null : candidateOf(entry);
+    const isRenewed = successor?.entry.hash && hexOf(successor.entry.hash) === copy?.hash;
+    const mustKeep = async (): Promise<boolean> =>
+      copy !== null && !isRenewed && (await this.#run.gate.refusalOf(copy)) !== null;
+    // A stat shows no edit inside a bundle, so the wait for proof precedes the read. That proof may expire during it.
+    const isUnproven = await mustKeep();
     const isAsPlanned = !isChanged && (await this.#isAsScanned(entry, before.isDirectory()));
+    const isKept = isAsPlanned && (isUnproven || (await mustKeep()));
 
     // Nothing is awaited between these checks and the step that they allow.
     this.#run.lock.check();
@@ -131,7 +145,8 @@ export class Installer implements Disposable {
       return this.#setAside(diskPath) ? 'removed' : 'refused';
 
     if (entry.signature === 'directory') return this.#removeDirectory(diskPath) ? 'removed' : 'refused';
-    if (after.isDirectory()) await this.#discardTree(diskPath);
+    if (isKept) this.#run.aside.keepLastCopy(diskPath, this.at(diskPath), copy!);
+    else if (after.isDirectory()) await this.#discardTree(diskPath);
     else if (successor?.entry.kind === 'file' || successor?.entry.kind === 'link') {
       this.#rename(successor);
       return 'replaced';
@@ -166,15 +181,15 @@ export class Installer implements Disposable {
   }
 
   #setAside(path: string): boolean {
-    const { changes, lock } = this.#run;
-    if (!changes.mayMove) {
+    const { aside, lock } = this.#run;
+    if (!aside.mayMove) {
       this.refused.add(path);
       return false;
     }
     lock.check();
     const sidecars = this.#hasLog(path) ? SIDECAR_ENDINGS.map((ending) => path + ending) : [];
-    for (const sidecar of sidecars) if (this.#stat(sidecar)) changes.moveAside(sidecar, this.#target);
-    changes.moveAside(path, this.#target);
+    for (const sidecar of sidecars) if (this.#stat(sidecar)) aside.moveAside(sidecar, this.#target);
+    aside.moveAside(path, this.#target);
     return true;
   }
 

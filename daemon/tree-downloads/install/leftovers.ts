@@ -1,11 +1,10 @@
 // Finds the files of a downloaded directory that the group has moved or removed since. `--delete` removes those that
-// this daemon has written and nobody has changed, within the limits of last-copies.ts. The others are named.
+// this daemon has written and nobody has changed, within the limits of eviction-gate.ts. The others are named.
 
 import { type Dirent, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath, join as joinNames, leafName } from '../../../codec/group-path.ts';
-import { getOrInsert } from '../../../codec/maps.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
@@ -21,16 +20,9 @@ import { joinWarnings, LISTED_MAX, listed, makeDirectory } from '../base/write-s
 import { hashesAmong, isSameSignature, type Removal, type Signature } from '../core/download-plan.ts';
 import type { Destination } from '../plan/destination.ts';
 import { wasVersion } from '../plan/known-versions.ts';
+import { candidateOf, EvictionGate } from './eviction-gate.ts';
 import { Installer } from './installer.ts';
-import { type Evictions, evictContents, findUnproven, type Kept } from './last-copies.ts';
-import { LocalChanges } from './local-changes.ts';
-
-const NO_PROOF: Readonly<Record<NoProofReason, string>> = {
-  last_copy: 'no other computer has them',
-  unconfirmed: 'no other computer has confirmed a copy just now',
-  older_daemon: 'the computers that have them are too old to confirm a copy',
-  older_trackers: 'the trackers are too old to let another computer confirm a copy',
-};
+import { SetAside } from './set-aside.ts';
 
 export interface LeftoverSearchOptions extends DownloadPorts {
   readonly destination: Destination;
@@ -52,7 +44,7 @@ interface Leftover extends Pick<Found, 'path' | 'diskPath'> {
   /** False for a bundle. */
   readonly isDirectory: boolean;
   /** Set if it stays because the group needs its content. */
-  readonly noProof?: NoProofReason | undefined;
+  readonly noProof?: NoProofReason | null;
 }
 
 export interface LeftoverReport {
@@ -84,21 +76,21 @@ export async function previewLeftovers(
   search: LeftoverSearchOptions,
 ): Promise<LeftoverReport & { deleted: string[]; staying: string[] }> {
   const found = await new LeftoverSearch(search).find();
-  const { files, evictions } = await readDeletable(search.deletes ? found : [], search);
-  const kept = await findUnproven(evictions, search);
-  const isDeleted = (leftover: Leftover): boolean =>
-    files.has(leftover) && !kept.has(files.get(leftover)!.content?.hash ?? '');
+  const files = await readDeletable(search.deletes ? found : [], search);
+  using gate = gateFor(files, search, { isDryRun: true });
+  const deleted: Leftover[] = [];
+  const staying: Leftover[] = [];
+  for (const leftover of found) {
+    const noProof = await refusalOf(files.get(leftover), gate);
+    if (files.has(leftover) && !noProof) deleted.push(leftover);
+    else staying.push({ ...leftover, noProof });
+  }
 
-  const staying = withReasons(
-    found.filter((leftover) => !isDeleted(leftover)),
-    files,
-    kept,
-  );
   const { fields, ...report } = reportOf(found, staying, search);
   return {
     ...report,
     fields: search.deletes ? { ...fields, deleted: 0 } : fields,
-    deleted: filesAmong(found.filter(isDeleted)),
+    deleted: filesAmong(deleted),
     staying: [...filesAmong(staying), ...search.destination.unverified],
   };
 }
@@ -121,7 +113,7 @@ function reportOf(
   const deleted = filesAmong(found).length - stale.length;
   const fields = deletes ? { deleted } : {};
   if (paths.length === 0) return { isClean: deleted === 0, warning: null, fields };
-  const warnings = [...Map.groupBy(staying, ({ noProof }) => noProof)].map(([reason, some]) =>
+  const warnings = [...Map.groupBy(staying, ({ noProof }) => noProof ?? null)].map(([reason, some]) =>
     reason ? neededWarning(filesAmong(some), reason, run) : staleWarning(filesAmong(some), run),
   );
   return {
@@ -133,7 +125,7 @@ function reportOf(
 
 /** Reads the group's history. @returns null if the trackers do not list it to this daemon. */
 export function readHistory(ports: DownloadPorts): Promise<GroupHistory | null> {
-  return readPast(ports).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'FORBIDDEN'));
+  return readPast(ports).catch(nullOn('FORBIDDEN'));
 }
 
 function staleWarning(
@@ -153,7 +145,8 @@ function neededWarning(
   { destination, source }: LeftoverSearchOptions,
 ): string {
   const files = `${reason === 'last_copy' ? 'the last copies of ' : ''}files that ${source}/ no longer has`;
-  const why = `They stay because the group has them at another path or in a snapshot, and ${NO_PROOF[reason]}.`;
+  const lack = reason === 'last_copy' ? 'has them' : 'has confirmed a copy just now';
+  const why = `They stay because the group has them at another path or in a snapshot, and no other computer ${lack}.`;
   const advice = reason === 'last_copy' ? ' To let others fetch a moved file, download it here by its new path.' : '';
   return `${destination.root} has ${files}: ${listed(paths)}. ${why}${advice}`;
 }
@@ -170,61 +163,60 @@ function filesAmong(leftovers: readonly Leftover[]): string[] {
 
 /** Deletes through the installer, which reads each file again. @returns the leftovers that stay. */
 async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promise<Leftover[]> {
-  const { files, byContent, evictions } = await readDeletable(leftovers, run);
+  const files = await readDeletable(leftovers, run);
   run.lock.check();
   makeDirectory(join(run.directory.path, run.staging), { mode: 0o700 });
   const removals = new Map<string, Removal<Found>[]>();
   // A change that is in nobody's way is not set aside, even with --force.
-  const changes = new LocalChanges(run.directory.path, { ...run, force: false, refusesInFolder: false });
-  using installer = new Installer({ ...run, removals, changes });
+  const aside = new SetAside(run.directory.path, { ...run, force: false });
+  using gate = gateFor(files, run, { isDryRun: false });
+  using installer = new Installer({ ...run, removals, aside, gate });
 
-  const deleted = new Set<Leftover>();
-  const remove = async (leftover: Leftover, read: Inspected | null | undefined): Promise<void> => {
-    if (!read) return;
-    removals.set(leftover.path, [{ entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false }]);
-    if (await installer.vacate(leftover.path)) deleted.add(leftover);
-  };
+  const staying: Leftover[] = [];
   try {
-    const kept = await evictContents(evictions, run, async (hash) => {
-      for (const leftover of byContent.get(hash)!) await remove(leftover, files.get(leftover));
-    });
     for (const leftover of leftovers) {
       // A directory is read only now, after its files were deleted.
       const read = leftover.isDirectory ? await readIfDeletable(leftover, run) : files.get(leftover);
-      if (!read?.content || !byContent.has(read.content.hash)) await remove(leftover, read);
+      const noProof = await refusalOf(read, gate);
+      if (read)
+        removals.set(leftover.path, [
+          { entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false },
+        ]);
+      if (!read || noProof || !(await installer.vacate(leftover.path))) staying.push({ ...leftover, noProof });
     }
-    return withReasons(
-      leftovers.filter((leftover) => !deleted.has(leftover)),
-      files,
-      kept,
-    );
+    return staying;
   } finally {
     // Others must no longer count on the copies of removed files.
     await reportDeletedCopies(run.shares);
   }
 }
 
-/** Reads the leftovers that the user has not changed. `byContent` has those whose content would leave the directory. */
+/** Reads the files among the leftovers that the user has not changed. */
 async function readDeletable(
   leftovers: readonly Leftover[],
   search: LeftoverSearchOptions,
-): Promise<{ files: Map<Leftover, Inspected>; byContent: Map<string, Leftover[]>; evictions: Evictions }> {
-  // A content that was moved within the directory has its new copy by now.
-  const wantedHashes = hashesAmong(search.wanted);
+): Promise<Map<Leftover, Inspected>> {
   const files = new Map<Leftover, Inspected>();
-  const byContent = new Map<string, Leftover[]>();
   for (const leftover of leftovers) {
     const read = leftover.isDirectory ? null : await readIfDeletable(leftover, search);
     if (read) files.set(leftover, read);
-    if (read?.content && !wantedHashes.has(read.content.hash))
-      getOrInsert(byContent, read.content.hash, () => []).push(leftover);
   }
-  const evictions = new Map([...byContent].map(([hash, some]) => [hash, some.map((one) => files.get(one)!.content!)]));
-  return { files, byContent, evictions };
+  return files;
 }
 
-function withReasons(staying: readonly Leftover[], files: ReadonlyMap<Leftover, Inspected>, kept: Kept): Leftover[] {
-  return staying.map((leftover) => ({ ...leftover, noProof: kept.get(files.get(leftover)?.content?.hash ?? '') }));
+function gateFor(
+  files: ReadonlyMap<Leftover, Inspected>,
+  search: LeftoverSearchOptions,
+  { isDryRun }: { isDryRun: boolean },
+): EvictionGate {
+  const expected = [...files.values()].flatMap((read) => candidateOf(read) ?? []);
+  // A content that was moved within the directory has its new copy by now.
+  return new EvictionGate(search, { expected, staying: hashesAmong(search.wanted), isDryRun });
+}
+
+async function refusalOf(read: Inspected | null | undefined, gate: EvictionGate): Promise<NoProofReason | null> {
+  const copy = read && candidateOf(read);
+  return copy ? await gate.refusalOf(copy) : null;
 }
 
 async function readIfDeletable(

@@ -142,10 +142,11 @@ export class Destination {
   }
 
   /** Records the files of an unchanged bundle, once the group has replaced it with a subdirectory. */
-  async adoptBundle(): Promise<void> {
+  async adoptBundle(): Promise<HashedCopy | null> {
     const bundle = this.written ? null : this.#bundleRecord();
     const copy = bundle && (await this.#readAsBundle(bundle.signature));
     if (copy) this.allow(signaturesOf(await readMembers(copy.tree!, this.scanner)));
+    return copy;
   }
 
   /** Adds to what the paths may hold. */

@@ -20,7 +20,7 @@ const READS_AT_ONCE = 8;
 const STATES_MAX = 32;
 
 /** The errors by which the trackers say that they know no such state. */
-const unlessUnknown = nullOn('NO_SUCH_FILE', 'NO_SUCH_SNAPSHOT', 'PROTOCOL', 'PROTOCOL_VERSION', 'INVALID_ARGUMENT');
+const unlessUnknown = nullOn('NO_SUCH_FILE', 'NO_SUCH_SNAPSHOT', 'INVALID_ARGUMENT');
 
 interface Candidate extends Inspected {
   /** Relative to the source. */

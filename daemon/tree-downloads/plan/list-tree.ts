@@ -1,8 +1,6 @@
 // Lists some paths of a group's tree at one revision, and reads only those from the trackers.
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { isMtError } from '../../../codec/errors.ts';
-import { parentOf } from '../../../codec/group-path.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
 import type { Params, Result } from '../../../codec/wire/rpc.ts';
@@ -17,10 +15,7 @@ const READS_AT_ONCE = 8;
 
 /** Returns the queried entries, sorted by path. */
 export async function listTree(client: TrackerClient, query: Query, wait: CallSettings): Promise<Entry[]> {
-  const entries = await walk(client, query, wait).catch((error: unknown) => {
-    if (isMtError(error, 'PROTOCOL_VERSION')) return readFeed(client, query, wait);
-    throw error;
-  });
+  const entries = await walk(client, query, wait);
   return [...entries.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
@@ -53,25 +48,6 @@ async function walk(
       const read = (from: string | null) => client.read('list_directory', { group_id, path, revision, from }, wait);
       for await (const page of pagesOf(read)) page.entries.forEach(add);
     });
-  }
-  return entries;
-}
-
-/** Lists the entries from the change feed. Trackers before protocol 5 offer only the change feed of the whole group. */
-async function readFeed(
-  client: TrackerClient,
-  { group_id, paths, descendants }: Query,
-  wait: CallSettings,
-): Promise<Map<string, Entry>> {
-  const wanted = new Set(paths);
-  const isWanted = (path: string): boolean =>
-    wanted.has(path) || (descendants && path !== '' && isWanted(parentOf(path)));
-  const entries = new Map<string, Entry>();
-  for await (const page of pagesOf((after) => client.read('changes', { group_id, since: 0, after }, wait))) {
-    for (const { path, kind, size, executable, target, hash } of page.changes) {
-      if (kind === 'removed') entries.delete(path);
-      else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target, hash });
-    }
   }
   return entries;
 }

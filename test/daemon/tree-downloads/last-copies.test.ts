@@ -1,12 +1,15 @@
 // What downloads may delete or replace, with a real tracker and whole daemons. Bob and Cat mirror Ann's `set/`.
-import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, utimesSync } from 'node:fs';
+import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { reportDeletedCopies } from '../../../daemon/transfers/shares/bulk-shares.ts';
+import { Installer } from '../../../daemon/tree-downloads/install/installer.ts';
 import { safety } from '../../harness/safety.ts';
+import { until } from '../../harness/until.ts';
 import { type LocalMember, LocalTeam } from '../local-team.ts';
 import { MirroredGroup, mirror, replacing } from './mirrors.ts';
 
@@ -174,55 +177,147 @@ test('--delete asks again if its proof has expired during the eviction', async (
   safety.ok(has(bob));
 });
 
-test('with trackers that order no evictions, --delete removes only what the group does not need', async () => {
-  await shareElsewhere();
-  await group.publish('set/new', 'new');
-  await group.remove('set/stays');
-  const { client } = bob.daemon.context;
-  const command = client.command.bind(client) as (method: string, ...rest: unknown[]) => Promise<unknown>;
-  using _older = replacing(client, 'command', async (method: string, ...rest: unknown[]) => {
-    if (method === 'evict_downloads') throw new MtError('PROTOCOL_VERSION', 'too old');
-    return await command(method, ...rest);
-  });
-  const { deleted, leftovers } = await clean(bob);
-  safety.equal({ deleted, leftovers }, { deleted: 1, leftovers: ['file'] });
-});
+/** Only Bob has the content of the snapshot `first`, which a newer version has replaced. */
+async function outdate(path: string, old: string, newer = 'newer'): Promise<void> {
+  await group.snapshot('first');
+  await group.publish(path, newer);
+  await group.untilCounted(bob, old, 0);
+}
 
-test("an update replaces a snapshot's last copy with a warning, and any other copy without one", async () => {
+/** Has Cat fetch a file of the snapshot `first`. */
+async function readFirst(path: string): Promise<string> {
+  await cat.call('download_snapshot', { group_id: team.groupId, name: 'first', directory: cat.path('first') });
+  return cat.read(`first/${path}`);
+}
+
+const kept = (path: string): string | null => (existsSync(bob.path(path)) ? bob.read(path) : null);
+
+test("an update sets a snapshot's last copy aside, where the group can fetch it, and deletes any other copy", async () => {
   await mirror(team, bob);
   await mirror(team, cat);
   await group.snapshot('first');
   await group.publish('set/file', 'newer');
-  await group.untilCounted(bob, 'needed', 1);
   assert.is((await mirror(team, cat)).last_copies_replaced, undefined);
+  assert.not(existsSync(cat.path('out.old')));
 
-  await group.untilCounted(bob, 'needed', 0);
+  const { steps } = await mirror(team, bob, { dry_run: true });
   const result = await mirror(team, bob);
+  safety.is(kept('out.old/file'), 'needed');
   assert.is(bob.read('out/file'), 'newer');
+  assert.equal(
+    steps!.map(({ action }) => action),
+    ['set_aside', 'write'],
+  );
   assert.is(result.last_copies_replaced, 1);
-  assert.match(result.warning!, 'last known copy of file.');
+  assert.match(result.warning!, bob.path('out.old/file'));
+  assert.is(await readFirst('set/file'), 'needed');
 });
 
-test("a single file's update warns when it replaces a snapshot's last copy", async () => {
-  await ann.publish('single', 'first');
-  await bob.download('single');
+test('an update does not rely on a counted copy that is gone', async () => {
+  await mirror(team, bob);
+  await mirror(team, cat);
   await group.snapshot('first');
-  await ann.publish('single', 'second');
-  await group.untilCounted(bob, 'first', 0);
-  assert.is((await bob.download('single', { update: true })).last_copies_replaced, 1);
-  await ann.publish('single', 'third');
-  assert.is((await bob.download('single', { update: true })).last_copies_replaced, undefined);
-});
-
-test("a snapshot's update warns when it replaces another snapshot's last copy", async () => {
-  const request = { group_id: team.groupId, directory: bob.path('snapshot'), update: true };
-  await group.snapshot('first');
-  await bob.call('download_snapshot', { ...request, name: 'first' });
   await group.publish('set/file', 'newer');
+  rmSync(cat.path('out/file'));
+  await mirror(team, bob);
+  safety.is(kept('out.old/file'), 'needed');
+});
+
+test('a detached update sets the last copies aside in one directory', async () => {
+  await mirror(team, bob);
+  await outdate('set/file', 'needed');
+  await group.publish('set/stays', 'changes');
+  await mirror(team, bob, { detach: true });
+  await until('both have arrived', () => kept('out/file') === 'newer' && kept('out/stays') === 'changes');
+  safety.equal([kept('out.old/file'), kept('out.old/stays')], ['needed', 'stays']);
+});
+
+test("a single file's update keeps a snapshot's last copy beside it, and no other version", async () => {
+  await group.publish('single', 'first');
+  await bob.download('single');
+  await outdate('single', 'first');
+  assert.is((await bob.download('single', { update: true, dry_run: true })).steps![0]!.action, 'set_aside');
+  const result = await bob.download('single', { update: true });
+  safety.is(kept('single.old-1'), 'first');
+  assert.is(result.last_copies_replaced, 1);
+  assert.is(await readFirst('single'), 'first');
+
+  await group.publish('single', 'third');
+  assert.is((await bob.download('single', { update: true })).last_copies_replaced, undefined);
+  assert.is(kept('single.old-2'), null);
+});
+
+test("--force keeps another file's last copy, in a folder where it is not published", async () => {
+  await bob.call('create_group', { group_id: `other-${team.groupId}` });
+  await bob.call('sync', { group_id: `other-${team.groupId}`, path: bob.path() });
+  await bob.publish('only', 'only here');
+  await bob.call('wait_for_folder', { group_id: `other-${team.groupId}` });
+  await bob.download(fileNameOfPath('set/file'), { destination: bob.path('only'), force: true });
+  safety.equal([kept('.mt-kept/.mt-old/1/only'), kept('only.old-1')], ['only here', null]);
+});
+
+test("an update keeps a download that is another group's only copy", async () => {
+  await group.publish('single', 'first');
+  await bob.download('single');
+  await bob.call('create_group', { group_id: `other-${team.groupId}` });
+  await bob.upload('single', { group_id: `other-${team.groupId}` });
+  await group.publish('single', 'second');
+  await bob.download('single', { update: true });
+  safety.is(kept('single.old-1'), 'first');
+});
+
+for (const [place, old] of [
+  ['a new path', 'item.old-1'],
+  ['a directory that it fills', 'item.old/item'],
+] as const) {
+  test(`an update of an item at ${place} keeps the whole of a snapshot's last copy`, async () => {
+    const options = { destination: bob.path('item'), no_target_directory: true, update: true };
+    if (place !== 'a new path') mkdirSync(options.destination);
+    ann.write('item/same', 'same');
+    ann.write('item/sub/edited', 'first');
+    await ann.upload('item');
+    await bob.download('item', options);
+    await group.snapshot('first');
+    ann.write('item/sub/edited', 'second');
+    await ann.upload('item', { replace: true });
+
+    assert.is((await bob.download('item', options)).last_copies_replaced, 1);
+    safety.equal([kept(`${old}/same`), kept(`${old}/sub/edited`)], ['same', 'first']);
+    assert.is(bob.read('item/sub/edited'), 'second');
+    assert.is(await readFirst('item/sub/edited'), 'first');
+  });
+}
+
+const updateTo = (name: string) =>
+  bob.call('download_snapshot', { group_id: team.groupId, directory: bob.path('snapshot'), update: true, name });
+
+test("a snapshot's update sets aside another snapshot's last copies, replaced or removed", async () => {
+  await group.snapshot('first');
+  await updateTo('first');
+  await group.publish('set/file', 'newer');
+  await group.remove('set/stays');
   await group.snapshot('second');
-  await group.untilCounted(bob, 'needed', 0);
-  assert.is((await bob.call('download_snapshot', { ...request, name: 'second' })).last_copies_replaced, 1);
-  assert.is(readFileSync(bob.path('snapshot/set/file'), 'utf8'), 'newer');
+  const result = await updateTo('second');
+  safety.equal([kept('snapshot.old/set/file'), kept('snapshot.old/set/stays')], ['needed', 'stays']);
+  assert.is(result.last_copies_replaced, 2);
+  assert.is(bob.read('snapshot/set/file'), 'newer');
+});
+
+test("a moved file's last copy survives an installation that stops, and the update to another snapshot", async () => {
+  await group.snapshot('first');
+  await updateTo('first');
+  await group.move('set/file', 'moved');
+  await group.snapshot('second');
+  await group.move('moved', 'set/file');
+  await group.remove('set/file');
+  await group.snapshot('third');
+  const failing = mock.method(Installer.prototype, 'install', () =>
+    Promise.reject(new MtError('DISK_FAILED', 'Failed')),
+  );
+  await updateTo('second').catch(() => {});
+  failing.mock.restore();
+  await updateTo('third');
+  safety.is(kept('snapshot.old/moved'), 'needed');
 });
 
 test.run();

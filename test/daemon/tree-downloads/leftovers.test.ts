@@ -42,10 +42,13 @@ test('--delete leaves edited, added, adopted and awaited files, and whatever is 
     groupId: 'lab',
     signal,
     folderRoots: [],
-    client: { read: async () => ({ retired_at: [], pinned: [] }), command: async () => ({ kept: [] }) },
+    client: {
+      read: async () => ({ retired_at: [], pinned: [], moves: [], paths: [], next: null }),
+      command: async () => ({ kept: [] }),
+    },
     copies: new LocalCopies([]),
     trees: { records: new DestinationTable(db) },
-    shares: { versions: { check: async () => [] }, reports: { flush: async () => {} } },
+    shares: { groups: () => [], versions: { check: async () => [] }, reports: { flush: async () => {} } },
   } as unknown as DownloadPorts;
   const destination = await Destination.open({ path: root, kind: 'subdirectory', source: 'set' }, ports);
   await destination.plan({

@@ -97,7 +97,7 @@ testOrSkip(test, '--update trusts a stamp, and --check withdraws that of a corru
   const corrupt = new Stamps(directory, entries);
   await corrupt.take('file', statSync(file, { bigint: true }));
   records.put(key, { ...records.get(key)!, stamps: corrupt.all });
-  assert.is((await writeSnapshot(entries, request, ports)).wasUpToDate, true);
+  assert.is((await writeSnapshot(entries, request, ports)).up_to_date, true);
   assert.is((await checkSnapshot(entries, request, ports).catch((error) => error)).code, 'INTEGRITY');
   assert.equal(records.get(key)?.stamps, []);
   db.close();

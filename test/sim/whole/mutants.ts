@@ -18,11 +18,11 @@ const MUTANTS: readonly Mutant[] = [
   borrowed('a missing marker is not noticed', 9),
   borrowed('a deletion wins over an edit', 7),
   {
-    name: '--delete keeps nothing that the group needs',
+    name: 'a download keeps nothing that the group needs',
     start: 2,
-    file: 'daemon/tree-downloads/install/last-copies.ts',
-    find: 'const proof = await prove(pending, evictions, ports, kept);',
-    replace: 'for (const hash of pending.splice(0)) await remove(hash); const proof = null;',
+    file: 'daemon/tree-downloads/install/eviction-gate.ts',
+    find: 'if (!this.#register(copy)) return null;',
+    replace: 'return null;',
   },
   {
     name: "a request for the newest version joins an earlier one's download",

@@ -8,8 +8,6 @@ interface Download {
   readonly path: string;
   /** `force`: a single file with `--force`. `whole`: a snapshot or an item, which is replaced as a whole. */
   readonly kind: 'update' | 'force' | 'whole';
-  /** Whether it has ended without a warning, although the counts were right when it began. */
-  isSilent: boolean;
 }
 
 export class Losses {
@@ -18,8 +16,6 @@ export class Losses {
   readonly #world: World;
   /** The latest download to each destination. */
   readonly #downloads = new Map<string, Download>();
-  /** The current step's downloads. Of those that replace a content together, only the last is warned. */
-  #together: Download[] = [];
   /** The copy of each content that was the latest to vanish, unless a user deleted it. */
   readonly #gone = new Map<string, DiskFile>();
   /** The folders when the current step began, which may move one. */
@@ -31,20 +27,16 @@ export class Losses {
     this.#world = world;
   }
 
-  /** Records a download that begins. The caller sets `isSilent`. */
-  onDownload(who: string, path: string, kind: Download['kind']): Download {
+  /** Records a download that begins. */
+  onDownload(who: string, path: string, kind: Download['kind']): void {
     const { group, wasAtRest } = this.#world;
     // Deleting a last copy can take its file out of the group, which would hide the loss.
     if (wasAtRest) this.#current = new Set(group.tree().values());
-    const download = { who, path, kind, isSilent: false };
-    this.#together.push(download);
-    this.#downloads.set(`${who}/${path}/${kind}`, download);
-    return download;
+    this.#downloads.set(`${who}/${path}/${kind}`, { who, path, kind });
   }
 
   onStep(): void {
     this.#current = new Set();
-    this.#together = [];
     this.#folders = [...this.#world.computers.values()].flatMap(({ name, folders }) =>
       folders.map(({ path }) => ({ who: name, path })),
     );
@@ -67,8 +59,7 @@ export class Losses {
     }
     for (const [hash, file] of this.#gone) {
       const reason = present.has(hash) ? null : this.#objectionTo(file);
-      const kind = this.#isUpdated(file) && disks.contents.get(hash)!.isPublished ? 'unwarned' : 'lost';
-      if (reason) this.#world.report(kind, `${disks.nameOf(hash)} was last at ${file.who}/${file.path}. ${reason}`);
+      if (reason) this.#world.report('lost', `${disks.nameOf(hash)} was last at ${file.who}/${file.path}. ${reason}`);
       if (!present.has(hash) || disks.has(file.who, hash)) this.#gone.delete(hash);
     }
   }
@@ -80,12 +71,10 @@ export class Losses {
     const downloads = this.#downloadsAround(file);
     // A download's own temporary file, which ends with it.
     if (isInternal(path) && !path.includes('.mt-kept')) return null;
-    if (downloads.some((download) => download.kind === 'force' && download.path === path)) return null;
-    if (!disks.contents.get(hash)!.isPublished) return 'The group never received it';
-    if (downloads.some(({ kind }) => kind === 'whole')) return null;
+    const isForced = downloads.some((download) => download.kind === 'force' && download.path === path);
+    if (!disks.contents.get(hash)!.isPublished) return isForced ? null : 'The group never received it';
 
     const need = this.#needFor(hash);
-    if (this.#isUpdated(file)) return [...downloads, ...this.#together].every(({ isSilent }) => isSilent) ? need : null;
     if (need) return need;
     const wasInFolder = this.#folders.some((folder) => folder.who === who && isWithin(path, folder.path));
     const isInFolder = wasInFolder || path.includes('.mt-kept') || this.#world.folderAround(computers.get(who)!, path);
@@ -95,10 +84,6 @@ export class Losses {
 
   #downloadsAround({ who, path }: DiskFile): Download[] {
     return [...this.#downloads.values()].filter((download) => download.who === who && isWithin(path, download.path));
-  }
-
-  #isUpdated(file: DiskFile): boolean {
-    return this.#downloadsAround(file).length > 0 && this.#world.disks.at(file.who, file.path) !== undefined;
   }
 
   #needFor(hash: string): string | null {

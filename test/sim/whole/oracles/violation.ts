@@ -1,7 +1,6 @@
 /** What the oracles can find. */
 export const VIOLATIONS = {
   lost: 'the product destroyed the last copy of a content, and no documented rule allows it',
-  unwarned: 'an update replaced the last copy of a content that the group needs, without a warning',
   vanished: 'a file left the group, although nobody removed it',
   overcounted: 'the trackers count a copy that no disk has',
   'missing-folder': 'the same, where a folder whose disk is gone explains the count',

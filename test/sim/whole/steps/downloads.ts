@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { basename, dirname, relative } from 'node:path';
 import { checkTree } from '../oracles/answers.ts';
 import type { Computer } from '../world/computer.ts';
-import { fileNamed } from '../world/group.ts';
+import { fileNamed, OTHER_GROUP } from '../world/group.ts';
 import type { World } from '../world/world.ts';
 import {
   BRIEF_MS,
@@ -27,6 +27,22 @@ type Get = {
 
 export const DOWNLOAD_STEPS: StepKinds = {
   get: step({ feature: 'singles', weight: 10, keepsFiles: true, draw: drawGet, run: get }),
+
+  /** Downloads into the working directory, which is another group's folder. The oracle of leaks judges that. */
+  get_unnamed: step({
+    feature: 'singles',
+    weight: 1,
+    keepsFiles: true,
+    draw: ({ world, me, random }) =>
+      me.folders.some(({ group }) => group === OTHER_GROUP) &&
+      withOne(random, world.group.files.keys(), (name) => ({ name })),
+    async run(world, me, { name }) {
+      const folder = me.folders.find(({ group }) => group === OTHER_GROUP);
+      if (!folder || isUnplugged(world, me, folder.path)) return;
+      const request = { ...fileNamed(name), destination: me.at(folder.path), is_named: false, update: true };
+      await world.run(me, 'download_file', request, BRIEF_MS);
+    },
+  }),
 
   /** Begins a download that a rate limit keeps from ending, and pauses it. */
   get_paused: step({
@@ -85,7 +101,7 @@ async function get(world: World, me: Computer, { name, to, version, ...flags }: 
   const before = await group.versionsOf(name);
   const wanted = before.find((row) => row.version === (version ?? group.files.get(name)?.version));
   const isItem = before.some(({ sha1 }) => !disks.contents.has(sha1));
-  const download = world.losses.onDownload(me.name, to, isItem ? 'whole' : flags.force ? 'force' : 'update');
+  world.losses.onDownload(me.name, to, isItem ? 'whole' : flags.force ? 'force' : 'update');
 
   const { update = false, force = false, detach = false } = flags;
   const request = { ...fileNamed(name), destination: me.at(to), version: version ?? null, update, force, detach };
@@ -98,7 +114,6 @@ async function get(world: World, me: Computer, { name, to, version, ...flags }: 
   if (result ? result.state !== 'complete' : world.refusal === 'CANCELLED') me.unfinished.set(name, to);
   if (result?.state !== 'complete') return;
   me.unfinished.delete(name);
-  download.isSilent = world.wasAtRest && result.warning === null;
 
   world.scan();
   const path = relative(me.home, result.destination);

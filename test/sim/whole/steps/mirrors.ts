@@ -61,7 +61,7 @@ async function mirror(world: World, me: Computer, { name, to, ...flags }: Mirror
   if (!prepareDestination(world, me, to)) return;
   world.counts.onSharing(me.name, name);
   const isItem = group.names.has(name);
-  const download = world.losses.onDownload(me.name, to, isItem ? 'whole' : 'update');
+  world.losses.onDownload(me.name, to, isItem ? 'whole' : 'update');
   const present = disks.treeAt(me.name, to);
   const lacking = filesIn(group.tree(), name).filter(([path, hash]) => present.get(path) !== hash);
   const hasSeeders = lacking.every(([path]) => group.files.get(`${name}/${path}`)?.seeders !== 0);
@@ -78,7 +78,6 @@ async function mirror(world: World, me: Computer, { name, to, ...flags }: Mirror
     world.run(me, 'download_directory', { ...request, delete: deletes, force, detach }, waitMs),
   );
   if (result?.state !== 'complete' || !tree || world.folderAround(me, to)) return;
-  download.isSilent = world.wasAtRest && result.warning === null;
   checkTree(world, me, to, filesIn(tree, name));
   if (isItem) return;
   for (const [path, hash] of filesIn(tree, name))
