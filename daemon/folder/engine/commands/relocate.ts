@@ -25,6 +25,7 @@ import { FolderMissing } from '../../rules/failures.ts';
 import { GIT_EXCLUSION, markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { privateRecordPath } from '../../rules/private-record.ts';
 import type { MoveSource } from '../../rules/settings.ts';
+import { DOWNLOAD_NAME } from '../apply/fetcher.ts';
 import { extrasTest } from '../bundles/contents.ts';
 import { renewIndex } from '../bundles/copies.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
@@ -87,6 +88,7 @@ export class Relocation {
       this.#workspace.db.progress.firstScan = 'new';
     });
 
+    await this.#moveDownloads();
     const archived = await this.#moveArchive();
     if (this.#from.isWhole) await this.#moveAll('');
     else await this.#moveSynced();
@@ -124,6 +126,15 @@ export class Relocation {
     source.release();
     // Inside the folder, the empty directory would be published. In a store it would take the group's name.
     if (isStore || pathWithin(record.path, source.root) !== null) orNull(() => rmdirSync(source.root));
+  }
+
+  /** Moves the whole files of the staging area, which the fetcher recovers once the folder runs again. */
+  async #moveDownloads(): Promise<void> {
+    const { stagingDirectory } = this.#workspace;
+    for (const name of this.#source.stat(stagingDirectory) ? this.#source.list(stagingDirectory) : []) {
+      const diskPath = join(stagingDirectory, name);
+      if (DOWNLOAD_NAME.test(name)) await this.#mover.move(diskPath, diskPath);
+    }
   }
 
   /** Moves the archived files. @returns the new stamps by name. */
