@@ -17,9 +17,9 @@ const STORIES = {
   'a copy is served when its disk returns, though a download of it was waiting on the same computer':
     'bob publish path=src/a n=1; bob unplug path=src; bob get name=a to=dl/a update; bob plug path=src',
   'a second copy on an unplugged disk counts again, though a new version has overwritten the first':
-    'bob publish path=src/a n=1; bob get name=a to=dl/a; bob unplug path=dl mountPoint; bob publish path=src/a n=2',
+    'bob publish path=src/a n=1; bob get name=a to=dl/a force; bob unplug path=dl mountPoint; bob scrub name=a; bob publish path=src/a n=2',
   'a second copy on an unplugged disk counts again, though the first was edited as an earlier version':
-    'bob publish path=dl/a n=1; bob get name=a to=src/a; bob unplug path=dl mountPoint; bob publish path=src2/a n=2; bob write path=src/a n=3 inPlace',
+    'bob publish path=dl/a n=1; bob get name=a to=src/a force; bob unplug path=dl mountPoint; bob publish path=src2/a n=2; bob write path=src/a n=3 inPlace',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
   'a folder does not declare an earlier version that stop_share has withdrawn':

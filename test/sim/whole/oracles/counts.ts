@@ -109,7 +109,7 @@ export class Counts {
     if (violations.length > 0) return violations;
 
     // A count that the certain holders explain proves that the others have reported.
-    const unexplained = rows.filter(({ name, version }) => version.copies > this.#certainHolders(name, version).length);
+    const unexplained = rows.filter(({ name, version }) => version.copies > this.certainHolders(name, version).length);
     const doubtful = new Set(unexplained.flatMap(({ version }) => disks.partsOf(version.sha1)));
     for (const [who, hashes] of this.#unreported) {
       if (!this.#isReporting(computers.get(who)!)) continue;
@@ -140,13 +140,14 @@ export class Counts {
       return [{ kind, message: `${about}. Only [${possible}] can offer it` }];
     }
 
-    const certain = this.#certainHolders(name, version);
+    const certain = this.certainHolders(name, version);
     const online = certain.filter((who) => computers.get(who)!.isOnline);
     if (copies >= certain.length && seeders >= online.length) return [];
     return [{ kind: 'uncounted', message: `${about}. [${certain}] have it, and [${online}] are online` }];
   }
 
-  #certainHolders(name: string, { sha1 }: Version): string[] {
+  /** Returns the members that must count as holders of a version. */
+  certainHolders(name: string, { sha1 }: Pick<Version, 'sha1'>): string[] {
     const { group, disks, computers } = this.#world;
     return [...group.members].filter((who) => {
       const computer = computers.get(who)!;

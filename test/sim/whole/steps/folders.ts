@@ -1,6 +1,7 @@
 // sync, keep and watch, their ends, and the commands for a running folder.
 import { mkdirSync } from 'node:fs';
 import { checkTree, withTree } from '../oracles/answers.ts';
+import { isSelected } from '../oracles/folders.ts';
 import type { Computer } from '../world/computer.ts';
 import { isWithin } from '../world/disks.ts';
 import { GROUP, IN_GROUP } from '../world/group.ts';
@@ -99,9 +100,11 @@ export const FOLDER_STEPS: StepKinds = {
       const folder = world.receiverOf(me);
       const waitMs = waitMsFor(world, world.group.tree().values());
       const [result, tree] = await withTree(world, () => world.run(me, 'wait_for_folder', IN_GROUP, waitMs));
-      if (!result || !tree || folder?.mode !== 'two-way' || me.hasQuota) return;
-      const { only, skip } = await me.call('show_folder', { ...IN_GROUP, brief: true });
-      if (only.length + skip.length === 0) checkTree(world, me, folder.path, tree);
+      if (!result || !tree || !folder) return;
+      const status = await me.call('show_folder', { ...IN_GROUP, brief: true });
+      const isFull = me.hasQuota && status.state === 'full';
+      const isWanted = ([path]: [string, string]): boolean => isSelected(status, path);
+      if (!isFull) checkTree(world, me, folder.path, [...tree].filter(isWanted));
     },
   }),
 

@@ -82,7 +82,14 @@ export const SHARE_STEPS: StepKinds = {
     weight: 0.3,
     keepsFiles: true,
     draw: ({ world, random }) => withOne(random, world.group.files.keys(), (name) => ({ name })),
-    run: (world, me, { name }) => world.run(me, 'scrub', fileNamed(name)),
+    async run(world, me, { name }) {
+      const current = world.wasAtRest && world.group.files.get(name);
+      const isIntact = current && world.counts.certainHolders(name, current).includes(me.name);
+      const result = await world.run(me, 'scrub', fileNamed(name));
+      // No story damages a disk, so only an edit by the user explains a finding.
+      if ((isIntact && world.refusal === 'INTEGRITY') || result?.damaged_pieces)
+        world.report('wrong-answer', `scrub objects to ${me.name}'s intact ${name}`);
+    },
   }),
 };
 
@@ -100,10 +107,12 @@ async function upload(world: World, me: Computer, { path, force }: { path: strin
   });
   // A folder, or a download that was running, may have replaced the file.
   world.scan();
-  if (!result || world.folderAround(me, path) || disks.at(me.name, path)?.hash !== hash) return;
+  const folder = world.folderAround(me, path);
+  if (!result || (folder && folder.mode !== 'receive') || disks.at(me.name, path)?.hash !== hash) return;
+  if (hash === undefined && !disks.items.has(result.sha1)) disks.items.set(result.sha1, files);
+  if (folder) return;
 
   const name = pathOfFileName(result.file_name);
-  if (hash === undefined && !disks.items.has(result.sha1)) disks.items.set(result.sha1, files);
   const isListed = (await group.versionsOf(name)).some(({ sha1 }) => sha1 === (hash ?? result.sha1));
   if (!isListed && world.wasAtRest)
     world.report('wrong-answer', `${name} has no version with the uploaded ${disks.nameOf(hash)}`);
