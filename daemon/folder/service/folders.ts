@@ -37,6 +37,7 @@ import { Folder } from './folder.ts';
 import { FolderRecords } from './folder-records.ts';
 import { RemovedFolders } from './removed-folders.ts';
 import { ServedContents } from './served-contents.ts';
+import { hasForeignMarker } from './shared-directory.ts';
 import { Siblings } from './siblings.ts';
 
 export interface FoldersDeps {
@@ -431,6 +432,8 @@ export class Folders implements FolderPort {
       },
       isHeldElsewhere: (hash) =>
         this.holds(record.groupId, hashBytesOf(hash), folder) || this.#shared(record, hash) !== undefined,
+      hasForeignMarker: () =>
+        hasForeignMarker({ ...folder.record, own: this.of(record.groupId).map((own) => own.record) }),
       attributesElsewhere: (hash) => attributesAt(this.#shared(record, hash)),
       onMoved: (from) =>
         this.serialized(async () => {

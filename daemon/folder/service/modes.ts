@@ -26,6 +26,7 @@ import {
   countSubdirectories,
   hasFilesApartFrom,
   hasMarker,
+  isInPlace,
   pathWithin,
   requireDirectory,
   requireWritableDirectory,
@@ -45,7 +46,7 @@ import type { Folders } from './folders.ts';
 import { inheritanceSourceOf } from './inheritance-source.ts';
 import { requireMovable, requireNoWriters } from './move-check.ts';
 import { requireUnpaired } from './pairing.ts';
-import { requireUnshared } from './shared-directory.ts';
+import { deleteForeignMarkers, requireUnshared, type SharedDirectoryCheck } from './shared-directory.ts';
 
 /** The most active folders. Each has a database and a stream of notifications. */
 export const FOLDERS_MAX = 200;
@@ -100,6 +101,7 @@ export class Modes {
       if (typed === null) {
         const folder = this.requireReceiver(groupId);
         this.#requireOwnEvictions({ ...folder.record, ...change });
+        if (selection) await this.#claimDirectory(folder, wait);
         await this.#folders.update(folder, change);
         return { folder, isNew: false };
       }
@@ -138,6 +140,7 @@ export class Modes {
           `A selection has at most ${SELECTED_PATHS_MAX} paths`,
           'Name their directories.',
         );
+      await this.#claimDirectory(folder, {});
       if (isDeepStrictEqual(selection, folder.record.selection)) return;
       this.#requireOwnEvictions({ ...folder.record, selection });
       await this.#folders.update(folder, { selection });
@@ -177,7 +180,10 @@ export class Modes {
       const mode: Mode = isSending && !staysKeeper ? 'two-way' : 'receive';
 
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
-      if (known && movingFrom?.path === known.record.path) await requireNoWriters(known, directory.path);
+      if (known && movingFrom?.path === known.record.path) {
+        await requireNoWriters(known, directory.path);
+        await this.#claimDirectory(known, wait);
+      }
       const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);
       return { folder: await this.#insteadOf(arrived, place), isNew: !known, ended: arrived?.record.path };
     });
@@ -420,10 +426,11 @@ export class Modes {
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
 
     // A store that takes over thousands of directories must not ask the members about each.
-    if (requested.mode !== 'send' && !(there && isReceiver(there.record)) && !this.#folders.isStore) {
-      const own = this.#folders.of(groupId).map(({ record }) => record);
-      await requireUnshared({ client: this.#client, transfers: this.#folders.transfers, groupId, path, own, wait });
-    }
+    const mayShare = requested.mode !== 'send' && !this.#folders.isStore;
+    // Only the user's own command deletes a marker. The top folder's requests set `isArrived`.
+    const isTyped = requested.isArrived === undefined;
+    if (mayShare && (isTyped || !(there && isReceiver(there.record))))
+      await requireUnshared(this.#sharingOf(groupId, path, wait));
 
     // A folder that moves here replaces the one that this directory had.
     const replaced = moved && there !== moved ? there : undefined;
@@ -431,6 +438,7 @@ export class Modes {
     const inheritance = await this.inheritanceAt(groupId, group, { path, inode }, wait);
     const isStarting = !folder?.record.isActive || folder !== there;
     if (folder && isStarting) await this.#folders.inherit(folder, inheritance);
+    if (mayShare && isTyped) deleteForeignMarkers(this.#sharingOf(groupId, path, wait, replaced));
     if (replaced) await this.#folders.remove(replaced);
 
     const isArrived = !isStarting && folder.record.isArrived === true;
@@ -456,6 +464,19 @@ export class Modes {
       `At most ${countMax} directories can be synced, kept or watched`,
       withCommand('End one with ', 'mt unsync', ', mt unkeep or mt unwatch.'),
     );
+  }
+
+  /** Makes the folder its directory's only owner, before files leave it. @throws MtError */
+  async #claimDirectory({ record }: Folder, wait: CallSettings): Promise<void> {
+    if (this.#folders.isStore || !(await isInPlace(record))) return;
+    const sharing = this.#sharingOf(record.groupId, record.path, wait);
+    await requireUnshared(sharing);
+    deleteForeignMarkers(sharing);
+  }
+
+  #sharingOf(groupId: string, path: string, wait: CallSettings, replaced?: Folder): SharedDirectoryCheck {
+    const own = this.#folders.of(groupId).flatMap((folder) => (folder === replaced ? [] : folder.record));
+    return { client: this.#client, transfers: this.#folders.transfers, groupId, path, own, wait };
   }
 
   /**
