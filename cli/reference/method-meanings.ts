@@ -121,6 +121,8 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'changes.changes.target': 'Of a symlink',
   'changes.changes.locked_by': "The user who holds the file's lock",
 
+  'stop_share.params.yes': 'Stop even if a snapshot loses a file. Without it, that fails with `NEEDS_ATTENTION`',
+  'snapshot.params.yes': 'Succeed even if one edit could destroy a file. The snapshot is taken in any case',
   'download_snapshot.params.directory': 'An absolute path',
   'download_snapshot.params.check': 'Only compare, and fail with `INTEGRITY` if the directory differs',
   'download_snapshot.params.update': 'As [`--update`](downloads.md)',
