@@ -217,7 +217,6 @@ const READS_OTHERS: Readonly<Record<string, string>> = {
   'daemon/folder/core/entries.ts': 'whether a stored note is JSON',
   'daemon/gateway/acme/advice.ts': "the certificate authority's errors",
   'daemon/gateway/acme/transport.ts': "the certificate authority's errors",
-  'daemon/network/trackers/suggestions.ts': 'whether an older tracker has used a quote',
 };
 
 test('no program reads our own sentences: it looks at their causes (codec/causes)', () => {

@@ -72,14 +72,6 @@ Run the command again to change the limits; one that you leave out is removed, u
     if (flags.versions !== undefined && kept.versions !== request.versions)
       kept = await this.rpc('keep', { ...request, room: kept.room, copies: kept.copies, exact: true });
 
-    if (undoDays !== null && kept.undo_days !== undoDays) {
-      throw new MtError(
-        'DAEMON_VERSION',
-        `The running daemon is too old for --undo-days, so it keeps the versions of ${kept.group_id} for 30 days`,
-        'Run mt daemon stop, then mt daemon start, and repeat this command.',
-      );
-    }
-
     const undo = kept.undo_days ? `, with undo for ${kept.undo_days} days` : '';
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
     const what = `${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}${undo}`;

@@ -3,7 +3,6 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Answer } from '../answers/answer-types.ts';
-import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { suspendedLinksAround } from '../common/suspended-links.ts';
@@ -69,7 +68,7 @@ The publisher of the file, the owner and admins can do this, while a computer th
       await this.#restoreOne(group_id, path, version);
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
-      if (version === null && (await unlessTooOld(this.#restoreAll(group_id, target)))) return;
+      if (version === null && (await this.#restoreAll(group_id, target))) return;
       const { files } = version === null ? { files: [] } : await this.rpc('list_files', { group_id, removed: true });
       throw files.some(({ file_name }) => isBelow(pathOfFileName(file_name), path)) ? noVersions() : error;
     }

@@ -110,7 +110,7 @@ export function firstFetchText(groupId: string, { files, size, room, fits }: Fir
 /** Describes the proposed subset of a group that fits on the disk. */
 export function selectionOfferText(offer: NonNullable<FirstFetchPreview['offer']>): string {
   const { selection, files, size, left_out } = offer;
-  const largest = left_out?.map((entry) => `${entry.path} (${formatSize(entry.size)})`) ?? selection.skip;
+  const largest = left_out.map((entry) => `${entry.path} (${formatSize(entry.size)})`);
   const part = selection.only.length > 0 ? `With only ${selection.only.join(', ')}` : `Without ${largest.join(', ')}`;
   return `${part}, it fits: ${plural(files, 'file')} (${formatSize(size)}).`;
 }

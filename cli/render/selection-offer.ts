@@ -14,7 +14,7 @@ export function selectionFlags(selection: Selection): string {
 /** Returns the command that narrows a folder to an offer. `mt free` leaves the rest of the selection alone. */
 export function narrowingCommand(groupId: string, offer: NonNullable<FirstFetchPreview['offer']>): string {
   const { selection, left_out } = offer;
-  if (!left_out || selection.only.length > 0) return `mt sync ${groupId} ${selectionFlags(selection)}`;
+  if (selection.only.length > 0) return `mt sync ${groupId} ${selectionFlags(selection)}`;
   // With its slash, a path counts from the top of the group in any working directory, and is no flag.
   return `mt free ${groupId} ${left_out.map(({ path }) => quoteForShell(`/${path}`)).join(' ')}`;
 }

@@ -16,7 +16,7 @@ export type CauseName = keyof typeof CAUSES;
 type NamesOf<C extends CauseName> = (typeof CAUSES)[C] extends Cause<infer Name> ? Name : never;
 type ArgsOf<C extends CauseName> = [NamesOf<C>] extends [never] ? [] : [args: Readonly<Record<NamesOf<C>, string>>];
 
-/** A reason as another program has reported it. Releases up to 0.6.0 name no cause. */
+/** A reason as another program has reported it. */
 type Reported = Reason & { readonly code?: string | null | undefined };
 
 const AT_TERMINAL: SelectText = (words) => words;

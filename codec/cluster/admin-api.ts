@@ -90,8 +90,7 @@ export const adminApi = {
       metadata_per_user: v.optional(v.nullable(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN)))),
       registration: v.optional(v.nullable(registrationSchema)),
       /**
-       * The limit on files, directories and symlinks over all accounts. Sent only to change it, because older trackers
-       * refuse the field.
+       * The limit on files, directories and symlinks over all accounts. Sent only to change it.
        */
       entries_total: v.optional(userLimit),
       history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
@@ -111,7 +110,6 @@ export const adminApi = {
       entries_total: v.optional(countSchema),
       /** Bytes. Since rules 4. */
       history_per_group: v.optional(countSchema),
-      /** Since protocol 8. */
       second_factor: v.optional(factorPolicySchema),
       audit_days: v.optional(countSchema),
       /** Absent: none. */
@@ -127,9 +125,9 @@ export const adminApi = {
       v.strictObject({
         user_id: idSchema,
         groups: countSchema,
-        /** The number of groups that the user is in. Since protocol 7. */
-        memberships: v.optional(countSchema),
-        /** Whether the user has an authenticator app. Since protocol 8. */
+        /** The number of groups that the user is in. */
+        memberships: countSchema,
+        /** Whether the user has an authenticator app. */
         app: v.optional(v.boolean()),
         operator: v.optional(v.boolean()),
         guest: isGuestSchema,
@@ -156,7 +154,7 @@ export const adminApi = {
   }),
   add_user: { params: newPasswordSchema, result: admittedSchema },
   /**
-   * Removes an account. Since protocol 8, `successor` receives the groups that the user owns, `dry_run` changes
+   * Removes an account. `successor` receives the groups that the user owns, `dry_run` changes
    * nothing, and the result has `groups`.
    */
   remove_user: {
@@ -164,7 +162,7 @@ export const adminApi = {
       user_id: idSchema,
       successor: v.optional(idSchema),
       dry_run: v.optional(v.literal(true)),
-      /** Since protocol 9: ends the groups in which only guests would remain. */
+      /** Ends the groups in which only guests would remain. */
       yes: v.optional(v.literal(true)),
     }),
     result: v.strictObject({
@@ -181,7 +179,7 @@ export const adminApi = {
     params: v.strictObject({ user_id: idSchema, on: v.boolean() }),
     result: v.strictObject({ app: v.boolean(), login_code: v.optional(issuedCodeSchema) }),
   },
-  /** Makes an account a guest, or a full account. Since protocol 9. */
+  /** Makes an account a guest, or a full account. */
   set_guest: { params: v.strictObject({ user_id: idSchema, on: v.boolean() }), result: v.strictObject({}) },
   suspend_user: { params: v.strictObject({ user_id: idSchema }), result: suspensionPlanSchema },
   resume_user: { params: v.strictObject({ user_id: idSchema }), result: admittedSchema },

@@ -92,9 +92,9 @@ const appendHeadSchema = v.strictObject({
   prev_index: countSchema,
   prev_term: countSchema,
   commit: countSchema,
-  /** Always 0. Trackers of release 0.1.0 require the field. */
+  /** Always 0. Admitted releases require the field. */
   boot: countSchema,
-  /** The last index that is durable at the leader. Since protocol 11. */
+  /** The last index that is durable at the leader. */
   durable: v.optional(countSchema),
 });
 type AppendHead = v.InferOutput<typeof appendHeadSchema>;

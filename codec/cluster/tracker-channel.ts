@@ -26,10 +26,7 @@ export const PROPOSE_FRAME = 'propose';
 export const PROPOSED_FRAME = 'proposed';
 /** Live sessions in one report; a tracker with more daemons sends several. */
 export const LEASES_PER_REPORT_MAX = 2_000;
-/**
- * The most sessions accepted in a report, as earlier releases send. With a thousand long names added, such a report
- * exceeded a frame.
- */
+/** The most sessions accepted in a report. */
 const LEASES_ACCEPTED_MAX = 5_000;
 /** The most progress rows in one report, so that it fits a frame. One daemon's rows stay together. */
 export const PROGRESS_PER_REPORT_MAX = 1_000;
@@ -108,7 +105,7 @@ export type Introduction = v.InferOutput<typeof introductionSchema>;
 /** The RPC methods that trackers call on each other. */
 export const channelApi = {
   /**
-   * The first call on a connection, since protocol 11. Returns the caller's newest start and the newest position that
+   * The first call on a connection. Returns the caller's newest start and the newest position that
    * it has reported as durable, as far as the receiver has seen them.
    */
   introduce: {
@@ -144,7 +141,7 @@ export const channelApi = {
   /** Forwards a cluster admin's action to the leader. */
   administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },
 
-  /** Returns the newest log rules that the receiver supports. Release 0.1.0 lacks this method, and supports rules 1. */
+  /** Returns the newest log rules that the receiver supports. */
   rules: { params: nothing, result: v.strictObject({ version: countSchema }) },
   status: { params: nothing, result: v.omit(trackerRowSchema, ['reachable', 'lag']) },
   /** Returns the receiver's time, in Unix ms. */
@@ -155,7 +152,7 @@ export const channelApi = {
     params: v.strictObject({
       sessions: v.pipe(v.array(v.tuple([tokenSchema, countSchema])), v.maxLength(LEASES_ACCEPTED_MAX)),
       downloads: progressSchema,
-      /** As in a heartbeat. Older trackers omit it. */
+      /** As in a heartbeat. */
       shortfalls: v.optional(progressSchema, []),
       /** The heartbeat pace assigned to these daemons (codec/tracker/pace.ts). Absent for 1. */
       pace: v.optional(countSchema),

@@ -94,7 +94,7 @@ export const browseApi = {
       limit: countSchema,
       /** Lists the children of this deleted directory instead, by name. */
       inside: v.optional(v.strictObject(deletionEntries)),
-      /** Protocol 11: `total` may stop counting once it exceeds `limit`, so that older deletions are not read. */
+      /** `total` may stop counting once it exceeds `limit`, so that older deletions are not read. */
       partial_total: v.optional(v.boolean()),
     },
     v.strictObject({ rows: v.array(trashRowSchema), total: countSchema, stored_since: v.optional(countSchema) }),
@@ -116,7 +116,6 @@ export const browseApi = {
     { ...entryFields, revision: v.nullable(countSchema) },
     v.strictObject({ path: v.string(), revision: countSchema }),
   ),
-  /** This method and the next two need trackers of protocol 8 (codec/tracker/activity-rpc.ts). */
   list_recent: read({}, recentSchema),
   list_activity: read(activityQueryEntries, activityPageSchema),
   undo_change: change(

@@ -15,7 +15,7 @@ export const COMPUTER_ID_LENGTH = 12;
 export const computerRowSchema = v.strictObject({
   computer_id: v.string(),
   user_id: idSchema,
-  /** The host name; '' for a daemon of an older release that has no folder. */
+  /** The host name; '' if the daemon has reported none. */
   name: v.string(),
   online: v.boolean(),
   /** Unix ms. */
@@ -27,10 +27,9 @@ export const computerRowSchema = v.strictObject({
   /** Present if the row is an app password. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
   store: isStoreSchema,
-  /** null if the trackers are too old to report it. A daemon before 0.7.0 omits this field and the next. */
-  kind: v.optional(v.nullable(computerKindSchema)),
-  /** The daemon's release; null up to 0.6.0, and for a row that is not a daemon. */
-  version: v.optional(v.nullable(v.string())),
+  kind: v.nullable(computerKindSchema),
+  /** The daemon's release; null if it has reported none, and for a row that is not a daemon. */
+  version: v.nullable(v.string()),
 });
 export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 
@@ -76,10 +75,7 @@ export const computerApi = {
   ),
   /** Ends what a thief could use on a computer that is already retired. */
   report_theft: change({}, v.strictObject({ ...stopped, ...theftEntries })),
-  /**
-   * Revokes a session and retires its computer. `only_copies` is absent if the trackers or this daemon are too old to
-   * retire it.
-   */
+  /** Revokes a session and retires its computer. */
   revoke_session: change(
     { session: tokenSchema },
     v.strictObject({ only_copies: v.optional(onlyCopies), ...lossesField, ...stopped }),

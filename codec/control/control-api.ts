@@ -73,7 +73,7 @@ export const downloadRowSchema = v.strictObject({
   reason: v.nullable(v.string()),
   reason_code: v.nullable(v.string()),
   ...causeEntries,
-  /** How its sources are reached: `relay` if all of them are relayed, null if there is none. Older daemons omit it. */
+  /** How its sources are reached: `relay` if all of them are relayed, null if there is none. */
   via: v.optional(v.nullable(v.picklist(['direct', 'relay']))),
   ...sourcesField,
 });
@@ -158,21 +158,21 @@ export const controlApi = {
       socket: v.string(),
       /** Where peers reach this daemon. */
       address: v.string(),
-      /** Further addresses, all of which peers try. Older daemons omit this field and the next. */
-      other_addresses: v.optional(v.array(v.string())),
+      /** Further addresses, all of which peers try. */
+      other_addresses: v.array(v.string()),
       /**
        * The bound address, `[::]:port` for all interfaces. null if this computer currently lacks the configured
        * address.
        */
-      listening: v.optional(v.nullable(v.string())),
+      listening: v.nullable(v.string()),
       /** The port mapping at the router, or why there is none. Absent without --map-port. */
       router: v.optional(v.strictObject({ address: v.nullable(v.string()), problem: v.nullable(v.string()) })),
       fingerprint: v.string(),
       /** The pinned fingerprints of the cluster key. Empty until the daemon has reached a tracker. */
       cluster_keys: v.optional(v.array(v.string())),
       user_id: v.nullable(idSchema),
-      /** Whether the daemon is unused, and so can switch to another cluster without loss. Older daemons omit it. */
-      can_move: v.optional(v.boolean()),
+      /** Whether the daemon is unused, and so can switch to another cluster without loss. */
+      can_move: v.boolean(),
       /** Present while a copy of this data directory is online in this daemon's place. */
       clone_error: v.optional(errorWireSchema),
       tracker: v.strictObject({
@@ -186,11 +186,8 @@ export const controlApi = {
         outbox: countSchema,
         error: v.nullable(errorWireSchema),
       }),
-      /**
-       * The number of join requests that wait for this user. Also 0 if no tracker responds, or the daemon is of release
-       * 0.1.0.
-       */
-      requests: v.optional(countSchema, 0),
+      /** The number of join requests that wait for this user. Also 0 if no tracker responds. */
+      requests: countSchema,
       /**
        * The number of shared files of which no other daemon has a complete copy. Without a tracker it is the last known
        * number, and initially all files.
@@ -201,10 +198,8 @@ export const controlApi = {
       shares: countSchema,
       /** The number of shares of which the group has a newer version. */
       outdated: v.optional(countSchema),
-      /** `shares` and `outdated` without the files of folders. Daemons up to release 0.3.0 omit it. */
-      singles: v.optional(
-        v.strictObject({ shares: countSchema, outdated: countSchema, unavailable: v.optional(countSchema) }),
-      ),
+      /** `shares` and `outdated` without the files of folders. */
+      singles: v.strictObject({ shares: countSchema, outdated: countSchema, unavailable: v.optional(countSchema) }),
       downloads: v.strictObject({
         downloading: countSchema,
         complete: countSchema,
@@ -438,9 +433,9 @@ export const controlApi = {
       verdict: dialVerdictSchema,
       why: v.nullable(v.string()),
       /** The number of registered relays. */
-      relays: v.optional(countSchema),
-      /** Whether `mt server` runs that tracker. Trackers before 0.6.0 omit it. */
-      is_server: v.optional(v.boolean()),
+      relays: countSchema,
+      /** Whether `mt server` runs that tracker. */
+      is_server: v.boolean(),
       /** Present if the server offers a tunnel, and its URL responded. */
       tunnel: v.optional(v.strictObject({ url: v.string(), problem: v.nullable(v.string()) })),
     }),

@@ -28,9 +28,9 @@ const listedRow = {
   /** The number of daemons with a complete copy, online or not. */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
-  /** The file's present publisher; null if the trackers are too old to report it. */
+  /** The file's present publisher. */
   publisher: v.optional(v.nullable(idSchema)),
-  /** When the version was published, in Unix ms; null as above. */
+  /** When the version was published, in Unix ms. */
   changed_at: v.optional(v.nullable(countSchema)),
   /** This daemon has an earlier version. */
   outdated: v.optional(v.boolean()),
@@ -97,14 +97,14 @@ export const versionMethods = {
       file_name: v.nullable(fileNameSchema),
       after: v.nullable(v.string()),
       revisions: v.optional(v.boolean()),
-      /** Protocol 11, as in file-reads.ts. */
+      /** As in file-reads.ts. */
       within: v.optional(fileNameSchema),
     },
     v.strictObject({
       events: v.array(
         v.strictObject({
           ...historyEventEntries,
-          /** With `revisions` (protocol 4): the index of the log entry that caused it. */
+          /** With `revisions`: the index of the log entry that caused it. */
           revision: v.optional(countSchema),
         }),
       ),

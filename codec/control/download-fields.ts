@@ -1,4 +1,4 @@
-// The fields that the control API's three downloads share since protocol 10.
+// The fields that the control API's three downloads share.
 
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
@@ -20,9 +20,9 @@ export const placementFields = {
   is_named: v.optional(v.boolean()),
   /** The destination is the copy itself, even if it is a directory. */
   no_target_directory: v.optional(v.boolean()),
-  /** Removes a directory's unchanged files that the group no longer has there. Since protocol 11. */
+  /** Removes a directory's unchanged files that the group no longer has there. */
   delete: v.optional(v.boolean()),
-  /** Changes nothing, and returns `steps`. Since protocol 12. */
+  /** Changes nothing, and returns `steps`. */
   dry_run: v.optional(v.boolean()),
 };
 
@@ -46,7 +46,7 @@ const sourceRowSchema = v.strictObject({
 export type SourceRow = v.InferOutput<typeof sourceRowSchema>;
 
 /**
- * Since 0.11.0; absent if there is none. A download's events and result count what came during that call, and a listing
+ * Absent if there is none. A download's events and result count what came during that call, and a listing
  * what came since the daemon started.
  */
 export const sourcesField = { sources: v.optional(v.array(sourceRowSchema)) };

@@ -12,14 +12,13 @@ export const invitationEntries = {
   uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_TTL_MS_MAX)),
   role: v.optional(roleSchema),
-  /** Since protocol 8. */
   further_groups: v.optional(furtherGroupsSchema),
 };
 
 export const createdInvitationSchema = v.strictObject({
   code: v.string(),
-  /** The invitation's URL at the gateway; null without a gateway. A daemon before 0.5.0 omits it. */
-  url: v.optional(v.nullable(v.string())),
+  /** The invitation's URL at the gateway; null without a gateway. */
+  url: v.nullable(v.string()),
   invitation_id: invitationIdSchema,
   ...invitationGroupFields,
   guest: isGuestSchema,

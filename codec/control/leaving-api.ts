@@ -8,11 +8,8 @@ import { storeCopiesSchema } from '../tracker/store-api.ts';
 import { unnamed } from './computer-api.ts';
 import { change, read } from './control-method.ts';
 
-/**
- * The current files that only the leaving computers have. null: the trackers could not determine them. A daemon before
- * 0.5.0 omits the field.
- */
-const onlyCopiesFields = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed, ...lossesField };
+/** The current files that only the leaving computers have. null: the trackers could not determine them. */
+const onlyCopiesFields = { only_copies: v.nullable(v.array(onlyCopySchema)), unnamed, ...lossesField };
 
 /** The control methods that remove a member or stop a folder, and report the last copies affected. */
 export const leavingApi = {

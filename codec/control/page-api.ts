@@ -59,7 +59,7 @@ export const uploadCheckSchema = v.strictObject({
 
 /** The gateway's response before an upload: whether the path is ignored or already taken. */
 export interface UploadCheck {
-  /** The file's path at the revision `as_of`, which trackers before protocol 6 do not report. */
+  /** The file's path at the revision `as_of`. */
   readonly path: string;
   readonly as_of: number | null;
   /** The rule that ignores the path, which then cannot be uploaded. */

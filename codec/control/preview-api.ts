@@ -11,7 +11,7 @@ const remarksSchema = v.strictObject({
   /** Proposed ignore rules for Revit's and AutoCAD's scratch files, and how many files they match. */
   scratch: v.optional(v.strictObject({ files: countSchema, rules: v.array(v.string()) })),
 });
-/** What a person should know about a directory before its first sync. Daemons before release 0.11.0 report none. */
+/** What a person should know about a directory before its first sync. */
 export type TreeRemarks = v.InferOutput<typeof remarksSchema>;
 
 const firstSyncSchema = v.strictObject({

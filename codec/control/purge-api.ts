@@ -18,7 +18,7 @@ const purgedSchema = v.strictObject({
    * later.
    */
   waiting: computers,
-  /** Computers whose daemon is too old to purge. */
+  /** Always empty. Scripts may read it. */
   older: computers,
 });
 export type PurgeResult = v.InferOutput<typeof purgedSchema>;

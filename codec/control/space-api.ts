@@ -58,8 +58,8 @@ const firstFetchSchema = v.strictObject({
     v.strictObject({
       selection: selectionSchema,
       ...amountEntries,
-      /** The largest entries that it leaves out: all of them, unless the selection has `only`. Since 0.11.0. */
-      left_out: v.optional(v.array(v.strictObject({ path: groupPathSchema, size: countSchema }))),
+      /** The largest entries that it leaves out: all of them, unless the selection has `only`. */
+      left_out: v.array(v.strictObject({ path: groupPathSchema, size: countSchema })),
     }),
   ),
 });

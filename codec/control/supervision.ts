@@ -25,7 +25,7 @@ export const STORE_PORT_DEFAULT = 18_100;
 export interface TeamGroups {
   readonly on: readonly string[];
   readonly waiting: readonly string[];
-  /** Only those that the store once had. Absent before 0.10.0. */
+  /** Only those that the store once had. */
   readonly off?: readonly string[] | undefined;
 }
 

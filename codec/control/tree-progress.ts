@@ -8,7 +8,7 @@ export const treeProgressSchema = v.strictObject({
   /** Verified bytes of the whole tree, including those that the destination already had. */
   bytes_done: countSchema,
   size: countSchema,
-  /** Bytes per second, and why nothing arrives. Daemons before 0.8.0 omit both. */
+  /** Bytes per second, and why nothing arrives. */
   rate: v.optional(v.number()),
   reason: v.optional(v.nullable(v.string())),
 });

@@ -52,7 +52,7 @@ const bitfieldBytes = v.pipe(
   v.check((bytes) => bytes.length <= PIECE_COUNT_MAX / 8, 'a bitfield'),
 );
 /**
- * The dialler's hello: the wanted content and its ticket. Release 0.1.0 accepts none of the optional fields:
+ * The dialler's hello: the wanted content and its ticket. The optional fields:
  * - `have`: the dialler's bitfield, so that content can follow the welcome at once.
  * - `link`: the number by which parallel streams join.
  * - `small_files`: the connection is for the group's small files, and this file is not to be offered.
@@ -85,7 +85,7 @@ export const wantHelloSchema = v.strictObject({
 export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boolean() });
 /**
  * The acceptor's hello, sent once the ticket is valid. `describes`: it supports `describe` and `parts`. `batches`: it
- * serves small files, as requested. Older releases omit both. `link`: parallel streams may join, by the dialler's
+ * serves small files, as requested. `link`: parallel streams may join, by the dialler's
  * number. `modified_at` (Unix ms) and `executable`: the attributes of a complete file.
  */
 export const welcomeSchema = v.strictObject({
@@ -140,7 +140,7 @@ const payloads = {
   refused: bareErrorSchema,
   ticket: v.tuple([ticketBytes]),
   ping: v.tuple([countSchema]),
-  /** The ping's number, and the clock in ms if that number requests it. Releases up to 0.10.0 send no clock. */
+  /** The ping's number, and the clock in ms if that number requests it. */
   pong: v.union([v.tuple([countSchema, countSchema]), v.tuple([countSchema])]),
   /** Each side's first notification: its verified pieces. The highest bit of byte 0 is piece 0. */
   bitfield: v.tuple([bitfieldBytes]),
@@ -171,8 +171,7 @@ const payloads = {
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
   /**
-   * Each copy has the low 32 bits of the inode numbers that are to be deleted. The flag marks a download's request. A
-   * daemon before 0.11.0 ignores both, and checks only its receiving folders.
+   * Each copy has the low 32 bits of the inode numbers that are to be deleted. The flag marks a download's request.
    */
   confirm: v.tuple([
     piece,

@@ -9,10 +9,9 @@ const UPTIME_STEP_MS = 1_000;
 export class ClusterClock {
   #lastSample: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
 
-  /** Records a tracker's time. @param trackerMs Unix ms at the tracker when it responded. Older trackers omit it. */
-  recordSample(trackerMs: number | undefined): void {
-    if (trackerMs !== undefined)
-      this.#lastSample = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };
+  /** Records a tracker's time. @param trackerMs Unix ms at the tracker when it responded. */
+  recordSample(trackerMs: number): void {
+    this.#lastSample = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };
   }
 
   /**

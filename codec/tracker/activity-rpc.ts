@@ -1,4 +1,4 @@
-// The trackers' reads for the page's Home and History (protocol 8). Part of tracker-rpc.ts. Unlike `history`, they
+// The trackers' reads for the page's Home and History. Part of tracker-rpc.ts. Unlike `history`, they
 // begin at the newest event, and leave out fetches and purged files. Each call examines a bounded number of events.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
@@ -102,9 +102,9 @@ export const activityReads = {
   },
   /** Lists the last change of the latest few files in each of the user's groups, newest first. */
   list_recent: { params: v.strictObject({ session: tokenSchema }), result: recentSchema },
-  /** Since protocol 11: lists the recent large deletions by the caller, and in the groups that the caller owns. */
+  /** Lists the recent large deletions by the caller, and in the groups that the caller owns. */
   list_large_deletions: { params: v.strictObject({ session: tokenSchema }), result: largeDeletionsSchema },
-  /** Since protocol 11: lists the recent deliveries through the caller's upload links, newest first. */
+  /** Lists the recent deliveries through the caller's upload links, newest first. */
   list_deliveries: { params: v.strictObject({ session: tokenSchema }), result: deliveriesSchema },
   /** Returns the revert that undoes one change. Fails if that would overwrite a later change. */
   plan_undo: { params: v.strictObject({ session: tokenSchema, ...changeEntries }), result: undoPlanSchema },

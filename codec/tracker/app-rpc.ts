@@ -1,4 +1,4 @@
-// App passwords at the trackers (protocol 6, log rules 5). Part of tracker-rpc.ts. An app password is not a session:
+// App passwords at the trackers (log rules 5). Part of tracker-rpc.ts. An app password is not a session:
 // its secret authorises only the methods here that take it, and a link's reads (gateway-rpc.ts).
 //
 // The paths of `app_stat` and of an edit are relative to the password's directory, so none can name anything outside
@@ -154,10 +154,7 @@ export function appMethods<R extends v.GenericSchema>(request: R) {
       }),
     },
     open_app: { params: v.strictObject({ secret }), result: appViewSchema },
-    /**
-     * Protocol 10: resolves a snapshot's name for a pass. An older tracker would drop the pass's `snapshot` and serve
-     * the newest files, but it refuses this method. Nor can it know a password with this right, which needs rules 9.
-     */
+    /** Resolves a snapshot's name for a pass. */
     open_snapshot: {
       params: v.strictObject({ secret, group_id: idSchema, name: idSchema }),
       result: v.strictObject({ user_id: idSchema, revision: countSchema, is_use_due: v.boolean() }),

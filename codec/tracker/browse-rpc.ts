@@ -54,9 +54,9 @@ export const listedEntryEntries = {
   /** Who published the current version. */
   editor: v.nullable(idSchema),
   file: v.nullable(fileFactsSchema),
-  /** Only for a directory. Trackers before protocol 5 omit it. */
+  /** Only for a directory. */
   totals: v.optional(directoryTotalsSchema),
-  /** Protocol 12, for a directory: Unix ms of the latest change at any depth. Absent if it is not known yet. */
+  /** For a directory: Unix ms of the latest change at any depth. Absent if it is not known yet. */
   content_changed_at: v.optional(countSchema),
 };
 const listedEntrySchema = v.strictObject({
@@ -120,9 +120,9 @@ export const browseReads = {
     params: v.strictObject({
       ...range,
       path: pathTextSchema,
-      /** Protocol 11, for the whole group: lists by age instead of by name. A tracker that knows it sends `stamp`. */
+      /** For the whole group: lists by age instead of by name. */
       newest_first: v.optional(v.boolean()),
-      /** Protocol 12: if `stamp` is still this, the response lists nothing. */
+      /** If `stamp` is still this, the response lists nothing. */
       known_stamp: v.optional(v.pipe(v.string(), v.maxLength(64))),
     }),
     result: v.strictObject({
@@ -135,13 +135,13 @@ export const browseReads = {
       moved_to: v.optional(pathTextSchema),
       /** In the first page of a whole group: when the store's oldest version was replaced or deleted, if known. */
       stored_since: v.optional(countSchema),
-      /** Protocol 11: equal in two responses only if the group's entries and holders have not changed between them. */
+      /** Equal in two responses only if the group's entries and holders have not changed between them. */
       stamp: v.optional(v.pipe(v.string(), v.maxLength(64))),
       resume: cursorSchema,
     }),
   },
   /**
-   * Protocol 5: the totals of a directory ('' for the top), and its files that no computer has, or only one. It reads
+   * The totals of a directory ('' for the top), and its files that no computer has, or only one. It reads
    * no file.
    */
   directory_totals: {

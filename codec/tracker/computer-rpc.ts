@@ -29,11 +29,11 @@ export const computerSchema = v.strictObject({
   last_seen: countSchema,
   /** The state of its folder of the requested group; null without such a folder. */
   state: v.nullable(folderStateSchema),
-  /** Present if the row is an app password (protocol 6). `last_seen` is then 0 before its first use. */
+  /** Present if the row is an app password. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
   store: isStoreSchema,
-  /** This field and the next exist since protocol 8. Only daemons of 0.7.0 or later report their `version`. */
-  kind: v.optional(computerKindSchema),
+  kind: computerKindSchema,
+  /** The release that a daemon has last reported. */
   version: v.optional(v.string()),
 });
 /** A computer or app password, as the trackers list it. */
@@ -55,14 +55,14 @@ export const computerReads = {
     { files: v.array(onlyCopySchema), ...lossesField },
   ),
   /**
-   * Since protocol 6: the current files that only this computer has or, with `fingerprint` null, only the member's
+   * The current files that only this computer has or, with `fingerprint` null, only the member's
    * computers. A folder that is missing has no copy.
    */
   list_last_copies: listing(
     { group_id: idSchema, user_id: idSchema, fingerprint: v.nullable(fingerprintSchema) },
     { files: v.array(onlyCopySchema), ...lossesField },
   ),
-  /** Since protocol 11: previews what a group loses without the store. */
+  /** Previews what a group loses without the store. */
   plan_store_off: {
     params: v.strictObject({ session: tokenSchema, group_id: idSchema, ...missingContentsField }),
     result: storeCopiesSchema,

@@ -43,7 +43,7 @@ export const fetchHintReads = {
       avoid: v.pipe(v.array(fingerprintSchema), v.maxLength(AVOIDED_PEERS_MAX)),
       /** The caller cannot reach the daemons that seem to be at its site. */
       isolated: v.boolean(),
-      /** Since protocol 12: it has missed only daemons in other subnets. This overrides `isolated`. */
+      /** It has missed only daemons in other subnets. This overrides `isolated`. */
       subnet_only: v.optional(v.literal(true)),
     }),
     result: v.strictObject({

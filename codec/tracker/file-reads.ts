@@ -36,9 +36,7 @@ export const listedFile = {
   sha1: sha1Schema,
   piece_count: countSchema,
   seeders: countSchema,
-  /**
-   * The number of daemons with a complete copy, online or not. Older trackers omit this field and the following ones.
-   */
+  /** The number of daemons with a complete copy, online or not. */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
   /** The file's present publisher. */
@@ -56,8 +54,7 @@ export const fileListing = listing(
 );
 
 /**
- * How many events `history` lists by default: as many as release 0.3.0 kept, whose daemons read them all into one
- * response.
+ * How many events `history` lists by default.
  */
 export const HISTORY_LATEST_EVENTS = 32_768;
 /** The key before all events. */
@@ -168,7 +165,7 @@ export const versionReads = {
   list_removed: fileListing,
   /** Lists a file's versions, newest first. For a removed file, it lists only the restorable versions. */
   list_versions: {
-    /** `own` (protocol 4; always so before): without the versions of a deleted file whose name the listed one took. */
+    /** `own`: without the versions of a deleted file whose name the listed one took. */
     params: v.strictObject({ session: tokenSchema, ...fileFields, own: v.optional(v.boolean()) }),
     result: v.strictObject({
       versions: v.array(
@@ -193,7 +190,7 @@ export const versionReads = {
     {
       ...groupFields,
       file_name: v.nullable(fileNameSchema),
-      /** Protocol 11: the flat name of a directory. The tracker may leave out the events outside it. */
+      /** The flat name of a directory. The tracker may leave out the events outside it. */
       within: v.optional(fileNameSchema),
     },
     {

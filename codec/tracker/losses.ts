@@ -16,7 +16,7 @@ const lossesSchema = v.strictObject({
   offsite_groups: v.array(idSchema),
   /** How many of the current files another computer had as a download or single share that does not count. */
   downloaded_files: countSchema,
-  /** How many of them a folder on a write-back mount has. This and the rest: absent if none, and before protocol 12. */
+  /** How many of them a folder on a write-back mount has. This and the rest: absent if none. */
   write_back_files: v.optional(countSchema),
   /** The first of the other snapshots with a file that one edit would then destroy, and their number. */
   editable_snapshots: v.optional(snapshotsSchema),
@@ -26,12 +26,12 @@ export type Losses = v.InferOutput<typeof lossesSchema>;
 
 /** A list of this length may be incomplete, so no copy on the requester counts then. */
 export const MISSING_CONTENTS_MAX = 1_000;
-/** Since protocol 11, and never logged: the requester's single shares that it has just found missing or changed. */
+/** Never logged: the requester's single shares that it has just found missing or changed. */
 export const missingContentsField = {
   missing_contents: v.optional(v.pipe(v.array(sha256Schema), v.maxLength(MISSING_CONTENTS_MAX))),
 };
 
-/** Absent if there is nothing to report, and before protocol 11. */
+/** Absent if there is nothing to report. */
 export const lossesField = { losses: v.optional(lossesSchema) };
 
 /** What every departure of a holder reports: that of the store, a member, a computer or a folder. */

@@ -69,7 +69,7 @@ export const linkRowSchema = v.strictObject({
   path: v.nullable(pathTextSchema),
   expires_at: countSchema,
   suspended: v.boolean(),
-  /** Since protocol 12, as in a group's list. */
+  /** As in a group's list. */
   downloads: v.optional(countSchema),
   last_used_at: v.optional(v.nullable(countSchema)),
 });

@@ -1,6 +1,5 @@
 // A cluster's pace: the factor by which its daemons slow their heartbeats and keepalives, so that the trackers' idle
-// work does not grow with their number. Since protocol 6, a heartbeat's response carries it. Daemons of earlier
-// releases always have pace 1.
+// work does not grow with their number. A heartbeat's response carries it.
 import { HEARTBEAT_MS, LEASE_MS } from '../limits.ts';
 
 /** The online daemons for each step of the pace. */

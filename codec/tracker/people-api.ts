@@ -23,7 +23,7 @@ export const displayNameFields = { display_name: v.nullable(displayNameSchema) }
 /** A display name in the rows of released listings, absent if none is set. */
 export const optionalName = v.optional(displayNameSchema);
 
-/** Present for a guest's account or invitation. Since protocol 9. */
+/** Present for a guest's account or invitation. */
 export const isGuestSchema = v.optional(v.literal(true));
 
 /** What to know before a guest is admitted: whether anybody can create an account. */
@@ -104,7 +104,7 @@ export const invitationRowSchema = v.strictObject({
   ...invitationGroupFields,
   /** Its author. */
   user_id: idSchema,
-  /** Protocol 8: whoever joins with it becomes a reader. */
+  /** Whoever joins with it becomes a reader. */
   reader: v.optional(v.boolean()),
   guest: isGuestSchema,
   uses_left: countSchema,

@@ -1,4 +1,4 @@
-// The tracker API for reading a user's groups, colleagues and display names. Part of tracker-rpc.ts. Since protocol 8.
+// The tracker API for reading a user's groups, colleagues and display names. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { listing } from './file-reads.ts';
@@ -24,7 +24,7 @@ export const peopleReads = {
     params: v.strictObject({ session: tokenSchema, of: nameSubjectSchema }),
     result: v.strictObject(displayNameFields),
   },
-  /** Reports whether registration is open, for a group's owner, an admin or an operator. Since protocol 9. */
+  /** Reports whether registration is open, for a group's owner, an admin or an operator. */
   preview_guest: {
     params: v.strictObject({ session: tokenSchema, group_id: idSchema }),
     result: guestPreviewSchema,
@@ -34,7 +34,7 @@ export const peopleReads = {
     params: emptySchema,
     result: v.strictObject({ ...displayNameFields, logo_id: v.optional(countSchema) }),
   },
-  /** Returns the firm's logo, which is as public as the name. Since protocol 12. */
+  /** Returns the firm's logo, which is as public as the name. */
   read_logo: {
     params: emptySchema,
     result: v.strictObject({ logo: v.nullable(v.strictObject({ id: countSchema, base64: v.string() })) }),

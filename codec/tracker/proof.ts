@@ -6,7 +6,7 @@
 //   commit {evict, proof} ──▶ log     tree-rpc.ts: refused unless the confirming daemons still hold the content
 //
 // A download (log rules 11) may rely on any holder. It says so in both requests, and sends `evict_downloads`.
-// Since protocol 12, a `confirm` of the all-zero hash asks for a probe (daemon/folder/service/shared-directory.ts).
+// A `confirm` of the all-zero hash asks for a probe (daemon/folder/service/shared-directory.ts).
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
@@ -27,7 +27,7 @@ export const confirmerEntries = {
   peer: peerSchema,
   items: v.array(countSchema),
   /**
-   * Since protocol 6: versions in a snapshot, for which only the holder's archive counts. An older daemon ignores them.
+   * Versions in a snapshot, for which only the holder's archive counts.
    */
   archived_items: v.optional(v.array(countSchema)),
 };
@@ -39,7 +39,7 @@ export const proofReads = {
       session: tokenSchema,
       group_id: idSchema,
       hashes: v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX)),
-      /** Since protocol 12: also lists watches, single shares and downloads. */
+      /** Also lists watches, single shares and downloads. */
       for_download: v.optional(v.boolean()),
     }),
     result: v.strictObject({
@@ -47,9 +47,9 @@ export const proofReads = {
       index: countSchema,
       /** For each content, how many other daemons are listed with a complete copy, online or not. */
       copies: v.array(countSchema),
-      /** The same without missing folders and write-back mounts. Since protocol 12. */
+      /** The same without missing folders and write-back mounts. */
       counted: v.optional(v.array(countSchema)),
-      /** Since protocol 6. For each content, the name of a snapshot that has it. */
+      /** For each content, the name of a snapshot that has it. */
       snapshots: v.optional(v.array(v.nullable(v.string()))),
       /** At most CONFIRMERS_MAX online holders, those with the most contents first. */
       holders: v.array(

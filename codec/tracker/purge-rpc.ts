@@ -67,7 +67,7 @@ export const purgeReads = {
       group_id: idSchema,
       items: v.pipe(v.array(itemSchema), v.maxLength(PURGE_CHECKS_MAX)),
       /**
-       * Since PROTOCOL_SINCE.pathDetails. `purged` is also true if a purged content is known only by a prefix of its
+       * `purged` is also true if a purged content is known only by a prefix of its
        * hash, as a file of a bundle is, and this one has that prefix. That is enough to withhold a file, but not to
        * delete it.
        */

@@ -25,7 +25,7 @@ export const reachSchema = v.strictObject({
    * Whether a tracker could dial it; null or absent if unknown. If false, peers request a connection reversal at once.
    */
   open: v.optional(v.nullable(v.boolean())),
-  /** Since protocol 7: its user runs the server or its tracker, so the computer is meant to stay on. */
+  /** Its user runs the server or its tracker, so the computer is meant to stay on. */
   is_server: v.optional(v.literal(true)),
 });
 /** How peers can connect to a daemon, as its heartbeats report it. */
@@ -52,7 +52,7 @@ export const peerSchema = v.strictObject({
   fingerprint: fingerprintSchema,
   address: addressSchema,
   complete: v.boolean(),
-  /** Daemons and trackers of release 0.1.0 omit it. */
+  /** Absent until the daemon's first heartbeat, and beyond the first peers of a list. */
   reach: v.optional(reachSchema),
 });
 export type PeerInfo = v.InferOutput<typeof peerSchema>;
@@ -102,6 +102,6 @@ export const seederSchema = v.strictObject({
   store: isStoreSchema,
   pieces: countSchema,
   complete: v.boolean(),
-  /** Whether others can dial it. If false, they use connection reversal; null if unknown. Older trackers omit it. */
-  open: v.optional(v.nullable(v.boolean())),
+  /** Whether others can dial it. If false, they use connection reversal; null if unknown. */
+  open: v.nullable(v.boolean()),
 });

@@ -18,12 +18,12 @@ const senderSchema = v.strictObject({
   files: countSchema,
   /** The size of the files, less what the most advanced receiver of each has verified. */
   bytes: countSchema,
-  /** The group is stored, and the store has no room. Since protocol 12. */
+  /** The group is stored, and the store has no room. */
   store_full: v.optional(v.literal(true)),
-  /** For the caller: a few of these files that others are fetching now. Since protocol 12. */
+  /** For the caller: a few of these files that others are fetching now. */
   paths: v.optional(v.array(pathTextSchema)),
 });
 export type Sender = v.InferOutput<typeof senderSchema>;
 
-/** The caller comes first, then those that are sending. Absent if there are none, and before protocol 11. */
+/** The caller comes first, then those that are sending. Absent if there are none. */
 export const sendersField = { senders: v.optional(v.array(senderSchema)) };

@@ -125,7 +125,7 @@ export const passwordStatusSchema = v.strictObject({ is_drawn: v.boolean() });
 const locatedSchema = v.strictObject({
   file: fileInfoSchema,
   peers: v.array(peerSchema),
-  /** If no peer is complete: a user who is online, but whose copy has changed or is missing. Since protocol 11. */
+  /** If no peer is complete: a user who is online, but whose copy has changed or is missing. */
   changed_holder: v.optional(idSchema),
   ticket: v.instance(Uint8Array),
   ticket_expires_at: countSchema,
@@ -205,7 +205,6 @@ export const trackerApi = {
     }),
     result: v.strictObject({ ended_app_passwords: v.optional(countSchema) }),
   },
-  /** Since protocol 8. */
   password_status: { params: v.strictObject({ session: tokenSchema }), result: passwordStatusSchema },
   ...factorMethods(requestIdSchema),
   ...operatorMethods(requestIdSchema),
@@ -256,7 +255,7 @@ export const trackerApi = {
       v.strictObject({ ...memberEntries, reader: v.optional(v.boolean()), admin: v.optional(v.boolean()) }),
     ),
     /** When the group was created, in Unix ms. It distinguishes the group from an earlier one of the same name. */
-    created_at: v.optional(countSchema),
+    created_at: countSchema,
     ...groupSettingEntries,
   }),
   list_locks: listing(groupFields, { locks: v.array(lockRowSchema) }),
@@ -370,13 +369,12 @@ export const trackerApi = {
        */
       shortfalls: v.optional(v.pipe(v.array(v.strictObject(piecesOfFile)), v.maxLength(SHORTFALLS_MAX))),
       reach: v.optional(reachSchema),
-      /** Trackers before protocol 12 ignore it. */
       lan: v.optional(lanSchema),
     }),
     result: v.strictObject({
       online: v.boolean(),
       /** Unix ms at the trackers. */
-      now: v.optional(countSchema),
+      now: countSchema,
       /**
        * The daemon's address as the tracker sees it: behind NAT, the router's. Sent only to daemons that report their
        * `reach`.
@@ -384,11 +382,11 @@ export const trackerApi = {
       seen: v.optional(ipAddressSchema),
       /** The tunnel's URL, or null if it is off. Only the tracker of `mt server` sends it. */
       tunnel: v.optional(v.nullable(v.pipe(v.string(), v.maxLength(2 * HOST_LENGTH_MAX)))),
-      /** Another daemon with this identity has resumed the session since, and is online. Since protocol 4. */
+      /** Another daemon with this identity has resumed the session since, and is online. */
       superseded: v.optional(v.literal(true)),
-      /** With `superseded`: the address of that daemon. Since protocol 11. */
+      /** With `superseded`: the address of that daemon. */
       superseded_by: v.optional(addressSchema),
-      /** The next heartbeat is due after this many times HEARTBEAT_MS (pace.ts). Absent for 1. Since protocol 6. */
+      /** The next heartbeat is due after this many times HEARTBEAT_MS (pace.ts). Absent for 1. */
       pace: v.optional(countSchema),
     }),
   },
@@ -428,9 +426,9 @@ export const trackerApi = {
       verdict: dialVerdictSchema,
       why: v.nullable(v.string()),
       /** Relays that the tracker knows of. */
-      relays: v.optional(countSchema),
-      /** Whether `mt server` runs this tracker. Since protocol 7. */
-      is_server: v.optional(v.boolean()),
+      relays: countSchema,
+      /** Whether `mt server` runs this tracker. */
+      is_server: v.boolean(),
     }),
   },
 } as const satisfies Api;

@@ -1,6 +1,5 @@
 // The pings of one RPC connection. A pong repeats its ping, except that one number requests the other side's clock,
-// which tells the delays of the two directions apart. Releases up to 0.10.0 repeat that number too. Pongs come in the
-// order of their pings.
+// which tells the delays of the two directions apart. Pongs come in the order of their pings.
 import { decodeCbor, encodeCbor } from './cbor.ts';
 import { idSchema } from './rpc-wire.ts';
 
@@ -12,7 +11,7 @@ const CLOCK_MS_MIN = 1;
 /** A side that leaves this many clock requests unanswered gets no more. */
 const UNANSWERED_MAX = 32;
 
-/** Receives the other side's clock, in ms from an arbitrary origin; null from an earlier release. */
+/** Receives the other side's clock, in ms from an arbitrary origin; null if the pong has none. */
 export type PongListener = (remoteMs: number | null) => void;
 
 export class Pings {

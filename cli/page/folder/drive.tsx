@@ -97,7 +97,7 @@ export function LeaveInDrive({
   const current = useDrive();
   const { isBusy, submit } = useSubmit(async () => {
     const { selection, left_out } = offer!;
-    const paths = selection.only.length === 0 && left_out?.map((entry) => entry.path);
+    const paths = selection.only.length === 0 && left_out.map((entry) => entry.path);
     const narrow = () => rpc('sync', { group_id, path: null, selection, paused: null });
     const isNarrowed = await (paths ? free(group_id, paths) : attempt(narrow));
     if (isNarrowed && current?.state !== 'mounted') await switchDrive(true);

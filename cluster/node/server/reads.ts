@@ -72,7 +72,7 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
     const session = state.sessionsByFingerprint.get(fingerprint);
     return session ? context.leases.piecesOf(session.id, params.group_id, params.file_name) : 0;
   };
-  const openOf = (session: string) => ({ open: context.reaches.of(session)?.open ?? null });
+  const openOf = (session: string) => context.reaches.of(session)?.open ?? null;
   return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.servablePiecesOf, openOf);
 };
 

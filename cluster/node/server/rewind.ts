@@ -13,7 +13,7 @@ import { listSnapshotEntries } from '../../state/rules/files/tree-snapshots.ts';
 import { listUnsecured } from '../../state/rules/files/unsecured.ts';
 import type { Handler, HandlerTable } from './context.ts';
 import { rowOfSnapshot } from './snapshot-rows.ts';
-import { treeQueryHandler, withCompatibleTimes } from './tree.ts';
+import { treeQueryHandler } from './tree.ts';
 
 /** How long a call waits before it responds "not yet". A daemon tries another tracker after 3 s. */
 const RESPONSE_MS_MAX = 1_500;
@@ -58,9 +58,5 @@ export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
     const departure = { group: requireSyncedGroup(state(), actor, group_id), own: [daemon] };
     return { snapshots: snapshotsLostWithShare(state(), departure, file_name, leases) };
   }),
-  list_snapshot_entries: async (context, caller, params, call) => {
-    const read = treeQueryHandler(({ state }, actor) => listSnapshotEntries(state(), actor, params));
-    const page = await read(context, caller, params, call);
-    return { ...page, entries: withCompatibleTimes(caller, page.entries) };
-  },
+  list_snapshot_entries: treeQueryHandler(({ state }, actor, params) => listSnapshotEntries(state(), actor, params)),
 };

@@ -241,7 +241,7 @@ export function listSeeders(
   { group_id, file_name, after, limit }: PageParams & FileParams,
   piecesOf: (fingerprint: string) => number,
   servablePiecesOf = allPiecesServable,
-  openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
+  openOf: (session: string) => boolean | null = () => null,
 ) {
   const file = requireFile(state, requireGroupAsMember(state, actor, group_id), file_name);
   const { user: caller } = requireSession(state, actor).daemon;
@@ -262,7 +262,7 @@ export function listSeeders(
       ...(daemon.user.isStore && { store: true as const }),
       pieces: complete ? (left ?? file.content.pieceCount) : piecesOf(daemon.fingerprint),
       complete: complete && left === null,
-      ...openOf(daemon.session!.id),
+      open: openOf(daemon.session!.id),
     })),
     next: nextPageKey(rows, limit, ({ share }) => keyOfDaemon(share.daemon)),
   };

@@ -100,7 +100,7 @@ export function computerRowOf({ client, session }: Deps, computer: TrackedComput
     status,
     logged_in,
     this_computer,
-    kind: computer.kind ?? (app_password ? 'app_password' : null),
+    kind: computer.kind,
     version: computer.version ?? null,
     ...(app_password && { app_password }),
     ...(computer.store && { store: true }),

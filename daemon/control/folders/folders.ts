@@ -15,7 +15,6 @@ import type { Folder } from '../../folder/service/folder.ts';
 import { isNetworkStore } from '../../folder/service/pacing.ts';
 import { stateOfDevice, waitForFolders } from '../../folder/service/wait.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { noTracker } from '../../network/trackers/errors.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
 type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
@@ -165,7 +164,7 @@ export async function listedStatus(client: TrackerClient, folder: Folder, signal
   const mayRest = !view.failure && (engine.isDormant || (isRemote && !engine.isBusy));
   const isResting =
     mayRest && (await (isRemote ? diskAnswers(record.path) : isInPlace(record))) && !folder.signal.aborted;
-  if (isResting) return statusOf(folder, client.tracker ? engine.notifiedRevision : noTracker());
+  if (isResting) return statusOf(folder, client.tracker ? engine.notifiedRevision : client.offlineError);
   return (await currentStatus(client, folder, signal)).status;
 }
 
@@ -227,9 +226,10 @@ export async function currentStatus(
   const queryDevices = (): Promise<Devices> =>
     client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
   // A daemon that has just started has no connection and no error yet.
-  const answer = await (client.tracker || !client.connectionError ? queryDevices() : Promise.reject(noTracker())).catch(
-    toMtError,
-  );
+  const answer = await (client.tracker || !client.connectionError
+    ? queryDevices()
+    : Promise.reject(client.offlineError)
+  ).catch(toMtError);
 
   if (!(answer instanceof MtError)) folder.transferStatus.onSenders(answer.senders);
 

@@ -21,7 +21,6 @@ import { totalsAt, untilFetched } from '../../folder/selective-sync/pin.ts';
 import { requireRunning, type WaitOptions } from '../../folder/selective-sync/progress.ts';
 import { listSizes, noSuchPath } from '../../folder/selective-sync/sizes.ts';
 import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
-import { noTracker } from '../../network/trackers/errors.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
 interface PathsParams {
@@ -42,7 +41,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
     const waiting = {
       signal,
       timeoutMs,
-      trackerError: () => (client.tracker ? engine.view.trackerError : noTracker()),
+      trackerError: () => (client.tracker ? engine.view.trackerError : client.offlineError),
     };
     // A daemon that has just started has no connection and no error yet.
     if (!client.tracker && !client.connectionError)

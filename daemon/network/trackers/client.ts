@@ -19,7 +19,7 @@ import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { deadlineErrorOf, type RetryState } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { openStreamToTracker, probeTracker, type TrackerConnection } from './dial-tracker.ts';
-import { isRetryable, listingTimedOut, outcomeUnknown } from './errors.ts';
+import { isRetryable, listingTimedOut, noTracker, outcomeUnknown } from './errors.ts';
 import { KnownTunnels } from './known-tunnels.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
@@ -187,6 +187,11 @@ export class TrackerClient {
   /** Why no tracker is connected; null while one is. */
   get connectionError(): MtError | null {
     return this.#connector.lastError;
+  }
+
+  /** The error for a status that does not wait for a connection. A refused version is no outage: it needs an upgrade. */
+  get offlineError(): MtError {
+    return isMtError(this.connectionError, 'PROTOCOL_VERSION') ? this.connectionError : noTracker();
   }
 
   /** See TrackerConnector.pingable. */

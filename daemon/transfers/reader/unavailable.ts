@@ -42,7 +42,6 @@ export function unavailableError(fileName: string, facts: SourceFacts): MtError 
 function stateOf(userId: string, { holders, sources, banned, problems }: SourceFacts): string {
   const problem = problems.get(userId);
   if (banned.includes(userId)) return 'sent wrong bytes, and is banned';
-  if (problem === 'outdated') return 'needs a newer mini-torrent to send it in parts';
   if (problem === 'silent' || problem?.code === 'PROTOCOL') return 'does not send it';
   if (problem?.code === 'NO_SUCH_SHARE') return NO_COPY;
   if (problem?.code === 'FORBIDDEN' || problem?.code === 'OVERLOADED') return `refused: ${problem.message}`;

@@ -293,12 +293,12 @@ const SNAPSHOT = {
 
 testOrSkip(
   test,
-  'History says that the trackers are too old, and a rewind to a snapshot says what it could not restore',
+  'a rewind to a snapshot says what it could not restore',
   reason,
   inLab(
     [],
     {
-      list_activity: refuses('PROTOCOL_VERSION'),
+      list_activity: refuses('NO_QUORUM'),
       list_snapshots: () => ({ snapshots: [SNAPSHOT] }),
       rewind: ({ dry_run }) => ({
         revision: 1,
@@ -315,7 +315,6 @@ testOrSkip(
     },
     async ({ tab }) => {
       await tab.getByRole('link', { name: 'History' }).click();
-      await tab.getByText('The server is too old to list changes').waitFor();
       await tab.getByRole('button', { name: 'Snapshots' }).click();
       await tab.getByRole('button', { name: 'Rewind: the snapshot friday' }).click();
       await tab.getByText('This restores 2 files and deletes 12 files').waitFor();

@@ -6,7 +6,6 @@ import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
 import { locateHolders } from '../../../cluster/state/queries/proof-queries.ts';
 import { changes, checkContents, listDevices } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult, Cursor, FolderState } from '../../../codec/tracker/tree-rpc.ts';
-import { stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { safety } from '../../harness/safety.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
@@ -258,19 +257,6 @@ test('a lost content stays lost after many edits of its fallback', () => {
     { hadNew: alice.had('f', 'new'), hadEdit38: alice.had('f', 'edit 38'), lost: alice.at('f').lost.length },
     { hadNew: false, hadEdit38: true, lost: 1 },
   );
-});
-
-test('earlier rules get no field of a step that rules 5 brought', () => {
-  const { alice } = team(4);
-  const put = alice.put('f');
-  const remove = alice.remove('f');
-  const former = hashOf('lost');
-  const steps = [
-    { ...put, former, edited: former, publisher: 'bob', fallback: true },
-    { ...remove, former },
-    { op: 'mkdir', path: 'd', expect: 0, contents: { entries: 1, files: 1, pieces: 1 } },
-  ];
-  assert.equal(stepsBeforeRules5(steps), [put, remove, { op: 'mkdir', path: 'd', expect: 0 }]);
 });
 
 test("a download may rely on a watch, except for a snapshot's content, and its eviction survives a restart", () => {

@@ -125,11 +125,6 @@ test('the Trash reads as many pages as its newest rows need, and one while nothi
   assert.equal(await list(4), { rows: all, hasMore: false, pages: 1 });
   publish(['d']);
   assert.equal((await list(4)).rows, all.slice(1));
-
-  const older: Pick<RestoreTrackers, 'deleted'> = {
-    deleted: async (path, from) => ({ ...(await trackers.deleted(path, from)), stamp: undefined }),
-  };
-  assert.equal(await list(1, older), { rows: all.slice(1, 2), hasMore: true, pages: 3 });
 });
 
 test("a directory's row is complete, although an older row is between its deletions", async () => {

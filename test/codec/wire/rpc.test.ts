@@ -130,7 +130,7 @@ test('calls made before the hello arrived are answered too', async () => {
   assert.equal(await client.call('add', { a: 1, b: 2 }), { sum: 3 });
 });
 
-test('a field without a value is not sent, since release 0.1.0 refuses unknown names', async () => {
+test('a field without a value is not sent', async () => {
   const { connection, frames } = rawPeer();
   connection.call('add', { a: 1, b: 2, later: undefined } as never).catch(() => {});
   const call = await until('the call', () => frames.find(({ type }) => type === 'call'));

@@ -1,4 +1,4 @@
-// Large files between real daemons with multi-buffer hashing, without it, and of release 0.7.0.
+// Large files between real daemons with multi-buffer hashing and without it.
 import { globSync, mkdirSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -58,7 +58,7 @@ async function cutOff(world: World, hub: string, hosts: string[]): Promise<void>
   );
   await Promise.all(trackers.map((tracker) => tracker.ready()));
 
-  // Everybody connects to tracker 1. Release 0.4.0 is the last that reopens an ended stream at the same tracker.
+  // Everybody connects to tracker 1.
   blackhole(hub, 'add', TRACKERS.slice(1));
   const { ann, bob } = await world.people('ann', 'bob');
   const readers = [bob];

@@ -5,11 +5,10 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { makeFile, manifestOf } from '../../harness/files.ts';
-import { runSideBySide, type Scene, settle, startFrom } from '../../harness/folders.ts';
+import { runSideBySide, type Scene, settle } from '../../harness/folders.ts';
 import { HostilePeer } from '../../harness/hostile-peer.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { RunningMt, run } from '../../harness/mounts.ts';
-import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import type { Daemon } from '../../harness/world.ts';
@@ -236,27 +235,6 @@ runSideBySide('mt cat', [
         );
         safety.ok((await cat(scene, carl, 'f', '--cache', '0')).equals(content));
       });
-    },
-  },
-  {
-    name: 'a holder of release 0.2.0 serves ranges, and one of 0.1.0 is named as too old',
-    run: async (scene) => {
-      const { world, bob, group } = scene;
-      await scene.join();
-      for (const version of ['0.2.0', '0.1.0']) {
-        const old = await (
-          await startFrom(world, unpackRelease(version, world.dir), world.daemon(`old-${version}`))
-        ).enter();
-        await scene.admit(scene.ann, old);
-        const { path } = old.file(version, MIB);
-        await old.ok('upload_file', path, group);
-        if (version === '0.2.0') safety.ok((await cat(scene, bob, version)).equals(readFileSync(path)));
-        else
-          assert.match(
-            (await bob.fails('NO_SEEDERS', 'cat', group, version, '--timeout', '4')).message,
-            'needs a newer',
-          );
-      }
     },
   },
 ]);

@@ -24,7 +24,7 @@ export class DeltaClient extends Seeders {
     const isBanned = (fingerprint: string): boolean => banned.has(fingerprint);
     // Deferred, since a refusal can be reported before the constructor returns.
     const closeSoon = (): void => queueMicrotask(() => this.close());
-    super(context, { ...target, purpose: 'delta', located, isBanned, onRefused: closeSoon, onOutdated: closeSoon });
+    super(context, { ...target, purpose: 'delta', located, isBanned, onRefused: closeSoon });
     this.#context = context;
     this.#target = target;
     this.#banned = banned;

@@ -1,6 +1,3 @@
-// One connection over which a seeder sends requested byte ranges and chunk signatures (`parts` and `describe` in
-// codec/peer/peer-messages.ts). The seeder sends ranges in order, so any other bytes close the connection.
-import { DELTA_PIECE_SIZE_MAX } from '../../../../codec/content/chunk-signatures.ts';
 import type { Manifest } from '../../../../codec/content/manifest.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
@@ -83,12 +80,6 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
     connection.owner = this;
   }
 
-  /** Whether its release can send ranges of this content's pieces. */
-  get isCapable(): boolean {
-    const { ranges, describes } = this.connection.welcome;
-    return ranges === true || (describes === true && this.#deps.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX);
-  }
-
   get isNear(): boolean {
     return this.connection.isNear;
   }
@@ -110,7 +101,7 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
   }
 
   has({ piece }: RangeRequest): boolean {
-    return this.isCapable && this.#have?.has(piece) === true;
+    return this.#have?.has(piece) === true;
   }
 
   /**

@@ -50,7 +50,7 @@ interface Job extends RangeFetch {
 /** No seeder delivered a range. */
 export class RangeUnavailable extends Error {
   /** The users whose daemons the trackers list as online, with what went wrong. */
-  readonly problems: ReadonlyMap<string, 'outdated' | 'silent' | MtError>;
+  readonly problems: ReadonlyMap<string, 'silent' | MtError>;
   readonly hasWaited: boolean;
 
   constructor(problems: RangeUnavailable['problems'], hasWaited: boolean) {
@@ -71,8 +71,6 @@ export interface SeedersOptions {
   readonly isBanned: (fingerprint: string) => boolean;
   /** Called when the trackers revoke this session's access to the content. */
   readonly onRefused: (error: MtError) => void;
-  /** Called when the only connected seeder is of a release that sends no ranges. */
-  readonly onOutdated?: () => void;
 }
 
 export class Seeders {
@@ -153,7 +151,7 @@ export class Seeders {
   }
 
   #adopt(connection: PeerConnection): void {
-    const { manifest, isBanned, onOutdated } = this.#options;
+    const { manifest, isBanned } = this.#options;
     const { fingerprint, userId } = connection;
     // A direct connection replaces a relayed one.
     this.#connections.get(fingerprint)?.connection.close();
@@ -182,7 +180,6 @@ export class Seeders {
     this.#connections.set(fingerprint, seeder);
     if (isBanned(fingerprint)) return connection.close();
     connection.send({ type: 'bitfield', bytes: this.#fullBitfield() });
-    if (!seeder.isCapable && this.#connections.size === 1) onOutdated?.();
   }
 
   /** Returns a claim of every piece, which keeps a seeder from offering any. */
@@ -271,10 +268,9 @@ export class Seeders {
   }
 
   #unavailable(hasWaited: boolean): RangeUnavailable {
-    const problems = new Map<string, 'outdated' | 'silent' | MtError>();
+    const problems = new Map<string, 'silent' | MtError>();
     for (const { userId, error } of this.#sources.failures()) problems.set(userId, error);
-    for (const { connection, isCapable } of this.#connections.values())
-      problems.set(connection.userId, isCapable ? 'silent' : 'outdated');
+    for (const { connection } of this.#connections.values()) problems.set(connection.userId, 'silent');
     return new RangeUnavailable(problems, hasWaited);
   }
 }

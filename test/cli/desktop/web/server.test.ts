@@ -17,7 +17,6 @@ import {
   launchUrlOf,
   stopPage,
 } from '../../../../cli/desktop/address/permanent-page.ts';
-import { PROTOCOL_SINCE } from '../../../../codec/versions.ts';
 import { safety } from '../../../harness/safety.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
@@ -184,27 +183,6 @@ test('an OUTCOME_UNKNOWN fails no other running call, and the page reconnects af
 });
 
 const SHARED = { size: 1, sha1: 'a', piece_count: 1, new_file: true };
-
-test("the Trash's request has no parameter that an older daemon would refuse", async () => {
-  await withPage(
-    { handlers: { list_trash: () => ({ rows: [], total: 0 }) } },
-    async ({ page, key, daemon, control }) => {
-      const request = {
-        method: 'POST',
-        headers: { authorization: `Bearer ${key}` },
-        body: JSON.stringify({ group_id: 'g', limit: 1, partial_total: true }),
-      };
-      const listTrash = async () => (await fetch(`http://127.0.0.1:${page.port}/ask/list_trash`, request)).text();
-      await listTrash();
-      daemon.protocolVersion = async () => PROTOCOL_SINCE.narrowReads - 1;
-      await listTrash();
-      assert.equal(
-        control.calls.map(({ params }) => params.partial_total),
-        [true, undefined],
-      );
-    },
-  );
-});
 
 test('the manual opens without the key, and no path leads out of it', async () => {
   await withPage({}, async ({ page: { port } }) => {

@@ -116,7 +116,7 @@ test('the upgrade builds the tree, keeps a file that is also a parent, and chang
   ok(world.run('alice', 'replace_file', { ...fileAt('.env'), ...realContentOf('new'), replaces: null }));
   const seen = () => {
     const { state } = world;
-    const rows = listFiles(state, { ...world.actor('alice'), isLegacy: true }, { ...G, ...ALL });
+    const rows = listFiles(state, world.actor('alice'), { ...G, ...ALL });
     return [rows, state.limits, state.policy, state.users.get('alice')!.metadataBytes];
   };
   const before = seen();
@@ -401,20 +401,11 @@ test('a deleted file stays restorable under a reused name, but never comes back 
   assert.equal(alice.copies('f'), ['v2:1', 'v1:1']);
   assert.is.not(alice.at('f')!.id, id);
   // A download overwrites an earlier version, so it must not take the deleted file for one.
-  for (const [isLegacy, params] of [
-    [true, {}],
-    [false, { own: true }],
-  ] as const) {
-    const { versions } = listVersions(
-      world.state,
-      { ...world.actor('alice'), isLegacy },
-      { ...fileAt('f'), ...params },
-    );
-    assert.equal(
-      versions.map(({ version }) => version),
-      [2],
-    );
-  }
+  const { versions } = listVersions(world.state, world.actor('alice'), { ...fileAt('f'), own: true });
+  assert.equal(
+    versions.map(({ version }) => version),
+    [2],
+  );
   ok(world.run('bob', 'leave_group', G));
   assert.equal(alice.picture(), []);
   ok(share(world, 'carol', 'f', 'newer'));

@@ -239,15 +239,6 @@ test("a malformed cursor, or another group's, is refused before the trackers are
   await failsWith('INVALID_ARGUMENT', readChanges(noFeed, 'other', cursor));
 });
 
-test('trackers that cannot detect a restore are refused as too old', async () => {
-  const world = StateWorld.ofToday(3).people('ann').group('g', 'ann');
-  const readFeed: ReadFeed = async (request) => ({
-    epoch: tokenOf('epoch'),
-    ...changes(world.state, world.actor('ann'), request),
-  });
-  await failsWith('PROTOCOL_VERSION', readChanges(readFeed, 'g', null));
-});
-
 test('asking when nothing has changed runs the same indexed queries in a large group as in one of ten files', async () => {
   const statements: Statement = Object.getPrototypeOf(new Database(':memory:').prepare('SELECT 1'));
   const workWith = async (fileCount: number) => {

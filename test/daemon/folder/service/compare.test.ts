@@ -27,7 +27,7 @@ function groupWith(content: Files) {
       ),
     );
   publish(content);
-  async function compare(files: Files, { userId = 'ann', version = 8, readsMax = Number.POSITIVE_INFINITY } = {}) {
+  async function compare(files: Files, { userId = 'ann', readsMax = Number.POSITIVE_INFINITY } = {}) {
     const actor = world.actor(userId);
     const traffic: unknown[] = [];
     const deadline = new AbortController();
@@ -38,7 +38,7 @@ function groupWith(content: Files) {
       return answer;
     };
     const request: CompareRequest = {
-      client: { read, connection: { version } } as never,
+      client: { read } as never,
       wait: {},
       groupId: 'g',
       group: changes(world.state, actor, { ...G, since: 0, after: null }).settings!,
@@ -139,13 +139,6 @@ test('when the time is up, the rest is unchecked and the number is an upper boun
   const { summary, sentence } = await compare({ a: 'a', b: 'B', c: 'longer', copy: 'c' }, { readsMax: 2 });
   assert.equal(summary, ['1 equal none', '1 different publish', '1 elsewhere publish', '1 unchecked unknown']);
   assert.match(sentence, 'publishes up to 3 files');
-});
-
-test('older trackers are not asked for the past', async () => {
-  const { compare, publish } = groupWith({ a: 'old' });
-  publish({ a: 'new' });
-  assert.match((await compare({ a: 'old' })).sentence, 'publishes none');
-  assert.match((await compare({ a: 'old' }, { version: 7 })).sentence, 'publishes up to 1 file');
 });
 
 test('what the user may not publish is withheld', async () => {

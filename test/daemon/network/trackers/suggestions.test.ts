@@ -31,10 +31,4 @@ test('names are quoted for this system, and flags come before --', () => {
   }
 });
 
-test('on Windows, a name that trackers of 0.6.0 have quoted is not offered for pasting', () => {
-  const sent = new MtError('NO_SUCH_FILE', 'gone', "Bring it back with: mt restore_file lab 'a $(b)'");
-  assert.is((withLocalSuggestion(sent, 'locate_file', 'windows') as MtError).suggestion, undefined);
-  assert.is(withLocalSuggestion(sent, 'locate_file', 'linux'), sent);
-});
-
 test.run();

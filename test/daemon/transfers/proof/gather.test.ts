@@ -8,8 +8,8 @@ import { gatherProof, type ProofRequirement } from '../../../../daemon/transfers
 
 const test = suite('proof');
 
-/** @param holders of all contents: the paths that each confirms, or `older`. */
-async function gather(needs: readonly ProofRequirement[], holders: Record<string, readonly string[] | 'older'>) {
+/** @param holders of all contents: the paths that each confirms. */
+async function gather(needs: readonly ProofRequirement[], holders: Record<string, readonly string[]>) {
   const asked: string[] = [];
   const names = Object.keys(holders);
   const items = needs.map((_, index) => index);
@@ -21,7 +21,7 @@ async function gather(needs: readonly ProofRequirement[], holders: Record<string
   const ask = async ({ peer }: RemoteHolder, copies: readonly CopyClaim[]) => {
     const has = holders[peer.fingerprint];
     asked.push(`${peer.fingerprint} ${copies.map(({ path }) => path)}`);
-    return has === 'older' ? has : copies.map(({ path }) => has.includes(path!));
+    return copies.map(({ path }) => has.includes(path!));
   };
   const { commit, verdicts } = await gatherProof(
     { nowMs: () => 0, locate: async () => located as never, confirm: ask },
@@ -57,8 +57,7 @@ test('every path of a content needs as many confirmations as were asked for', as
 
 test('the verdict says why there is no proof', async () => {
   assert.equal((await gather([need(['a'])], {})).shown, ['last_copy']);
-  assert.equal((await gather([need(['a'])], { ann: 'older', bob: [] })).shown, ['older_daemon']);
-  assert.equal((await gather([need(['a'])], { ann: 'older', bob: ['a'] })).shown, ['bob']);
+  assert.equal((await gather([need(['a'])], { bob: [] })).shown, ['unconfirmed']);
 });
 
 test.run();

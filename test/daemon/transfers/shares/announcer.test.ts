@@ -61,14 +61,6 @@ test('a retired computer does not repeat its refused report', async () => {
   assert.equal(await announce(), { commands: 1, announced: 0, kept: 5 });
 });
 
-test('with older trackers, a share that a batch refuses gets a command of its own, whose error ends it', async () => {
-  const { announce } = await loggedIn(5, ['g'], {
-    record_shares: () => ({ refused: [1] }),
-    record_share: refuses('NO_SUCH_FILE'),
-  });
-  assert.equal(await announce(), { commands: 3, announced: 4, kept: 4 });
-});
-
 test('trackers that know no batches get one command for each share', async () => {
   const handlers = { record_shares: refuses('PROTOCOL_VERSION'), record_share: () => ({}) };
   const { announce } = await loggedIn(5, ['g'], handlers);

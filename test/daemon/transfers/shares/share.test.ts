@@ -408,18 +408,6 @@ test('a new version that the trackers took before a crash is served after it; a 
   assert.equal([shares.find(FILE)?.manifestHash, shares.newerVersion(FILE)], [next.manifestHash, null]);
 });
 
-test('a drop_copy that older trackers refuse does not block later commands', async () => {
-  const drop_copy = () => {
-    throw new MtError('PROTOCOL_VERSION', 'The trackers run an older version');
-  };
-  const { shares, outbox, versions, shared, isKept } = await removed(temporary(), { drop_copy });
-  writeFileSync(shared.path, 'something else');
-  await versions.check(Date.now());
-  assert.not(isKept());
-  assert.equal(await shares.publish({ ...shared, fileName: 'next.bin' }, 5_000), { newFile: true });
-  assert.is(outbox.size, 0);
-});
-
 test('a download that is given up ends no share of the same content, also while its disk is away', async () => {
   const directory = temporary();
   const one = await tracker({ share_file: () => ({ new_file: true }) });

@@ -1,8 +1,8 @@
-// Batches with peers that break the rules, or that belong to an older release. Each such peer is a TLS socket of this
+// Batches with peers that break the rules. Each such peer is a TLS socket of this
 // test on loopback.
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, type Server } from 'node:net';
+import type { AddressInfo, Server } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -227,7 +227,6 @@ test('a source that stays alive but sends only what nobody asked for is given up
     assert.equal((await bob.batch([stuck, fine])).errors, { stuck: 'NO_SEEDERS' });
   assert.equal(counts, { hellos: 1, batches: 1 });
 });
-
 
 test('the record parser gives the same files wherever the blocks end, and otherwise only PROTOCOL errors', () => {
   const files = fc.array(fc.option(fc.uint8Array({ minLength: 1, maxLength: 40 })), { minLength: 1 });
