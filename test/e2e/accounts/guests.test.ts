@@ -242,7 +242,7 @@ runSideBySide('guests', [
       const [anns] = await scene.pair({ 'plan.txt': 'plan', 'old.txt': 'old' });
       await anns.ok('remove_file', 'old.txt');
       const { stderr } = await ann.mt('invite', group, '--guest');
-      assert.match(stderr.replace(/\s+/g, ' '), /Trash \(1 deleted file\).*mt purge.*Anybody can create an account/);
+      assert.match(stderr.replace(/\s+/g, ' '), /history since they joined.*Anybody can create an account/);
       await ann.fails('USAGE', 'invite', '--guest');
       const guest = await admitGuest(scene, 'gil');
       const folder = await new Folder(guest, group).sync();
@@ -266,6 +266,41 @@ runSideBySide('guests', [
       safety.is(folder.read('loads.txt'), 'loads');
       await guest.mt('trackerd', 'users', 'guest', 'gil', '--off', '--tracker-info', world.trackerInfo);
       assert.equal(await guest.ok('whoami'), { user_id: 'gil' });
+    },
+  },
+  {
+    name: 'a guest reaches nothing that was retired before it joined, even if the gateway has it cached',
+    async run(scene) {
+      const { world, ann, group } = scene;
+      const [anns, bobs] = await scene.pair({ 'plan.txt': 'first offer', 'margins.txt': 'secret' });
+      const gateway = await Gateway.of(world);
+      const download = (path: string) =>
+        `/api/download?${new URLSearchParams({ group_id: group, path, version: '1' })}`;
+      const ofAnn = await gateway.browserOf(ann);
+      for (const path of ['plan.txt', 'margins.txt']) assert.is((await ofAnn.get(download(path))).status, 200);
+      const { revision } = await anns.ok<{ revision: number }>('wait');
+      anns.write({ 'plan.txt': 'plan' });
+      await anns.ok('remove_file', 'margins.txt');
+      await bobs.untilHas('plan.txt', 'plan');
+
+      const guest = await admitGuest(scene, 'gwen');
+      const ofGuest = await gateway.browserOf(guest);
+      for (const path of ['plan.txt', 'margins.txt']) {
+        safety.is((await ofGuest.get(download(path))).status, 404);
+        await guest.fails('NO_SUCH_FILE', 'download_file', group, path, '--version', '1');
+        await guest.fails('NO_SUCH_FILE', 'restore_file', group, path);
+        await guest.fails('INVALID_ARGUMENT', 'cat', group, path, '--at', `r${revision}`);
+      }
+      await guest.fails('INVALID_ARGUMENT', 'rewind', group, '--to', `r${revision}`, '--yes');
+      for (const words of [['history'], ['list_files', '--removed']])
+        safety.not.match(textOf(await guest.ok(...words, group)), 'margins');
+
+      const folder = new Folder(guest, group);
+      folder.write({ 'plan.txt': 'first offer', 'margins.txt': 'secret' });
+      await folder.sync();
+      await folder.untilHas('plan.txt', 'plan');
+      await folder.ok('wait');
+      safety.equal(textOf(await ann.ok('list_files', group)).match(/"file_name":"[^"]*"/g), ['"file_name":"plan.txt"']);
     },
   },
   {
@@ -347,7 +382,7 @@ runSideBySide('guests', [
       await ann.getByRole('button', { name: 'Invite' }).click();
       await ann.getByRole('combobox', { name: 'Role' }).selectOption('reader');
       await ann.getByLabel(/^Guest/).check();
-      await ann.getByText('A guest can read the Trash (0 deleted files)').waitFor();
+      await ann.getByText('and the history since they joined').waitFor();
       await isAccessible(ann);
       await ann.getByRole('button', { name: 'Make invitation' }).click();
       const guest = await open(

@@ -27,7 +27,7 @@ export function forgetGatewayKey({ gateway, version }: State, fingerprint: strin
   gateway.setKeys(new GatewayKeys(kept));
 }
 
-/** Begins an empty list of keys, unless a gateway is in use. Runs at the upgrade to rules 12, as every founding does. */
+/** Begins an empty list, unless a gateway is in use. Every founding runs it, by its upgrade to rules 12. */
 export function beginGatewayKeys({ gateway }: State): void {
   if (gateway.keys === null && gateway.url === null) gateway.setKeys(new GatewayKeys([]));
 }
