@@ -6,6 +6,8 @@ import { replay } from './shrink.ts';
 import { parseStory } from './story.ts';
 
 const STORIES = {
+  'a second daemon in one directory frees no file out of the group, also in a pair that exists already':
+    'ann sync path=Team; bob sync path=Team; ann write path=Team/a n=1; ann write path=Team/b n=2; ann second_daemon name=a; ann second_daemon name=a off; ann second_daemon name=b off pair',
   'a snapshot of the only folder survives an edit in place':
     'ann sync path=Team; ann write path=Team/a n=1; ann snapshot_and_edit label=s path=Team/a n=2',
   'files and an item that only a bucket has are served after its faults and a restart of the store':

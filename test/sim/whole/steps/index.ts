@@ -10,6 +10,7 @@ import { LINK_STEPS } from './links.ts';
 import { MEMBER_STEPS } from './members.ts';
 import { MIRROR_STEPS } from './mirrors.ts';
 import { PRIVACY_STEPS } from './privacy.ts';
+import { SECOND_DAEMON_STEPS } from './second-daemon.ts';
 import { SHARE_STEPS } from './shares.ts';
 import type { StepKinds } from './step-kind.ts';
 
@@ -25,5 +26,6 @@ export const STEPS: StepKinds = {
   ...MEMBER_STEPS,
   ...MIRROR_STEPS,
   ...PRIVACY_STEPS,
+  ...SECOND_DAEMON_STEPS,
   ...SHARE_STEPS,
 };

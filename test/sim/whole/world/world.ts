@@ -118,6 +118,15 @@ export class World {
     return this.#gateway;
   }
 
+  /** Starts another daemon of this user. The oracles know nothing of it, so the step must retire and stop it. */
+  async startSecondComputerOf({ name }: Computer): Promise<Computer> {
+    const second = this.#add(`${name}-${this.stepTimes.length}`);
+    this.computers.delete(second.name);
+    await second.start();
+    await second.call('login', { user_id: name, password: 'secret' });
+    return second;
+  }
+
   async restartTracker(): Promise<void> {
     await this.#team.cluster.stopOne(1);
     await (await this.#team.cluster.startOne(1)).ready;
