@@ -97,8 +97,6 @@ export class ControlClient {
     }
   }
 
-  readonly protocolVersion = 13;
-
   get isOpen(): boolean {
     return this.#connection.isOpen;
   }

@@ -66,6 +66,3 @@ export async function outerGitignoreWarning(
   if (!found) return null;
   return `${found.file} is above the folder's top and is not applied, so ${found.path} syncs. To ignore it, copy its line into a .gitignore in the folder.`;
 }
-
-export const foldersIfKnown = listFolders;
-export const unlessTooOld = <T>(response: Promise<T>): Promise<T> => response;

@@ -27,7 +27,6 @@ import {
   linkIdSchema,
   linkMakersSchema,
 } from '../../codec/tracker/link-api.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { ignoredUploadsOf } from '../client/folders.ts';
 import { BaseCommand, type ParsedLine } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -46,7 +45,6 @@ import {
   disclosureWarnings,
   LINK_MAKER_LABELS,
   reachNotes,
-  withKindAndState,
 } from '../render/links.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { quoteForShell } from '../render/quoted.ts';
@@ -193,10 +191,6 @@ The link shows a file or a directory as it is now, to anybody who has its addres
 
   async #create(group_id: string, typedPath: string, flags: LinkFlags): Promise<void> {
     const terms = termsOf(flags);
-    if ((terms.title || terms.note) && (await this.client()).protocolVersion < PROTOCOL_SINCE.linkTexts) {
-      const advice = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --title and --note', advice);
-    }
     const { path } = await this.readPath(group_id, typedPath, { allowTop: true });
     const password = flags['password-stdin'] ? await this.#readPassword() : null;
     const request = { group_id, path, password, ...terms, timeout_ms: this.timeoutMs };
@@ -238,7 +232,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   #disclose(group_id: string, link: CreatedLink): void {
     const { files, size } = link;
     if (files === undefined || size === undefined) {
-      this.warning('its files were neither listed nor kept. That needs a daemon and trackers of 0.5.0 that answer.');
+      this.warning('its files were neither listed nor kept. The trackers have stopped answering.');
     } else this.note(`It shows ${describeSize({ files, size })}.`);
     const leftOut = describeLeftOutFiles(link);
     if (leftOut)
@@ -247,11 +241,9 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   }
 
   async #list(group_id: string): Promise<void> {
-    const mayCheck = (await this.client()).protocolVersion >= PROTOCOL_SINCE.liveLinks;
-    const request = { group_id, timeout_ms: this.timeoutMs, ...(mayCheck && { check: 'thorough' as const }) };
-    const { allow, ...listed } = await this.rpc('list_links', request, { unbounded: true });
-    const ignored_uploads = mayCheck ? await ignoredUploadsOf(this.rpc.bind(this), group_id) : [];
-    const links = listed.links.map(withKindAndState);
+    const request = { group_id, timeout_ms: this.timeoutMs, check: 'thorough' as const };
+    const { allow, links } = await this.rpc('list_links', request, { unbounded: true });
+    const ignored_uploads = await ignoredUploadsOf(this.rpc.bind(this), group_id);
 
     if (links.length === 0) this.note(`${group_id} has no links.`);
     if (allow !== 'members') this.note(`${LINK_MAKER_LABELS[allow]} may make links.`);

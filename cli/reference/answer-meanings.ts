@@ -60,9 +60,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   last_seen: 'Unix ms',
   'computers.last_seen': 'Unix ms; 0 for an app password that was never used',
   'computers.status': 'The last reported status of its folder of the group; null without a group or a folder',
-  'computers.kind':
-    "`spool`: the user's uploads at a gateway. `webdav`: a login with the account's own password. null with older trackers",
-  'computers.version': 'Its release; null up to 0.6.0, and for anything but a daemon',
+  'computers.kind': "`spool`: the user's uploads at a gateway. `webdav`: a login with the account's own password",
+  'computers.version': 'Its release; null if it has reported none, and for anything but a daemon',
   'computers.app_password': 'Present if the row is an app password',
   'computers.store, seeders.store': "It is the server's store",
   'this_computer, this_daemon, is_caller': 'It is this computer',
@@ -78,7 +77,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
     'The current files that no other computer has. Only those of your own groups are named',
   'groups.only_copies, operator remove_member.only_copies':
     "The current files that only the person's computers have. Only those of your own groups are named",
-  losses: 'What else is lost; absent if nothing is, or if the trackers are older than 0.10.0',
+  losses: 'What else is lost; absent if nothing is',
   'losses.snapshots': 'Up to 100 snapshots with a file that no other computer has; only from your own groups',
   'losses.snapshots.name': "The snapshot's name",
   'losses.snapshot_count': 'How many such snapshots there are',
@@ -136,12 +135,11 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'invitations.user_id': 'Who made it',
   reader: 'Whoever joins with it becomes a reader',
   'invite.guest, operator invite.guest, invitations.guest': 'A new account becomes a guest',
-  older_computers: "The names of the user's computers that run a release before 0.8.0",
+  older_computers: "The names of the user's computers that last connected with a release before 0.8.0",
   who: 'Who may edit a file, besides the owner and admins',
   lacking: "The first current files that the server's store lacks",
   'archive_group.computers': 'The computers that may have changes of their own',
-  'computers.reason':
-    '`offline`, `unpublished`: it may have changes that the group now refuses. `older`: after reopening, its release publishes them without asking',
+  'computers.reason': '`offline`, `unpublished`: it may have changes that the group now refuses',
 
   // Single files
   'list_files.files, list_seeders.seeders, shares, downloads, entries': '',
@@ -150,8 +148,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'piece_count, pieces': 'The number of pieces',
   seeders: 'How many computers can send it now',
   copies: 'How many computers have all of it, online or not',
-  publisher: "The file's present publisher, at first whoever added it; null with older trackers",
-  changed_at: 'When this version was published, in Unix ms; null with older trackers',
+  publisher: "The file's present publisher, at first whoever added it",
+  changed_at: 'When this version was published, in Unix ms',
   'files.outdated': 'This computer has an earlier version',
   'files.path, shares.path, relocate.path, others.path': "Where this computer's copy is",
   removed_by: 'With `--removed`; null if the history no longer has the removal',
@@ -431,7 +429,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   current: "It is that path's current version",
   bundles: 'Directories above it that were once shared as one item. Those versions may contain it, and stay',
   'purge.waiting': 'The computers that delete their copies when they sync again',
-  older: 'The computers whose release is too old to purge',
+  older: 'Always empty',
   ignored_by: "The rule that keeps its files in the members' folders; null if there is none",
 
   // This computer

@@ -22,11 +22,6 @@ const SUSPENSIONS: Readonly<Record<LinkSuspension, string>> = {
 /** The most paths that are listed. The rest are only counted. */
 const LISTED_MAX = 10;
 
-/** Fills in `kind` and `state`, which a daemon or trackers of 0.4.0 do not report. */
-export function withKindAndState(row: LinkRow): LinkRow {
-  return { ...row, kind: row.kind ?? (row.newest || row.upload ? 'newest' : 'fixed'), state: row.state ?? 'active' };
-}
-
 /** Returns a short label for a public link's kind, such as "upload, password". */
 export function describeLink({ upload, newest, has_password, shows_hidden, kind }: LinkRow): string {
   const what = upload ? 'upload' : newest ? 'newest' : 'as it was';

@@ -25,7 +25,7 @@ const disclosureEntries = {
   unkept_count: countSchema,
   /**
    * Files that neither the server nor a keeper has, so that they need a member's computer to be on. Absent if there are
-   * none, and before protocol 7.
+   * none.
    */
   unhosted: v.optional(v.array(pathTextSchema)),
   unhosted_count: v.optional(countSchema),
@@ -44,8 +44,7 @@ const createdLinkSchema = v.strictObject({
   reach: v.optional(v.picklist(['public', 'private'])),
   /** The first paths whose changes on this computer the link does not show. Absent if there are none. */
   unpublished: v.optional(v.array(pathTextSchema)),
-  // The remaining fields need a daemon and trackers of protocol 6. They are also absent if the trackers failed after
-  // the link was created.
+  // The remaining fields are absent if the trackers failed after the link was created.
   /** The URL of the current version; null for an upload link. */
   file_url: v.optional(v.nullable(v.string())),
   ...v.partial(disclosureSchema).entries,

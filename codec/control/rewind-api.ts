@@ -68,7 +68,7 @@ export const rewindApi = {
     rewoundSchema,
   ),
   /**
-   * Protocol 5: restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing
+   * Restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing
    * came back.
    */
   restore_directory: change(

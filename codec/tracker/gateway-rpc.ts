@@ -1,4 +1,4 @@
-// The RPC API between a gateway and the trackers (protocol 5, log rules 4). Part of tracker-rpc.ts. A gateway has no
+// The RPC API between a gateway and the trackers (log rules 4). Part of tracker-rpc.ts. A gateway has no
 // rights of its own: the trackers know its key only to trust the manifests of visitors' uploads. Each call presents one
 // of three credentials:
 //
@@ -88,12 +88,12 @@ const linkViewSchema = v.strictObject({
   /** This upload link takes no files while its group is archived. */
   is_closed: v.optional(v.literal(true)),
   /**
-   * Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it,
+   * The revision of the latest purge that took files out of the link, also out of the revisions before it,
    * or of the latest `set_link_hidden`.
    */
   purged: v.optional(countSchema),
   expires_at: countSchema,
-  /** Protocol 9: the display names for the link's page. Only a link to the whole group has the group's. */
+  /** The display names for the link's page. Only a link to the whole group has the group's. */
   names: v.optional(
     v.strictObject({ maker: v.nullable(v.string()), server: v.nullable(v.string()), group: v.nullable(v.string()) }),
   ),
@@ -240,13 +240,13 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         session: tokenSchema,
         group_id: idSchema,
         from: v.nullable(linkIdSchema),
-        /** Since protocol 6: look for the files of fixed links that no computer has. */
+        /** Look for the files of fixed links that no computer has. */
         check: v.optional(v.literal(true)),
       }),
       result: v.strictObject({ ...linkListEntries, next: v.nullable(linkIdSchema) }),
     },
     /**
-     * Since protocol 6, for members: what a link shows now, sorted by path, or would show if it were resumed. Pass
+     * For members: what a link shows now, sorted by path, or would show if it were resumed. Pass
      * `next` as `from` until it is null. `entry`: what is at the link's path; null if that is nothing that a link can
      * show.
      */
@@ -267,7 +267,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       }),
     },
     /**
-     * Since protocol 6, for members: the files that only gateways' spools have. Pass `next` as `from` until it is null.
+     * For members: the files that only gateways' spools have. Pass `next` as `from` until it is null.
      */
     list_spooled: {
       params: v.strictObject({ session: tokenSchema, group_id: idSchema, from: v.nullable(fileNameSchema) }),
@@ -337,9 +337,9 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         seen: ipAddressSchema,
         gateway_url: v.nullable(gatewayUrlSchema),
         /** Since log rules 5: whether the cluster admin has recorded the caller's key. */
-        is_key_known: v.optional(v.boolean()),
+        is_key_known: v.boolean(),
         /**
-         * Since protocol 7, for a recorded key: the groups that some computer syncs or keeps. Absent if there are over
+         * For a recorded key: the groups that some computer syncs or keeps. Absent if there are over
          * SYNCED_GROUPS_MAX.
          */
         synced_groups: v.optional(v.array(idSchema)),
@@ -380,7 +380,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       }),
     },
     /**
-     * Lists the contents that the trackers record this spool as holding (protocol 6). Each page covers one group, and
+     * Lists the contents that the trackers record this spool as holding. Each page covers one group, and
      * the last is empty.
      */
     list_spool_claims: {
@@ -402,7 +402,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({ standings: v.array(v.picklist(['valid', 'logged_out', 'left'])) }),
     },
     /**
-     * Since protocol 6: whether these links and browsers may still upload. The gateway drops the partial uploads of the
+     * Whether these links and browsers may still upload. The gateway drops the partial uploads of the
      * others.
      */
     check_senders: {

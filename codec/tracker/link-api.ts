@@ -96,10 +96,9 @@ export const linkRowSchema = v.strictObject({
   /** Since rules 7, as the gateway has reported them. `last_used_at`: Unix ms of the latest download. */
   downloads: v.optional(countSchema),
   last_used_at: v.optional(v.nullable(countSchema)),
-  // Trackers before protocol 6 omit the remaining fields.
-  kind: v.optional(v.picklist(['fixed', 'newest', 'live'])),
+  kind: v.picklist(['fixed', 'newest', 'live']),
   /** `gone`: no computer has any file of a fixed link. Only a listing with `check` finds that out. */
-  state: v.optional(v.picklist(['active', 'suspended', 'gone'])),
+  state: v.picklist(['active', 'suspended', 'gone']),
   suspension: v.optional(suspensionSchema),
   /** For a fixed link, with `check`: a lower bound on its files that no computer has. */
   gone_files: v.optional(countSchema),
@@ -123,7 +122,7 @@ export const linkedFileSchema = v.strictObject({
   hash: sha256Schema,
   is_bundle: v.boolean(),
   held: v.picklist(['kept', 'held', 'gone']),
-  /** Since protocol 7: whether the server or a keeper has it, and is online. */
+  /** Whether the server or a keeper has it, and is online. */
   stays_on: v.optional(v.boolean()),
 });
 export type LinkedFile = v.InferOutput<typeof linkedFileSchema>;

@@ -1,4 +1,4 @@
-// The trackers' reads for reading without syncing (protocol 5): one path or one directory, now or at an earlier
+// The trackers' reads for reading without syncing: one path or one directory, now or at an earlier
 // revision, and the holders of a content. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';

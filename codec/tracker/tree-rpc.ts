@@ -39,7 +39,7 @@ const at = { path: groupPathSchema, expect: countSchema };
 /** The revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
 const into = { parent: since(RULES_SINCE.stepParent, v.optional(countSchema)) };
 /**
- * A modification time in Unix ms. It may be negative since rules 4, for which a daemon before protocol 5 receives 0.
+ * A modification time in Unix ms. It may be negative since rules 4.
  */
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = {
@@ -118,18 +118,6 @@ export const stepSchema = v.variant('op', [
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
-/**
- * Strips the step fields that trackers before rules 5 do not know: `publisher`, `former`, `edited`, `fallback` and
- * `contents`.
- */
-export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
-  return steps.map((step) => {
-    const filled = { publisher: null, former: null, edited: null, fallback: null, contents: null, ...step };
-    const { publisher: _p, former: _f, edited: _e, fallback: _b, contents: _c, ...rest } = filled;
-    return rest;
-  });
-}
-
 /** Returns an upper bound of a step's encoded size. */
 export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
@@ -194,12 +182,6 @@ export const folderReportSchema = v.strictObject({
   /** The folder is the store's, and has no room for some of the group's files. */
   full: since(RULES_SINCE.diskReports, v.optional(v.literal(true))),
 });
-type FolderReport = v.InferOutput<typeof folderReportSchema>;
-
-/** Returns a report without the fields of `RULES_SINCE.diskReports`. */
-export function withoutDiskReport({ write_back: _writeBack, full: _full, ...report }: FolderReport): FolderReport {
-  return report;
-}
 
 /** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */
 const confirmedBySchema = v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX));
@@ -344,7 +326,7 @@ export const ignoreRulesSchema = v.pipe(
 
 /**
  * Among a group's rules, this line makes the folder's .gitignore files count as rules. It is a comment in .gitignore
- * syntax, so trackers of 0.3.0 store it, and daemons of 0.3.0 skip it.
+ * syntax, so it matches no path itself.
  */
 export const GITIGNORE_DIRECTIVE = '#include .gitignore';
 
@@ -423,7 +405,7 @@ export const treeReads = {
       since: countSchema,
       after: v.nullable(v.string()),
       /**
-       * Since protocol 5: the reader has exactly the tree at `since`, so it can take a `move` in place of rows for a
+       * The reader has exactly the tree at `since`, so it can take a `move` in place of rows for a
        * directory's entries.
        */
       whole_move: v.optional(v.boolean()),
@@ -435,7 +417,7 @@ export const treeReads = {
       /** The group's latest change of its tree or settings. */
       revision: countSchema,
       /** With `revision`, the reader's next cursor. Present exactly when rules 4 are in force. */
-      revision_at: v.optional(countSchema),
+      revision_at: countSchema,
       /** The log does not have `cursor`: the trackers went back in time. The reader treats that like another epoch. */
       forked: v.optional(v.literal(true)),
       /** The revision of the group's latest purge, if there was one. */
@@ -450,8 +432,8 @@ export const treeReads = {
        * have forgotten its folders and copies, and the reader starts again from 0: a guest may get no earlier removal.
        */
       joined: countSchema,
-      /** The log index at which the user's membership began. Trackers before release 0.8.0 do not send it. */
-      member_since: v.optional(countSchema),
+      /** The log index at which the user's membership began. */
+      member_since: countSchema,
       /** The revision at which the group was last reopened, if it has ever been archived. */
       reopened: v.optional(countSchema),
       /** The log index at which a suspension of the caller's account last ended, if there was one. */
@@ -481,12 +463,10 @@ export const treeReads = {
           hash: v.nullable(sha256Schema),
           /**
            * A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past.
-           * Since protocol 5.
            */
           listed_at: v.optional(countSchema),
           /**
-           * In that log, the revision at which the caller's version began. No earlier version makes it past. Since
-           * protocol 6.
+           * In that log, the revision at which the caller's version began. No earlier version makes it past.
            */
           began: v.optional(countSchema),
         }),
@@ -512,15 +492,14 @@ export const treeReads = {
       retired_at: v.array(v.nullable(countSchema)),
       /** No daemon holds it, online or offline. False while a new store has yet to declare what it has. */
       lost: v.array(v.boolean()),
-      /** It has holders, and each of them reports that its file or its folder is missing. Since protocol 5. */
-      missing: v.optional(v.array(v.boolean())),
+      /** It has holders, and each of them reports that its file or its folder is missing. */
+      missing: v.array(v.boolean()),
       /** A snapshot needs it at a path that has changed since. */
       pinned: v.array(v.boolean()),
     }),
   },
   /**
    * Returns the report and token of the last commit of one of the caller's folders, or null if it must commit again.
-   * Since protocol 6.
    */
   check_folder: {
     params: v.strictObject({ ...groupFields, id: tokenSchema }),
@@ -530,12 +509,12 @@ export const treeReads = {
       ),
     }),
   },
-  /** For the store: the latest restore from a backup; null if there was none for 30 days. Since protocol 12. */
+  /** For the store: the latest restore from a backup; null if there was none for 30 days. */
   last_restore: {
     params: v.strictObject({ session: tokenSchema }),
     result: v.strictObject({ restore: v.nullable(lastRestoreSchema) }),
   },
-  /** Lists the computers that sync or keep the group. `applied` is null for a daemon of an older release. */
+  /** Lists the computers that sync or keep the group. `applied` is null for a keeper without a folder record. */
   list_devices: {
     params: v.strictObject(groupFields),
     result: v.strictObject({
@@ -549,9 +528,9 @@ export const treeReads = {
           is_caller: v.boolean(),
           online: v.boolean(),
           applied: v.nullable(countSchema),
-          /** As it last reported; absent for a daemon of an older release. */
+          /** As it last reported; absent if it has reported none. */
           state: v.optional(folderStateSchema),
-          /** As in its report. Since protocol 12. */
+          /** As in its report. */
           write_back: v.optional(v.literal(true)),
           full: v.optional(v.literal(true)),
           /** Unix ms. */

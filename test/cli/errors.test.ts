@@ -11,7 +11,6 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMAND_NAMES, commandNamed } from '../../cli/help/command-table.ts';
 import { COMMAND_SYNONYMS } from '../../cli/help/synonyms.ts';
-import { withCause } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { ownServerDir } from '../../codec/system/base/default-paths.ts';
@@ -162,6 +161,7 @@ test('with a mistyped group or file, the error suggests the corrected command', 
     {
       list_groups: () => ({ groups }),
       list_files: ({ group_id }) => (group_id === 'laboratory' ? { files } : refuses('NO_SUCH_GROUP', 'No', 'Look')()),
+      list_entries: () => ({ entries: [], total: 0, next: null, is_offline: false }),
       remove_file: refuses('NO_SUCH_FILE', 'No', 'Look'),
     },
     async ({ socketPath }) => {
@@ -249,20 +249,6 @@ test('a first command names mt join, and a later one how to start the daemon aga
   assert.match(await advice(), '\nStart it with: mt server start');
   rmSync(state, { recursive: true });
 });
-
-test('at a terminal, mt ls lists all files of a daemon that cannot list a directory', () =>
-  withServer(
-    {
-      list_sizes: refuses('PROTOCOL', withCause('There is no such method', 'unknown_method')),
-      list_files: () => ({ files: [] }),
-    },
-    async (server) => {
-      const { exit, stdout } = await mt(['ls', 'lab'], { socket: server.socketPath, terminal: true });
-      assert.is(exit, 0, stdout);
-      assert.ok(server.calls.some(({ method }) => method === 'list_files'));
-    },
-    '0.3.0',
-  ));
 
 test('the socket is looked up in the documented order', async () => {
   const messageWith = async (words: string[], env: NodeJS.ProcessEnv) =>

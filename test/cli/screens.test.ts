@@ -55,7 +55,14 @@ test.before(async () => {
         { session: '0'.repeat(32), this_daemon: true, address: `[${'2001:'.repeat(7)}1]:1`, online: true, since: 1 },
       ],
     }),
-    invite: ({ group_id, uses }) => ({ code: CODE, invitation_id: '0123456789ab', group_id, uses, expires_at: 1 }),
+    invite: ({ group_id, uses }) => ({
+      code: CODE,
+      url: null,
+      invitation_id: '0123456789ab',
+      group_id,
+      uses,
+      expires_at: 1,
+    }),
     show_downloads: () => ({ downloads: NAMES.map(download) }),
     show_shares: () => ({
       shares: NAMES.map((file_name) => ({

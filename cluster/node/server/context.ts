@@ -73,7 +73,6 @@ export interface Caller {
   readonly seen: Address;
   /** This tracker's IP address on that connection. */
   readonly trackerHost: string;
-  readonly version: () => number;
   /** Slows the connection's keepalives to the pace assigned to its daemon. */
   readonly setPace: (pace: number) => void;
 }

@@ -120,7 +120,6 @@ export class DaemonServer {
         remote,
         seen,
         trackerHost,
-        version: () => 13,
         setPace: (pace) => connection.slowKeepAlive(pace),
       }),
       hello: hello(),

@@ -45,8 +45,7 @@ interface Batch {
 }
 
 /** Locates each small file of a batch, and signs one ticket for those that were found. */
-export function buildBatchResponse(context: ServerContext, ...last: [Batch] | [unknown, Batch]) {
-  const { grantee, items, locate } = last.at(-1) as Batch;
+export function buildBatchResponse(context: ServerContext, { grantee, items, locate }: Batch) {
   const piece_shifts = new Uint8Array(items.length);
   const granted: Uint8Array[] = [];
   const sources = new SourceTable(items.length);

@@ -4,12 +4,12 @@
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
-import { type Commit, stepsBeforeRules5, withoutDiskReport } from '../../../codec/tracker/tree-rpc.ts';
-import { PROTOCOL_SINCE, RULES_SINCE } from '../../../codec/versions.ts';
+import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { packManifests } from '../../persistence/manifest-pack.ts';
 import { toHex } from '../../state/base/bytes.ts';
-import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload.ts';
+import { payloadOfCommit } from '../../state/log/commit-payload.ts';
 import type { Actor } from '../../state/log/types.ts';
 import { samplesWith } from '../../state/model/state.ts';
 import { listPast } from '../../state/queries/past-listing.ts';
@@ -19,23 +19,12 @@ import { sendersOf } from '../../state/queries/senders.ts';
 import { lastRestore } from '../../state/queries/store-queries.ts';
 import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
 import { needsCopy } from '../../state/tree/holding.ts';
-import { proposeAs, requireMember, requireRules } from './commands.ts';
+import { proposeAs, requireMember } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { watchTree } from './watch-tree.ts';
 import { withReach } from './with-reach.ts';
 
-const commit: Handler<'commit'> = async (
-  context,
-  caller,
-  { request, session, epoch, replaced, ...params },
-  { timeoutMs },
-) => {
-  await requireRules(
-    context,
-    needsProofRules(params) ? RULES_SINCE.freshProof : RULES_SINCE.trees,
-    'A synced folder',
-    timeoutMs,
-  );
+const commit: Handler<'commit'> = async (context, caller, { request, session, epoch, ...params }, { timeoutMs }) => {
   await requireMember(context, caller, session, params.group_id, timeoutMs);
   if (epoch !== context.epoch) {
     throw new MtError(
@@ -46,21 +35,11 @@ const commit: Handler<'commit'> = async (
   }
 
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
-  const steps = context.state().version < RULES_SINCE.stepPublisher ? stepsBeforeRules5(params.steps) : params.steps;
-  // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
-  const rulesNeeded = params.merged ? RULES_SINCE.guestHistory : replaced ? RULES_SINCE.liveLinks : 0;
-  if (context.state().version < rulesNeeded) await context.engine.readBarrier(timeoutMs);
-  const replacedField = context.state().version >= RULES_SINCE.liveLinks && { replaced };
-  // The folder repeats these fields in every commit, so they take effect with its first one under the newer rules.
-  const folder = context.state().version < RULES_SINCE.diskReports ? withoutDiskReport(params.folder) : params.folder;
-  const payload = payloadOfCommit({
-    ...params,
-    folder,
-    ...replacedField,
-    merged: context.state().version < RULES_SINCE.guestHistory ? undefined : params.merged,
-    steps,
-    evict: withoutDamaged(context, caller, params),
-  });
+  // Older rules cannot log it, and the commit must not wait for them. This tracker may only be behind with the upgrade.
+  const canLogMerged = (): boolean => context.state().version >= RULES_SINCE.guestHistory;
+  if (params.merged && !canLogMerged()) await context.engine.readBarrier(timeoutMs);
+  const merged = canLogMerged() ? params.merged : undefined;
+  const payload = payloadOfCommit({ ...params, merged, evict: withoutDamaged(context, caller, params) });
 
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
@@ -105,20 +84,11 @@ export function treeQueryHandler<P, R>(query: (context: ServerContext, actor: Ac
     { timeoutMs }: Pick<CallContext, 'timeoutMs'>,
   ): Promise<R> => {
     await context.engine.readBarrier(timeoutMs);
-    await requireRules(context, RULES_SINCE.trees, 'A synced folder', timeoutMs);
     return timeSliced(() => query(context, { fingerprint, session: params.session }, params));
   };
 }
 
-/** Clamps modification times before 1970 to 0 for older daemons, which refuse them. */
-export function withCompatibleTimes<T extends { mtime_ms: number | null }>(caller: Caller, rows: T[]): T[] {
-  if (caller.version() >= PROTOCOL_SINCE.freshProof) return rows;
-  return rows.map((row) => (row.mtime_ms !== null && row.mtime_ms < 0 ? { ...row, mtime_ms: 0 } : row));
-}
-
 const locate: Handler<'locate_holders'> = async (context, caller, params, call) => {
-  const rules = params.for_download ? RULES_SINCE.downloadEvictions : RULES_SINCE.freshProof;
-  await requireRules(context, rules, 'Freeing space', call.timeoutMs);
   const located = await treeQueryHandler(({ state }, actor) => locateHolders(state(), actor, params))(
     context,
     caller,
@@ -127,7 +97,6 @@ const locate: Handler<'locate_holders'> = async (context, caller, params, call) 
   );
   const peers = withReach(
     context,
-    caller,
     located.holders.map(({ peer }) => peer),
   );
   return { ...located, holders: located.holders.map((holder, at) => ({ ...holder, peer: peers[at]! })) };
@@ -148,11 +117,7 @@ type TreeMethod =
 export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
   locate_holders: locate,
-  changes: async (context, caller, params, call) => {
-    const read = treeQueryHandler(({ state }, actor) => changes(state(), actor, params));
-    const page = await read(context, caller, params, call);
-    return { epoch: context.epoch, ...page, changes: withCompatibleTimes(caller, page.changes) };
-  },
+  changes: treeQueryHandler(({ state, epoch }, actor, params) => ({ epoch, ...changes(state(), actor, params) })),
   check_folder: treeQueryHandler(({ state }, actor, params) => checkFolder(state(), actor, params)),
   check_past: treeQueryHandler(({ state }, actor, params) => checkPast(state(), actor, params)),
   list_past: treeQueryHandler(({ state }, actor, params) => listPast(state(), actor, params)),

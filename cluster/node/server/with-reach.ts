@@ -4,11 +4,7 @@ import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { ServerContext } from './context.ts';
 
 /** Returns the peers, with `reach` added to the first REACH_REPORTED_MAX. */
-export function withReach(
-  { reaches, state }: ServerContext,
-  ...last: [PeerInfo[]] | [unknown, PeerInfo[]]
-): PeerInfo[] {
-  const peers = last.at(-1) as PeerInfo[];
+export function withReach({ reaches, state }: ServerContext, peers: PeerInfo[]): PeerInfo[] {
   const { users } = state();
   return peers.map((peer, at) => {
     const session =

@@ -57,13 +57,6 @@ function continues(page: FeedPage, position: Position): boolean {
 /** Returns a page's rows, and the cursor that follows them. */
 function advance(page: FeedPage, from: Pick<Position, 'group' | 'since' | 'needed'>): Omit<ChangesPage, 'reset'> {
   const { epoch, joined, revision, revision_at: at, next: after } = page;
-  if (at === undefined) {
-    throw new MtError(
-      'PROTOCOL_VERSION',
-      'Listing changes needs trackers of release 0.4.0 or later',
-      'Upgrade every tracker.',
-    );
-  }
 
   const more = after !== null;
   const { since, needed } = more ? from : { since: revision, needed: revision };

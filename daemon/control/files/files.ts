@@ -130,7 +130,7 @@ async function requireSnapshotsIntact(
 
 type ListedColumns = Columns<Row<typeof listedFile>>;
 
-/** Converts the trackers' listing for `mt`. Older trackers report no versions, copies or publishers. */
+/** Converts the trackers' listing for `mt`. */
 function tableOf(
   { file_name, size, tree_size, sha1, piece_count, seeders, version }: ListedColumns,
   isOutdated: (name: string) => boolean,

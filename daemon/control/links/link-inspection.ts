@@ -8,7 +8,6 @@ import { parentOf } from '../../../codec/group-path.ts';
 import type { Version } from '../../../codec/http/version-address.ts';
 import { LINK_KEPT_BYTES_MAX } from '../../../codec/limits.ts';
 import { isHiddenBelow, type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { IgnoreRules, type Rules } from '../../folder/rules/ignore.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
@@ -32,7 +31,7 @@ interface InspectedLink {
 
 /**
  * Summarises the files that a link exposes, and keeps those of a fixed link in this computer's folder.
- * @throws MtError; PROTOCOL_VERSION from trackers of 0.4.0.
+ * @throws MtError
  */
 export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: CallSettings) {
   const { client, folders } = deps;
@@ -131,7 +130,7 @@ export async function finishLinkChecks(
  * Returns the spooled uploads that an ignore rule matches. No folder fetches them, so they stay in the gateway's spool.
  */
 export async function ignoredUploadsOf(deps: LinkDeps, group_id: string, wait: CallSettings): Promise<IgnoredUpload[]> {
-  if ((deps.client.connection?.version ?? 0) < PROTOCOL_SINCE.liveLinks) return [];
+  if (!deps.client.connection) return [];
   const read = (from: string | null) => deps.client.read('list_spooled', { group_id, from }, wait);
   let page = await read(null);
   if (page.paths.length === 0) return [];

@@ -16,7 +16,6 @@ import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { leafName, pathOfFileName } from '../../../codec/group-path.ts';
 import { versionUrlOf } from '../../../codec/http/version-address.ts';
 import type { SuspendedLinks } from '../../../codec/tracker/link-api.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
@@ -129,10 +128,7 @@ async function listLinks(
   { group_id, check }: { group_id: string; check?: true | undefined },
   wait: CallSettings,
 ) {
-  const isChecked =
-    check === true && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
-  const read = (from: string | null) =>
-    client.read('list_links', { group_id, from, ...(isChecked && { check }) }, wait);
+  const read = (from: string | null) => client.read('list_links', { group_id, from, ...(check && { check }) }, wait);
   let { next, ...all } = await read(null);
   while (next !== null) {
     const page = await read(next);

@@ -73,8 +73,6 @@ async function newestRows(trackers: Trackers, first: DeletedPage, limit: number)
   const deleted: Deleted[] = [];
   let checkedCount = 0;
   for (let page = first; ; page = await trackers.deleted('', page.resume, NEWEST_FIRST)) {
-    // Trackers before protocol 11 list by name.
-    if (page.stamp === undefined) return allRows(page === first ? startingWith(first, trackers) : trackers);
     deleted.push(...entriesOf(page));
     if (page.resume === null) return groupDeletions(deleted);
 

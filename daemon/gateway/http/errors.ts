@@ -2,7 +2,7 @@
 // gets only the fixed sentences here. Nobody gets a message that could name something of the gateway's host.
 import type { Logger } from 'pino';
 import { errorTextForPage, withCause } from '../../../codec/causes/causes.ts';
-import { type ErrorCode, isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { type ErrorCode, MtError, toMtError } from '../../../codec/errors.ts';
 import { RETRY_AFTER_S, resetConnection, sendText } from '../../../codec/http/send-file.ts';
 import type { Exchange } from './exchange.ts';
 
@@ -70,17 +70,6 @@ export function errorForMember(thrown: unknown): MtError {
   if (code === 'DISK_FULL' && error.cause) return new MtError(code, "The server's disk is full", 'Try again later.');
   const isOfHost = code === 'INTERNAL' || code === 'PERMISSION' || code === 'DISK_FAILED' || code === 'PROTOCOL';
   return isOfHost ? new MtError('INTERNAL', 'The server has failed', 'Its log has the reason.') : error;
-}
-
-/**
- * Returns a `catch` handler for a method that older trackers lack. Otherwise the member would read that the server is
- * not available.
- */
-export function explainOldTrackers(what: string): (error: unknown) => never {
-  return (error) => {
-    if (!isMtError(error, 'PROTOCOL_VERSION')) throw error;
-    throw new MtError('FORBIDDEN', `${what} needs a newer version of the server`, 'Ask its operator to upgrade it.');
-  };
 }
 
 /** Converts an error to one that a link's visitor may see. A `PublicError` passes unchanged. */

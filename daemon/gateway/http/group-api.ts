@@ -8,7 +8,6 @@ import { callOptions } from '../../control/base/context.ts';
 import { purgeHandlers } from '../../control/files/purge.ts';
 import { resolveRuleChange, ruleListingOf } from '../../control/folders/ignore.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { explainOldTrackers } from './errors.ts';
 import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
 type GroupMethod =
@@ -48,8 +47,7 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
       );
       return { group_id, path, user_id };
     },
-    extend_link: ({ timeout_ms, ...terms }) =>
-      client.command('extend_link', terms, callOptions({ timeout_ms })).catch(explainOldTrackers('Extending a link')),
+    extend_link: ({ timeout_ms, ...terms }) => client.command('extend_link', terms, callOptions({ timeout_ms })),
     set_link_hidden: ({ timeout_ms, ...terms }) =>
       client.command('set_link_hidden', terms, callOptions({ timeout_ms })),
     preview_purge: purgeHandlers({ client }).preview_purge,

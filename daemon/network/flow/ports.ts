@@ -196,7 +196,7 @@ export interface TrackerPort {
     items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
     options: { signal: AbortSignal; timeoutMs?: number },
   ): Promise<LocatedBatch>;
-  /** Reports a fetch, and returns the sources to prefer; null from older trackers. A link's visitor lacks it. */
+  /** Reports a fetch, and returns the sources to prefer; null without a tracker. A link's visitor lacks it. */
   noteFetch?(
     params: Omit<Params<TrackerApi, 'note_fetch'>, 'session'>,
     options: { signal: AbortSignal; timeoutMs: number },

@@ -139,9 +139,9 @@ export class TrackerClient {
   }
 
   /** The connection's local address; null without a connection. */
-  get connection(): { local: Address; version: number } | null {
+  get connection(): { local: Address } | null {
     const connection = this.#connector.current;
-    return connection && { local: connection.local, version: 13 };
+    return connection && { local: connection.local };
   }
 
   /**

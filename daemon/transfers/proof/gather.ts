@@ -29,7 +29,7 @@ export interface ProofRequirement {
 }
 
 /** Why there is no proof. `last_copy`: the trackers list no other holder, online or not. */
-export type NoProofReason = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
+export type NoProofReason = 'last_copy' | 'unconfirmed';
 
 /** Other daemons' recent confirmations of their copies, which justify evicting the local ones. */
 export interface Proof {

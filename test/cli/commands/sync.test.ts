@@ -58,7 +58,7 @@ const DAEMON: Played = {
   preview_sync: () => ({ first: null }),
   show_folder: () => details,
   sync: ({ path }) => ({ ...lab, path: path ?? TEAM, new_sync: path !== null }),
-  unsync: () => ({ ...lab, path: TEAM }),
+  unsync: () => ({ ...lab, path: TEAM, only_copies: [] }),
   list_members: () => ({ members: [{ user_id: 'ann', owner: true, online: true }], everyone_edits: false }),
   list_tree: () => ({ entries: [{ path: 'docs', kind: 'directory', size: 0, executable: false, target: '' }] }),
   wait_for_folder: () => ({ ...lab, revision: 7 }),
@@ -183,11 +183,6 @@ test('mt sync lists only two-way folders, and mt status lists all folders', asyn
     /sync +lab in .*Team: needs attention, 3 pending, 1 problem, 1 conflict copy\n +docs\/plan.txt: Your/,
   );
   assert.match(stdout, /keep +club in .*: up to date/);
-});
-
-test('status works with a daemon that cannot list its folders', async () => {
-  const { exit, stdout } = await run(['status', '--json'], { handlers: { list_folders: refuses('PROTOCOL') } });
-  assert.equal([exit, JSON.parse(stdout)], [0, { ...STATUS, drive: null }]);
 });
 
 test('a daemon of the same version number that lacks the command is to be restarted', async () => {

@@ -25,7 +25,6 @@ async function findings(port: Partial<PortCheck>, reason = UNREACHED, online = [
 test('an online holder that cannot be reached is a failure, with a command for that kind of server', async () => {
   assert.match(await findings({ relays: 0, is_server: true }), /^broken: .*no relay.*mt server start --relay$/);
   assert.match(await findings({ relays: 0, is_server: false }), /^broken: .*mt trackerd --relay$/);
-  assert.match(await findings({ relays: 0 }), /^broken: .*upgrade the server/);
   assert.match(await findings({ relays: 1 }), /^broken: .*nor a relay has worked/);
 });
 

@@ -371,7 +371,7 @@ export class Committer {
     const { record, db, disk } = this.#workspace;
     const mode = record.isActive ? record.mode : 'off';
     const applied = state === 'missing' ? 0 : db.progress.applied;
-    // Older trackers and daemons know no state.
+    // A folder that has not read the feed yet has no state to report.
     if (!db.progress.cursor) return { mode, applied };
     const { versions } = record.keep;
     const report: Report = {

@@ -235,7 +235,7 @@ export class Publisher {
 
   /**
    * Returns the expected revision of a new entry's parent. Without it, the entry would bring back the old name of a
-   * directory that was just moved. Older trackers lack the field.
+   * directory that was just moved.
    */
   #expectedParent(path: string): { parent: number } | null {
     const { trees, db } = this.#workspace;

@@ -24,13 +24,9 @@ export function noteRefusal({ db: { progress } }: Workspace, error: MtError): vo
 }
 
 /** Notices a new membership in a page of the feed. Call it before the page's `joined` is stored. */
-export function noteMembership(
-  workspace: Workspace,
-  page: { joined: number; member_since?: number | undefined },
-): void {
+export function noteMembership(workspace: Workspace, page: { joined: number; member_since: number }): void {
   const { progress } = workspace.db;
-  // Older trackers do not tell a new membership from a retirement of this computer.
-  const { joined, member_since: since = joined } = page;
+  const { joined, member_since: since } = page;
   const { joined: before = joined, memberSince, ownJoinAfter } = progress;
   const isNew = joined !== before && (memberSince === undefined ? since > before : since !== memberSince);
   const hasReturned = isNew || progress.absence === 'absent';
