@@ -4,10 +4,10 @@ import { createPrivateKey } from 'node:crypto';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { makeClusterKeyPem, makeTrackerIdentity } from '../../codec/auth/identity.ts';
-import { MtError } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import { daemonHelloSchema, type RequestId, type TrackerApi, trackerApi } from '../../codec/tracker/tracker-rpc.ts';
-import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
+import { type Handlers, type Params, RpcConnection } from '../../codec/wire/rpc.ts';
 
 type Connection = RpcConnection<Record<never, never>, TrackerApi, typeof daemonHelloSchema>;
 
@@ -92,8 +92,7 @@ function withDefaults(handlers: Partial<Handlers<TrackerApi>>, requests: Request
   const all: Record<string, unknown> = {
     register_client: () => ({ client_id: (++clients).toString(16).padStart(32, '0') }),
     tracker_status: () => ({ trackers: [], leader: null }),
-    // As under log rules 10, so that a script may count the commands that name one file.
-    report_copies: () => Promise.reject(new MtError('PROTOCOL_VERSION', 'This needs newer trackers')),
+    report_copies: (report: Report, context: unknown) => reportSingly(handlers, report, context),
     ...handlers,
   };
   return Object.fromEntries(
@@ -108,6 +107,25 @@ function withDefaults(handlers: Partial<Handlers<TrackerApi>>, requests: Request
       ];
     }),
   ) as unknown as Handlers<TrackerApi>;
+}
+
+type Report = Params<TrackerApi, 'report_copies'>;
+
+/** Passes each copy of a report to the script's `record_share` or `drop_copy`, so that it may count them by file. */
+async function reportSingly(handlers: Partial<Handlers<TrackerApi>>, report: Report, context: unknown) {
+  const { hold, release, away: _away, ...common } = report;
+  const pass = async (method: 'record_share' | 'drop_copy', copy: object) =>
+    (handlers[method] ?? (() => unscripted(method)))({ ...common, ...copy } as never, context as never);
+  const result = { unknown: [] as number[], removed: [], over_limit: [] as number[] };
+  for (const [index, copy] of hold.entries()) {
+    await pass('record_share', copy).catch((error: unknown) => {
+      if (isMtError(error, 'NO_SUCH_FILE', 'FILE_EXISTS')) result.unknown.push(index);
+      else if (isMtError(error, 'FORBIDDEN')) result.over_limit.push(index);
+      else if (!isMtError(error, 'ALREADY_SHARED')) throw error;
+    });
+  }
+  for (const copy of release) await pass('drop_copy', copy);
+  return result;
 }
 
 function unscripted(method: string): never {

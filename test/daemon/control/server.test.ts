@@ -53,9 +53,9 @@ async function tracker(): Promise<ScriptedTracker> {
   const shared = new Set<string>();
   const started = await ScriptedTracker.start(1, {
     login: () => ({ session: SESSION, epoch: 1 }),
-    heartbeat: () => ({ online: true }),
+    heartbeat: () => ({ online: true, now: Date.now() }),
     watch_session: () => new Promise<never>(() => {}),
-    list_members: () => ({ members: [], next: null }),
+    list_members: () => ({ members: [], created_at: 1, next: null }),
     locate_file: () => {
       throw new MtError('NO_SUCH_FILE', 'none');
     },

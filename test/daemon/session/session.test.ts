@@ -99,7 +99,7 @@ class Cluster {
       heartbeat: ({ session }) => {
         this.#require(session);
         this.heartbeats++;
-        return { online: this.online };
+        return { online: this.online, now: Date.now() };
       },
       watch_session: ({ session }, context) => {
         this.#require(session);

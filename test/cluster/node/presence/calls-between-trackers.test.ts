@@ -24,7 +24,7 @@ function twoTrackers() {
   trackers.push(new CallForwarder(channelsTo(1)), new CallForwarder(channelsTo(0)));
   const delivered: string[] = [];
   const listen = (at: number, host: string) =>
-    trackers[at]!.listen({ fingerprint: 'ann', seen: seen(host), trackerHost: '192.0.2.100', version: () => 2 }, () =>
+    trackers[at]!.listen({ fingerprint: 'ann', seen: seen(host), trackerHost: '192.0.2.100' }, () =>
       delivered.push(host),
     );
   return { trackers, delivered, listen };

@@ -19,7 +19,7 @@ function passedOn(
 ): string[] {
   const other = { address: { host: OTHER_TRACKER, port: 5353 } } as Channel;
   const calls = new CallForwarder({ all: [other].values(), byNumber: () => other });
-  const called = { fingerprint: 'called', seen: { host: calledHost, port: 1 }, version: () => 4 };
+  const called = { fingerprint: 'called', seen: { host: calledHost, port: 1 } };
   const hosts: string[] = [];
   calls.listen({ ...called, trackerHost }, (call) => hosts.push(...call.addresses.map(({ host }) => host)));
   const addresses = [trackerHost, OTHER_TRACKER, STRANGER].map((host) => ({ host, port: 18_000 }));

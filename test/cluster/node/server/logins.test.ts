@@ -1,11 +1,13 @@
 // Logins through the trackers' handlers and rules: concurrent ones, new hashes, and what expires when.
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { generateInvitation, hashInvitationSecret } from '../../../../codec/auth/invitation.ts';
 import { DAY_MS } from '../../../../codec/time.ts';
+import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { safety } from '../../../harness/safety.ts';
 import { ADDRESS, CALL, type Method, Trackers } from '../../../sim/accounts/trackers.ts';
-import { fingerprintOf, ok, refused, StateWorld } from '../../state/world.ts';
+import { fingerprintOf, ok, passwordOf, refused, StateWorld } from '../../state/world.ts';
 
 const test = suite('cluster/node logins');
 const ANN = { user_id: 'ann', password: 'ann' };
@@ -48,7 +50,7 @@ test('joins that lose the race for a name are logins, and their guesses are thro
   ]);
 });
 
-test('concurrent logins replace an old hash once all trackers know the new cost, and all get in', async () => {
+test('concurrent logins replace an old hash, and all get in', async () => {
   for (const method of ['login', 'join', 'browser_login'] as const) {
     const world = StateWorld.ofToday(7).people('ann');
     const trackers = new Trackers(world);
@@ -57,7 +59,6 @@ test('concurrent logins replace an old hash once all trackers know the new cost,
       ...invite(world),
       ...(method === 'browser_login' && { browser: browserOf('browser', 'b') }),
     };
-    assert.equal(await together(trackers, method, login), ['ok']);
     assert.is(world.state.users.get('ann')!.password.p, 1);
     ok(world.runCluster('upgrade', { version: 8 }));
     assert.equal(await together(trackers, method, login, login), ['ok', 'ok']);
@@ -71,8 +72,9 @@ test('a generated password logs in for a week, and a computer that is logged in 
   const trackers = new Trackers(world);
   const script = { user_id: 'script', password: 'from before the upgrade' };
   const bob = { user_id: 'bob', password: 'generated' };
-  await trackers.operator.add_user({ ...script, is_drawn: true }, CALL);
-  ok(world.runCluster('upgrade', { version: 8 }));
+  const password = passwordOf(script.password);
+  ok(world.runCluster('add_user', { user_id: 'script', password, is_drawn: true }));
+  ok(world.runCluster('upgrade', { version: RULES_VERSION }));
   await trackers.operator.add_user({ ...bob, is_drawn: true }, CALL);
   world.passHours(7 * 24 - 1);
   assert.equal(await together(trackers, 'login', bob, { ...bob, browser: browserOf('webdav', 'drive') }), ['ok', 'ok']);

@@ -39,7 +39,6 @@ async function watch(world: StateWorld, user: string) {
   const caller = {
     fingerprint: fingerprint!,
     seen: { host: '127.0.0.1', port: 1 },
-    version: () => 2,
     remote: '127.0.0.1',
   };
   const ended = watchFile(context, caller, { ...F, session: session! }, call);

@@ -315,7 +315,7 @@ test('listings are read page after page', async () => {
     a: { members: [{ user_id: 'b', owner: false, online: false }], next: 'b' },
     b: { members: [], next: null },
   };
-  const one = await tracker(1, { list_members: ({ after }) => pages[after ?? '']! });
+  const one = await tracker(1, { list_members: ({ after }) => ({ ...pages[after ?? '']!, created_at: 1 }) });
   const { client: daemon } = client([one.address]);
   const members = await daemon.listAll('list_members', { group_id: 'g' });
   assert.equal(

@@ -61,12 +61,6 @@ test('a retired computer does not repeat its refused report', async () => {
   assert.equal(await announce(), { commands: 1, announced: 0, kept: 5 });
 });
 
-test('trackers that know no batches get one command for each share', async () => {
-  const handlers = { record_shares: refuses('PROTOCOL_VERSION'), record_share: () => ({}) };
-  const { announce } = await loggedIn(5, ['g'], handlers);
-  assert.equal(await announce(), { commands: 7, announced: 5, kept: 5 });
-});
-
 test('a share that ends while an earlier batch is sent is not announced', async () => {
   const named: string[] = [];
   const { shares, announce } = await loggedIn(REPORTED_COPIES_MAX + 3, ['g'], {

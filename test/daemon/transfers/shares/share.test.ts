@@ -295,7 +295,7 @@ test('a file that was edited while it was removed from the group is no copy of t
   const directory = temporary();
   const dropped: string[] = [];
   const one = await tracker({
-    list_members: () => ({ members: [], next: null }),
+    list_members: () => ({ members: [], created_at: 1, next: null }),
     locate_file: () => {
       throw new MtError('NO_SUCH_FILE', 'it was removed');
     },
