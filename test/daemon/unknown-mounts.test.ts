@@ -1,5 +1,5 @@
-// A copy on a FUSE mount, beneath which there may be a cache.
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+// Copies on a FUSE mount, beneath which there may be a cache, or another computer's disk.
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -10,38 +10,52 @@ import { testOrSkip } from '../harness/skip.ts';
 import { LocalTeam } from './local-team.ts';
 
 speedUpSchedules(10);
+const whyNoBindfs = await whyNoUnmappableDisk();
+const team = await LocalTeam.start();
+const ann = await team.member('ann');
+const bob = await team.member('bob');
+process.env.XDG_CONFIG_HOME = team.dir;
+
 const test = suite('unknown mounts');
+test.before.each(() => team.nextGroup());
+test.after(() => team.close());
 
-testOrSkip(
-  test,
-  'a keeper on bindfs counts, but confirms only once it is listed',
-  await whyNoUnmappableDisk(),
-  async () => {
-    const team = await LocalTeam.start();
-    process.env.XDG_CONFIG_HOME = team.dir;
-    try {
-      const ann = await team.member('ann');
-      const bob = await team.member('bob');
-      await team.nextGroup();
-      const group_id = team.groupId;
-      ann.write('notes', 'text');
-      await ann.call('sync', { group_id, path: ann.path() });
+testOrSkip(test, 'a keeper on bindfs counts, but confirms only once it is listed', whyNoBindfs, async () => {
+  const group_id = team.groupId;
+  ann.write('notes', 'text');
+  await ann.call('sync', { group_id, path: ann.path() });
 
-      await withBindfs(bob.path(), [], async () => {
-        await bob.call('keep', { group_id, path: bob.path(), room: null, copies: null, versions: 0 });
-        await ann.call('wait_for_folder', { group_id, everyone: true });
-        await ann.call('free', { group_id, paths: ['notes'] });
-        safety.ok(existsSync(ann.path('notes')));
-        assert.match(JSON.stringify(await bob.call('show_folder', { group_id })), 'write-through-mounts');
+  await withBindfs(bob.path(), [], async () => {
+    await bob.call('keep', { group_id, path: bob.path(), room: null, copies: null, versions: 0 });
+    await ann.call('wait_for_folder', { group_id, everyone: true });
+    await ann.call('free', { group_id, paths: ['notes'] });
+    safety.ok(existsSync(ann.path('notes')));
+    assert.match(JSON.stringify(await bob.call('show_folder', { group_id })), 'write-through-mounts');
 
-        mkdirSync(join(team.dir, 'mini-torrent'));
-        writeFileSync(join(team.dir, 'mini-torrent/write-through-mounts'), `${bob.path()}/\n`);
-        assert.is((await ann.call('free', { group_id, paths: ['notes'] })).files, 1);
-      });
-    } finally {
-      await team.close();
-    }
-  },
-);
+    mkdirSync(join(team.dir, 'mini-torrent'));
+    writeFileSync(join(team.dir, 'mini-torrent/write-through-mounts'), `${bob.path()}/\n`);
+    assert.is((await ann.call('free', { group_id, paths: ['notes'] })).files, 1);
+  });
+});
+
+testOrSkip(test, 'an update on bindfs keeps a needed content, whoever confirms it', whyNoBindfs, async () => {
+  const group_id = team.groupId;
+  const tree = { group_id, path: 'tree', destination: bob.path(), force: false, detach: false, peer: null };
+  const publishAndDownload = async (text: string): Promise<void> => {
+    for (const name of ['file', 'tree/file']) ann.write(name, `${name} ${text}`);
+    await ann.call('wait_for_folder', { group_id });
+    await bob.download('file', { update: true });
+    await bob.call('download_subdirectory', { ...tree, update: true });
+  };
+  ann.write('same', 'file 1');
+  ann.write('same-as-in-tree', 'tree/file 1');
+  await ann.call('sync', { group_id, path: ann.path() });
+
+  await withBindfs(bob.path(), [], async () => {
+    await publishAndDownload('1');
+    await publishAndDownload('22');
+    safety.equal(readdirSync(bob.path()).sort(), ['file', 'file.old-1', 'tree', 'tree.old']);
+  });
+});
 
 test.run();

@@ -33,7 +33,7 @@ export interface Hashing {
 export type HashedCopy = HashedFile & HashedManifest;
 
 /** A file or bundle on this disk that a download would destroy. */
-export type Candidate = Pick<HashedCopy, 'hash' | 'inode' | 'sizeBytes'>;
+export type Candidate = Pick<HashedCopy, 'hash' | 'path' | 'inode' | 'sizeBytes'>;
 
 export interface Inspected {
   /** null: it is missing, unreadable or being written, or of a kind that no group has. */

@@ -6,6 +6,7 @@
 // the first confirms nothing from then until its gate is disposed of.
 
 import { getOrInsert } from '../../../codec/maps.ts';
+import { readMounts, unknownMountAt } from '../../../codec/system/files/mounts.ts';
 import { CONFIRM_INODES_MAX } from '../../../codec/tracker/proof.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { shortInodeOf } from '../../storage/local-content/holder.ts';
@@ -48,6 +49,9 @@ export class EvictionGate implements Disposable {
   readonly #isDryRun: boolean;
   /** By hash, the inodes of the copies. A daemon that has one of those very files does not confirm. */
   readonly #inodes = new Map<string, Set<number>>();
+  /** The contents on a mount whose inode numbers may be its own, as sshfs's are. Any confirmer may have that file. */
+  readonly #unprovable = new Set<string>();
+  readonly #mounts = readMounts();
   /** The expected contents that were not requested yet. */
   readonly #expected = new Set<string>();
   readonly #verdicts = new Map<string, Verdict>();
@@ -88,6 +92,7 @@ export class EvictionGate implements Disposable {
   #register(copy: Candidate): boolean {
     if (copy.sizeBytes === 0 || this.staying.has(copy.hash)) return false;
     getOrInsert(this.#inodes, copy.hash, () => new Set()).add(shortInodeOf(copy));
+    if (unknownMountAt(copy.path, this.#mounts)) this.#unprovable.add(copy.hash);
     return true;
   }
 
@@ -149,9 +154,10 @@ export class EvictionGate implements Disposable {
     const needed = hashes.filter((_, index) => status.retired_at[index] === null || status.pinned[index]);
     if (needed.length === 0) return null;
     const inodesOf = (hash: string): number[] => [...this.#inodes.get(hash)!].slice(0, CONFIRM_INODES_MAX);
+    const othersFor = (hash: string): number => (this.#unprovable.has(hash) ? Number.POSITIVE_INFINITY : 1);
     return await gatherProof(
       proofPortsOf(client, transfers, groupId, signal, { isForDownload: true }),
-      needed.map((hash) => ({ hash, paths: [null], others: 1, inodes: [inodesOf(hash)] })),
+      needed.map((hash) => ({ hash, paths: [null], others: othersFor(hash), inodes: [inodesOf(hash)] })),
     );
   }
 
@@ -170,5 +176,7 @@ export class EvictionGate implements Disposable {
 
 /** Describes a file or bundle that was read. On a disk without modes, only its signature has a bundle's true hash. */
 export function candidateOf({ signature, content }: Pick<Found, 'signature' | 'content'>): Candidate | null {
-  return content && { inode: content.inode, sizeBytes: content.sizeBytes, hash: hashIn(signature!)! };
+  return (
+    content && { path: content.path, inode: content.inode, sizeBytes: content.sizeBytes, hash: hashIn(signature!)! }
+  );
 }
