@@ -22,7 +22,7 @@ export default class DownloadFile extends BaseCommand<'download_file'> {
 
 A terminal shows its progress, and marks each piece with the letter of the member who sent it. The download belongs to the daemon: it continues when you press Ctrl-C, when nobody has the file online for 30 s, or when the disk was full and has room again.
 
-If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy.
+If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A file that you changed is refused. --force overwrites it without keeping a copy. A content that the group needs is kept as <name>.old-1, unless another computer confirms its copy.
 
 A directory that was shared as one item needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. An earlier version is replaced as a whole. If you changed it, add --force, which keeps yours as <name>.old. With -T, another existing directory, such as a volume, is filled like a subdirectory's copy.
 

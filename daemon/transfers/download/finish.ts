@@ -91,7 +91,8 @@ export async function finishWhole(
     const last = await checkEarlier();
     let old = last === 'untouched' && found !== 'untouched' ? 'differing' : last;
     const isHardLinked = Boolean(unpacked?.linked.paths.length);
-    if (isKept && (old === 'untouched' || state.record.force) && (await exists(state.record.destination))) {
+    const isDoomed = old === 'untouched' || (state.record.force && old !== 'differing');
+    if (isKept && isDoomed && (await exists(state.record.destination))) {
       if (isHardLinked) return 'damaged';
       state.noteLastCopy(await replaced!.setAside());
       old = null;

@@ -76,21 +76,13 @@ export async function previewLeftovers(
   search: LeftoverSearchOptions,
 ): Promise<LeftoverReport & { deleted: string[]; staying: string[] }> {
   const found = await new LeftoverSearch(search).find();
-  const files = await readDeletable(search.deletes ? found : [], search);
-  using gate = gateFor(files, search, { isDryRun: true });
-  const deleted: Leftover[] = [];
-  const staying: Leftover[] = [];
-  for (const leftover of found) {
-    const noProof = await refusalOf(files.get(leftover), gate);
-    if (files.has(leftover) && !noProof) deleted.push(leftover);
-    else staying.push({ ...leftover, noProof });
-  }
-
+  const staying = search.deletes ? await evict(found, search, null) : found;
+  const stayingPaths = new Set(staying.map(({ path }) => path));
   const { fields, ...report } = reportOf(found, staying, search);
   return {
     ...report,
     fields: search.deletes ? { ...fields, deleted: 0 } : fields,
-    deleted: filesAmong(deleted),
+    deleted: filesAmong(found).filter((path) => !stayingPaths.has(path)),
     staying: [...filesAmong(staying), ...search.destination.unverified],
   };
 }
@@ -163,60 +155,43 @@ function filesAmong(leftovers: readonly Leftover[]): string[] {
 
 /** Deletes through the installer, which reads each file again. @returns the leftovers that stay. */
 async function deleteUnchanged(leftovers: readonly Leftover[], run: Run): Promise<Leftover[]> {
-  const files = await readDeletable(leftovers, run);
   run.lock.check();
   makeDirectory(join(run.directory.path, run.staging), { mode: 0o700 });
-  const removals = new Map<string, Removal<Found>[]>();
-  // A change that is in nobody's way is not set aside, even with --force.
-  const aside = new SetAside(run.directory.path, { ...run, force: false });
-  using gate = gateFor(files, run, { isDryRun: false });
-  using installer = new Installer({ ...run, removals, aside, gate });
-
-  const staying: Leftover[] = [];
-  try {
-    for (const leftover of leftovers) {
-      // A directory is read only now, after its files were deleted.
-      const read = leftover.isDirectory ? await readIfDeletable(leftover, run) : files.get(leftover);
-      const noProof = await refusalOf(read, gate);
-      if (read)
-        removals.set(leftover.path, [
-          { entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false },
-        ]);
-      if (!read || noProof || !(await installer.vacate(leftover.path))) staying.push({ ...leftover, noProof });
-    }
-    return staying;
-  } finally {
-    // Others must no longer count on the copies of removed files.
-    await reportDeletedCopies(run.shares);
-  }
+  // Others must no longer count on the copies of removed files.
+  return await evict(leftovers, run, run).finally(() => reportDeletedCopies(run.shares));
 }
 
-/** Reads the files among the leftovers that the user has not changed. */
-async function readDeletable(
+/** Deletes the unchanged leftovers that the gate lets go. @param run null in a dry run. @returns those that stay. */
+async function evict(
   leftovers: readonly Leftover[],
   search: LeftoverSearchOptions,
-): Promise<Map<Leftover, Inspected>> {
-  const files = new Map<Leftover, Inspected>();
-  for (const leftover of leftovers) {
-    const read = leftover.isDirectory ? null : await readIfDeletable(leftover, search);
-    if (read) files.set(leftover, read);
-  }
-  return files;
-}
-
-function gateFor(
-  files: ReadonlyMap<Leftover, Inspected>,
-  search: LeftoverSearchOptions,
-  { isDryRun }: { isDryRun: boolean },
-): EvictionGate {
-  const expected = [...files.values()].flatMap((read) => candidateOf(read) ?? []);
+  run: Run | null,
+): Promise<Leftover[]> {
+  const files = new Map<Leftover, Inspected | null>();
+  for (const leftover of leftovers)
+    if (!leftover.isDirectory) files.set(leftover, await readIfDeletable(leftover, search));
+  const expected = [...files.values()].flatMap((read) => (read && candidateOf(read)) ?? []);
   // A content that was moved within the directory has its new copy by now.
-  return new EvictionGate(search, { expected, staying: hashesAmong(search.wanted), isDryRun });
-}
+  using gate = new EvictionGate(search, { expected, staying: hashesAmong(search.wanted), isDryRun: !run });
+  // A change that is in nobody's way is not set aside, even with --force.
+  const aside = new SetAside(search.destination.root, { ...search, force: false });
+  const removals = new Map<string, Removal<Found>[]>();
+  using installer = run && new Installer({ ...run, removals, aside, gate });
 
-async function refusalOf(read: Inspected | null | undefined, gate: EvictionGate): Promise<NoProofReason | null> {
-  const copy = read && candidateOf(read);
-  return copy ? await gate.refusalOf(copy) : null;
+  const staying: Leftover[] = [];
+  for (const leftover of leftovers) {
+    // A directory is read only now, after its files were deleted.
+    const read = leftover.isDirectory ? await readIfDeletable(leftover, search) : files.get(leftover);
+    const copy = read && candidateOf(read);
+    const noProof = copy ? await gate.refusalOf(copy) : null;
+    if (read)
+      removals.set(leftover.path, [
+        { entry: { ...leftover, ...read, ignored: null, hasLog: false }, isChanged: false },
+      ]);
+    const isDeleted = read && !noProof && (!installer || (await installer.vacate(leftover.path)));
+    if (!isDeleted) staying.push({ ...leftover, noProof });
+  }
+  return staying;
 }
 
 async function readIfDeletable(
