@@ -58,7 +58,7 @@ export const treeOutcomeFields = {
   kept_in: v.optional(v.string()),
   kept: v.optional(v.array(v.string())),
   kept_count: v.optional(countSchema),
-  /** The number of replaced files whose content the group needs, and of which it counts no other copy. */
+  /** The number of replaced files that were set aside, because no other computer has confirmed a needed content. */
   last_copies_replaced: v.optional(countSchema),
 };
 

@@ -42,7 +42,7 @@ const refused = (to: Folder, command: string, name: string, ...flags: string[]) 
 async function publish(from: Folder, snapshot: string, content: Content = {}): Promise<void> {
   from.write(content);
   await (await from.sync()).ok('wait');
-  await from.ok('snapshot', snapshot);
+  await from.ok('snapshot', snapshot, '--yes');
 }
 
 function relink(folder: Folder, path: string, target: string): void {
