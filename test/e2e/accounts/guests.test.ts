@@ -277,16 +277,17 @@ runSideBySide('guests', [
       const download = (path: string) =>
         `/api/download?${new URLSearchParams({ group_id: group, path, version: '1' })}`;
       const ofAnn = await gateway.browserOf(ann);
-      for (const path of ['plan.txt', 'margins.txt']) assert.is((await ofAnn.get(download(path))).status, 200);
-      const { revision } = await anns.ok<{ revision: number }>('wait');
+      for (const path of ['plan.txt', 'margins.txt']) assert.is(await ofAnn.status(download(path)), 200);
+      const { cursor } = await ann.ok<{ cursor: string }>('changes', group);
+      const revision = JSON.parse(Buffer.from(cursor, 'base64url').toString()).since;
       anns.write({ 'plan.txt': 'plan' });
       await anns.ok('remove_file', 'margins.txt');
       await bobs.untilHas('plan.txt', 'plan');
 
-      const guest = await admitGuest(scene, 'gwen');
+      const guest = await admitGuest(scene, 'gina');
       const ofGuest = await gateway.browserOf(guest);
       for (const path of ['plan.txt', 'margins.txt']) {
-        safety.is((await ofGuest.get(download(path))).status, 404);
+        safety.is(await ofGuest.status(download(path)), 404);
         await guest.fails('NO_SUCH_FILE', 'download_file', group, path, '--version', '1');
         await guest.fails('NO_SUCH_FILE', 'restore_file', group, path);
         await guest.fails('INVALID_ARGUMENT', 'cat', group, path, '--at', `r${revision}`);
