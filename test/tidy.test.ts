@@ -234,8 +234,8 @@ test('no program reads our own sentences: it looks at their causes (codec/causes
 });
 
 test('a version of the log rules is named by RULES_SINCE, never by its number', () => {
-  const bare = /\bsince\(\s*\d+,|\bsince: [1-9]|\bstate(\(\))?\.version [<>=!]=* \d|\brequireRules\([^,]+,\s*\d/;
-  const samples = ['since(\n3, schema)', '{ since: 3 }', 'state.version < 2', 'requireRules(context, 2, what)'];
+  const bare = /\bsince\(\s*\d+,|\bsince: [1-9]|\bstate(\(\))?\.version [<>=!]=* \d|\bwaitForRules\([^,]+,\s*\d/;
+  const samples = ['since(\n3, schema)', '{ since: 3 }', 'state.version < 2', 'waitForRules(state, 2, what)'];
   assert.ok(samples.every((sample) => bare.test(sample)));
   assert.equal(
     layered.filter((file) => bare.test(read(file))),

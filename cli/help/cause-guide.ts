@@ -21,7 +21,7 @@ const OF_FOLDERS: Partial<Record<keyof typeof FOLDER_CAUSES, Entry>> = {
   access_ended: ['You are a guest, and were removed from <group>, or it was deleted', END_FOLDER],
   group_ended: ['The group <group> was deleted', `${END_FOLDER}. If a new group has its name, \`mt sync <group> DIRECTORY\` syncs with that one`],
   retired: ['This computer was retired from <group>, as by `mt computers --forget`', 'To use the group here again, log in again'],
-  older_trackers: ['The trackers run a release that cannot sync folders with this daemon', 'Upgrade the server. Syncing then continues by itself'],
+  older_trackers: ['The trackers run an older release than this daemon', 'Upgrade the server. Syncing then continues by itself'],
   needs_upgrade: ['The trackers no longer admit this version of mini-torrent', 'Upgrade it on this computer'],
   cloned: ['Another computer uses a copy of this data directory', 'On one of the two: stop the daemon, delete `identity.pem` in its data directory, start it, and log in again'],
   newer_data: ['A newer version of mini-torrent has written the data on this computer. Nothing was changed', 'Install that version again'],

@@ -272,7 +272,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: 'Compare the addresses, and the versions: `mt --version`, `mt peerd --version`, `mt trackerd --version`.',
   },
   PROTOCOL_VERSION: {
-    means: 'The versions of the two programs are too far apart.',
+    means: 'One of the two programs is too old for the other, or a new feature waits for a tracker.',
     why: 'One of them is much older than the other.',
     todo: 'Update the older one: first the trackers, then the daemons.',
   },

@@ -1,14 +1,10 @@
 // The supervisor's lock and socket. A connection gets the status as one line, and may send `stop`.
 // cli/bin/mt-healthcheck.cjs reads that line too.
-//
-// Supervisors of 0.5.0 and 0.6.0 take no lock: each listens under a new name, and only then looks for other sockets.
-// This one does that too, so of two that start at once, at least one sees the other.
 
 import { once } from 'node:events';
 import { openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
@@ -25,10 +21,6 @@ import type { ServerStatus } from './status.ts';
 const LOCK_FILE = 'lock.sqlite';
 const SUFFIX = '.sock';
 const RESPONSE_MS_MAX = 10_000;
-/**
- * How often other supervisors are queried again. An earlier release's supervisor withdraws once it has seen this one.
- */
-const RETRY_MS = 50;
 
 interface SocketHandlers {
   status(): ServerStatus;
@@ -49,25 +41,19 @@ export async function claimSocket(served: SocketHandlers): Promise<boolean> {
     lock[Symbol.dispose]();
   });
 
-  let hasWon = false;
+  // A supervisor from before the lock existed is found only by its socket.
+  const running = await querySupervisor();
+  if (running) throw serverRunningError(running);
+  const stale = socketNames();
+  stale.forEach(remove);
+
   const server = createServer((socket) => {
     socket.on('error', () => {}).on('data', (bytes) => bytes.includes('stop') && served.stop());
-    socket.write(`${JSON.stringify(hasWon ? served.status() : null)}\n`);
+    socket.write(`${JSON.stringify(served.status())}\n`);
   });
   await listen(server, own);
 
-  for (;;) {
-    const others = socketNames().filter((name) => name !== own);
-    const responses = await Promise.all(others.map((name) => querySocket(name)));
-    const running = responses.find(isStatus);
-    if (running) throw serverRunningError(running);
-    if (responses.every((answer) => answer === 'dead')) {
-      hasWon = true;
-      others.forEach(remove);
-      return others.length > 0;
-    }
-    await sleep(RETRY_MS);
-  }
+  return stale.length > 0;
 }
 
 /** Takes the supervisor's lock. A holder that reports no status is starting or exiting, so it is waited for. */
@@ -118,7 +104,7 @@ function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus 
   return answer !== 'dead' && answer !== null;
 }
 
-/** Queries one socket. @returns null if its supervisor is still checking for others, or 'dead' if nothing responds. */
+/** Queries one socket. @returns null if its supervisor has no status yet, or 'dead' if nothing responds. */
 function querySocket(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dead'> {
   const address = orNull(() => (HAS_PIPES ? readPipeFile(join(serverDir(), name)).name : addressOf(name)));
   if (address === null) return Promise.resolve('dead');

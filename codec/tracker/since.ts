@@ -49,7 +49,7 @@ export function rulesNeeded(schema: Schema, value: unknown): number {
     needed = Math.max(needed, rulesNeeded(part, itsValue));
   };
   for (const { rules, isNew } of marks) {
-    // An earlier release refuses an unknown field even if its value is undefined.
+    // Earlier rules refuse an unknown field even if its value is undefined.
     if (!isNew || (value !== undefined && isNew(value as never))) needed = Math.max(needed, rules);
   }
   if (value === null || value === undefined) return needed;

@@ -40,7 +40,8 @@ export class LocalCluster {
     this.#more = more;
   }
 
-  static async start(
+  /** Starts trackers, and logs nothing. */
+  static async form(
     count: number,
     snapshots: RaftSnapshotSettings,
     more: Partial<TrackerConfig> = {},
@@ -48,6 +49,11 @@ export class LocalCluster {
     const cluster = new LocalCluster(await freePorts(count), snapshots, more);
     await Promise.all(cluster.#ports.map((_, at) => cluster.startOne(at + 1)));
     await Promise.all([...cluster.trackers.values()].map((tracker) => tracker.ready));
+    return cluster;
+  }
+
+  static async start(...args: Parameters<typeof LocalCluster.form>): Promise<LocalCluster> {
+    const cluster = await LocalCluster.form(...args);
     // Tests make more groups for one user than people do.
     await cluster.administer({ type: 'set_limits', payload: { groups_per_user: 999_999, files_per_user: 100_000 } });
     return cluster;

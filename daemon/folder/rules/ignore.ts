@@ -54,7 +54,7 @@ const VOLUMES = [
 const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...OS_METADATA, ...VOLUMES];
 /**
  * Deleted files, earlier versions and caches of file servers and other sync products, and further programs' working
- * files. Earlier releases publish them, so these defaults spare the entries that the group has.
+ * files. Earlier releases have published them, so these defaults spare the entries that the group has.
  */
 const LEFTOVERS = [
   // Synology
