@@ -104,8 +104,9 @@ test('a guest restores and rewinds to a snapshot and to the time since it joined
 test('a guest cannot restore an old content for which thinning lets a later revision stand', () => {
   const project = new Project();
   const { world, ann } = project;
-  ann.commit([ann.put('plan', 'secret')]);
-  ann.commit([ann.put('plan', 'public')], { hold: ['secret'] });
+  // The versions of `plan` are thinned too, so the content stays under another name.
+  ann.commit([ann.put('plan', 'secret'), ann.put('draft', 'secret')]);
+  ann.commit([ann.put('plan', 'public'), ann.remove('draft')], { hold: ['secret'] });
   project.admitGuest('gus');
   const { revision } = project;
   const contentThen = () => stateOfPath(world.state, world.state.groups.get('g')!, 'plan', revision)!.content;
