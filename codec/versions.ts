@@ -161,6 +161,10 @@ export const RULES_SINCE = {
   visitorNames: 11,
   /** `operator_logo`. */
   logo: 11,
+  /** A link's `hidden`, `set_link_hidden`, and a commit's `merged`. */
+  linkScreening: 12,
+  /** The `items` of `purge`, `delete_leftover` and `report_leftover`. */
+  completePurges: 12,
   /** A demotion revokes the invitations above the new role that the member has used. */
   demotions: 12,
   /** The reset of a lost authenticator revokes the account's app passwords. */

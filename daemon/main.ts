@@ -68,7 +68,7 @@ async function run(args: DaemonArguments): Promise<void> {
   if (args.storeDirectory === null) rememberStart(args, log);
   process.stdout.write(`mt-peerd ready on ${formatAddress(daemon.address)}, socket ${daemon.socket}\n`);
   if (args.storeDirectory === null) reportToSupervisor({ daemon_key: daemon.context.client.identity.fingerprint });
-  else serveAsStore(daemon.context, args.storeDirectory, log).catch(fatal);
+  else serveAsStore(daemon.context, args.storeDirectory, args.storeBucket?.former_directory ?? null, log).catch(fatal);
   reportToSupervisor({ ready: true, version: VERSION });
   await notifySystemd(log, 'READY=1');
 }

@@ -8,17 +8,32 @@ import { reportToSupervisor, requestFromSupervisor } from '../codec/service/supe
 import { nextTick } from './base/system/ticks.ts';
 import { joinAsStore } from './control/accounts/invitations.ts';
 import type { ControlContext } from './control/base/context.ts';
+import { StoreLeftovers } from './store-leftovers.ts';
 
 const RETRY = { minMs: 1_000, maxMs: 30_000 };
 const CHECK_MS = 2_000;
+const LEFTOVERS_MS = 5_000;
 const LOGGED_OUT = 'It was logged out, and is logging in again.';
 
 /** Keeps the store logged in and reports its problems to the supervisor, until the process exits. */
-export async function serveAsStore(context: ControlContext, directory: string, log: Logger): Promise<never> {
+export async function serveAsStore(
+  context: ControlContext,
+  directory: string,
+  formerDirectory: string | null,
+  log: Logger,
+): Promise<never> {
   const { session, top } = context;
   const logIn = async (): Promise<unknown> =>
     joinAsStore(context, (await requestFromSupervisor('store_code')).code, {});
   const { signal } = new AbortController();
+  const leftovers = new StoreLeftovers(context, formerDirectory);
+  void (async () => {
+    for (;;) {
+      await nextTick(LEFTOVERS_MS, signal);
+      if (session.isStore)
+        await leftovers.reconcile().catch((error: unknown) => log.debug({ err: error }, 'leftovers were not checked'));
+    }
+  })();
 
   // A login at each start revokes what an earlier cluster key has admitted. The old session serves if that fails, as on
   // a full disk.

@@ -1,12 +1,13 @@
 import * as Flags from '@oclif/core/flags';
 import type { PurgeResult } from '../../codec/control/purge-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { EXIT_OF, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { describeItemVersion } from '../render/purges.ts';
 import { isFullOutput } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
 import { hasDocument, readDocument } from '../server/files.ts';
@@ -18,13 +19,20 @@ export default class Purge extends BaseCommand<'purge'> {
 
 Its versions leave the listings, and every computer deletes them from its archive and cache, an offline one when it returns. First remove the path with mt remove_file, and any snapshot that contains it.
 
+Earlier versions of an item that contain the path go too. The exit number is 9 if such a version stays, or a directory that the server's store has left.
+
 Content that another path still uses stays, and is named. So do copies outside the synced folders, ignored files, earlier off-site copies, and the disks of former members. The history keeps names and hashes. A secret that others have received is known to them: change it.`;
   static override examples = [
     'mt purge lab config/keys.env',
     { description: 'From a script:', command: 'mt purge lab old-payroll/ --yes' },
   ];
   static override args = { group_id: explicitGroupArg, path: pathArg };
-  static override flags = { yes: Flags.boolean({ description: 'Do not ask first. Needed without a terminal' }) };
+  static override flags = {
+    yes: Flags.boolean({ description: 'Do not ask first. Needed without a terminal' }),
+    'with-item': Flags.boolean({
+      description: "Also purge an item's version that is unreadable, or has another file's only copy",
+    }),
+  };
   static override errors = [
     ...CHANGE_ERRORS,
     'INVALID_NAME',
@@ -36,6 +44,7 @@ Content that another path still uses stays, and is named. So do copies outside t
     'FORBIDDEN',
     'FILE_EXISTS',
     'SNAPSHOT_EXISTS',
+    'NEEDS_ATTENTION',
   ] as const;
   static override subject = 'UNDO' as const;
 
@@ -43,7 +52,7 @@ Content that another path still uses stays, and is named. So do copies outside t
     const { args, flags } = await this.parseLine(Purge);
     const group_id = requireId('group', args.group_id);
     const { path, isDirectory } = await this.readPath(group_id, args.path, { includeRemoved: true });
-    const request = { group_id, path, timeout_ms: this.timeoutMs };
+    const request = { group_id, path, with_item: flags['with-item'], timeout_ms: this.timeoutMs };
     const target = `${escapeForTerminal(path)} from ${group_id}`;
     // A rule for directories matches only a path below a directory that no longer exists.
     const { rule: ignored_by } = await this.rpc('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
@@ -53,21 +62,16 @@ Content that another path still uses stays, and is named. So do copies outside t
       const preview = await this.rpc('preview_purge', request, { unbounded: true });
       const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
       if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
-      shown = remainsOf(preview, ignored_by);
+      shown = remainsOf(group_id, preview, ignored_by);
       await this.confirm([`${effect}.`, ...shown], 'Purge it?', { mayAsk: true });
     }
 
     const purged = await this.rpc('purge', request, { unbounded: true });
-    const remains = remainsOf(purged, ignored_by);
+    const remains = remainsOf(group_id, purged, ignored_by);
     const about = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
     const lines = [
-      `Purged ${target}: ${amountOf(purged)}.`,
+      `${purged.is_complete ? 'Purged' : 'Only partly purged'} ${target}: ${amountOf(purged)}.`,
       ...(remains.join() === shown.join() ? [] : remains),
-      ...(about?.was_stored
-        ? [
-            `The server no longer stores ${group_id}, so its earlier copy is not purged. Ask its operator to delete that.`,
-          ]
-        : []),
       ...(about?.stored === 'on' ? aboutBucket() : []),
       `To wait until every computer has deleted its copies: mt wait ${group_id} --everyone`,
       // Only the server knows whether there are any.
@@ -75,7 +79,8 @@ Content that another path still uses stays, and is named. So do copies outside t
     ];
 
     // What remains is printed even with --quiet.
-    const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0 && ignored_by === null;
+    if (!purged.is_complete) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+    const isComplete = purged.is_complete && purged.kept.length === 0 && ignored_by === null;
     const json = { group_id, path, ...purged, ignored_by };
     if (isComplete) this.done(json, lines.join('\n'));
     else this.printResult(json, () => lines.join('\n'));
@@ -98,7 +103,9 @@ function amountOf({ files, versions }: PurgeResult): string {
   return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
 }
 
-function remainsOf({ kept, bundles, waiting }: PurgeResult, rule: string | null): string[] {
+function remainsOf(groupId: string, result: PurgeResult, rule: string | null): string[] {
+  const { kept, item_versions, has_leftover, waiting } = result;
+  const { staying = [], going = [] } = Object.groupBy(item_versions, ({ stays }) => (stays ? 'staying' : 'going'));
   const names = waiting.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
   return [
     ...section(
@@ -112,9 +119,14 @@ function remainsOf({ kept, bundles, waiting }: PurgeResult, rule: string | null)
           `${path}: ${current ? 'also at' : 'an earlier or removed version of'} ${used_by}`,
       ),
     ),
+    ...section("These items' versions go with it:", going.map(describeItemVersion)),
     ...section(
-      'These directories were once shared as one item. Those versions may contain it, and stay until the directory is purged:',
-      bundles,
+      "These items' versions stay, and members can read it there. Remove any snapshot, or add --with-item:",
+      staying.map(describeItemVersion),
+    ),
+    ...section(
+      `The server's store has left a copy of ${groupId}, which no purge reaches. mt server status names it. To delete it:`,
+      has_leftover ? [`mt store ${groupId} --delete`] : [],
     ),
     ...section('These computers are offline or paused, and delete their copies when they sync again:', names),
   ];

@@ -7,6 +7,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { previewLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
+import { askLine } from '../input/passwords.ts';
 import { storedSentence } from '../render/stored.ts';
 
 export default class Store extends BaseCommand<'store'> {
@@ -14,13 +15,18 @@ export default class Store extends BaseCommand<'store'> {
 
 A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. With only a group, it shows the current setting.
 
-Turning it off is refused while only the server has a current file, a file of a snapshot or one in the Trash. It is also refused if one edit on a member's computer could then destroy a snapshot's file. A download or single share on another computer does not count as a copy.`;
+Turning it off is refused while only the server has a current file, a file of a snapshot or one in the Trash. It is also refused if one edit on a member's computer could then destroy a snapshot's file. A download or single share on another computer does not count as a copy.
+
+No purge reaches the copy that the store leaves behind, so the command offers to delete it.`;
   static override examples = ['mt store lab', { description: 'Keep it off the server:', command: 'mt store lab off' }];
   static override args = {
     group_id: groupArg,
     choice: Args.string({ ignoreStdin: true, options: ['on', 'off'], description: 'Whether the server stores it' }),
   };
   static override flags = {
+    delete: Flags.boolean({
+      description: 'Have the server delete the copy that its store has left, with its earlier versions',
+    }),
     yes: Flags.boolean({
       description: 'Turn it off also if that puts files, snapshots or old versions at risk',
     }),
@@ -50,12 +56,25 @@ Turning it off is refused while only the server has a current file, a file of a 
       );
 
     const lines = [storedSentence(group_id, stored, store_problem)];
-    if (was_stored) lines.push("The server's earlier copy stays until its operator deletes it.");
+    if (was_stored && (flags.delete || (args.choice === 'off' && (await this.#offerDeletion(group_id))))) {
+      await this.rpc('delete_leftover', { group_id });
+      lines.push(`The server deletes its earlier copy as soon as its store runs. To check: mt store ${group_id}`);
+    } else if (was_stored) {
+      lines.push(`The server has an earlier copy, which no purge reaches. To delete it: mt store ${group_id} --delete`);
+    }
     if (changed) lines.push(...previewLines(changed, storeFilesSentence));
     this.printResult({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>
       lines.join('\n'),
     );
     if (args.choice === 'off') await this.#warnOfSnapshots(group_id);
+  }
+
+  async #offerDeletion(groupId: string): Promise<boolean> {
+    if (!this.canAsk) return false;
+    this.note(
+      `The server still has its copy of ${groupId}, which no purge reaches. It may have the only earlier versions.`,
+    );
+    return /^y(es)?$/i.test(await askLine('Delete that copy for good? (y/n)', 'n', this.signal));
   }
 
   /** Warns that snapshots are at risk: a synced folder counts as a copy of their files, but only until an edit. */

@@ -59,7 +59,7 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'login.requests': 'How many requests to join wait for this user',
   'list_members.everyone_edits': "Every member may replace, restore and remove the group's files",
   'list_members.is_team': 'The group was created with `team`',
-  'list_members.was_stored': 'The server no longer stores the group, but may still have its directory',
+  'list_members.was_stored': "The server's store has left a copy of the group, which no purge reaches",
   'login.params.otp': "The authenticator app's code, or a recovery code",
   'create_group.params.team': 'Every member may edit, and the server stores the group',
   'create_group.params.display_name': 'The name that people see',

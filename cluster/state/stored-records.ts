@@ -224,10 +224,16 @@ export const RECORD_LOADERS: readonly Loader[] = [
     },
     3,
   ),
-  loader(TABLE.storeChoice, ['text', 'flag', 'flag'], (resolver, [, group, isDeclined, isAdmitted]) => {
-    const choice = Object.assign(new StoreChoice(resolver.group(group)), { isDeclined, isAdmitted });
-    return added(choice, (record) => resolver.state.addStoreChoice(record));
-  }),
+  loader(
+    TABLE.storeChoice,
+    ['text', 'flag', 'flag', 'flag', 'flag', 'flag'],
+    (resolver, [, group, isDeclined, isAdmitted, isCleared = false, hasFormerCopy = false, isUnwanted = false]) => {
+      const fields = { isDeclined, isAdmitted, isCleared, hasFormerCopy, isUnwanted };
+      const choice = Object.assign(new StoreChoice(resolver.group(group)), fields);
+      return added(choice, (record) => resolver.state.addStoreChoice(record));
+    },
+    3,
+  ),
   loader(TABLE.request, ['text', 'text', 'count'], (resolver, [, group, user, at]) =>
     added(new JoinRequest(resolver.group(group), resolver.user(user), at), (record) =>
       resolver.state.addRequest(record),

@@ -69,7 +69,8 @@ export const bucketApi = {
   },
   /** Deletes an ended group's contents or, with null, the unlisted ones. With `dry_run`, it only lists them. */
   bucket_forget: change(
-    { group_id: v.nullable(idSchema), dry_run: v.boolean() },
+    // `created_at` selects one of the groups that have had the name.
+    { group_id: v.nullable(idSchema), created_at: v.optional(countSchema), dry_run: v.boolean() },
     v.strictObject({ contents: countSchema, size: countSchema, files: v.array(v.strictObject(contentEntries)) }),
   ),
 };

@@ -7,12 +7,31 @@ import { change, read } from './control-method.ts';
 
 const computers = v.array(v.strictObject({ user_id: idSchema, name: v.string() }));
 
+/** An earlier version of an item that contains the purged path, or may. */
+const itemVersionSchema = v.strictObject({
+  path: v.string(),
+  version: countSchema,
+  obstacle: v.nullable(v.picklist(['unreadable', 'snapshot', 'only_copy'])),
+  /** The snapshot, or the file of which it has the only copy. */
+  needed_by: v.nullable(v.string()),
+  stays: v.boolean(),
+});
+export type ItemVersion = v.InferOutput<typeof itemVersionSchema>;
+
+/** `with_item`: also take the versions of items that are unreadable, or have another file's only copy. */
+export const purgeFields = { ...pathFields, with_item: v.optional(v.boolean()) };
+
 const purgedSchema = v.strictObject({
   files: countSchema,
   versions: countSchema,
   kept: v.array(keptContentSchema),
-  /** As in `preview_purge` of the trackers. */
+  /** The paths of the `item_versions` that stay. */
   bundles: v.array(v.string()),
+  item_versions: v.array(itemVersionSchema),
+  /** The store has left a copy of the group, which no purge reaches. */
+  has_leftover: v.boolean(),
+  /** Neither an item's version nor a leftover keeps the path. */
+  is_complete: v.boolean(),
   /**
    * Computers that sync or keep the group and are offline, paused or missing their folder. They delete their copies
    * later.
@@ -26,6 +45,6 @@ export type PurgeResult = v.InferOutput<typeof purgedSchema>;
 /** The control methods that remove a directory, and that delete removed files permanently. */
 export const purgeApi = {
   remove_directory: change(pathFields, v.strictObject({ files: countSchema })),
-  preview_purge: read(pathFields, purgedSchema),
-  purge: change(pathFields, purgedSchema),
+  preview_purge: read(purgeFields, purgedSchema),
+  purge: change(purgeFields, purgedSchema),
 };

@@ -68,7 +68,7 @@ export const newLinkEntries = {
   /** The link follows its entry through moves, and a deletion only suspends it. Not allowed with `fixed`. */
   live: since(RULES_SINCE.liveLinks, v.optional(v.literal(true))),
   /** Visitors also see names that begin with a dot. */
-  hidden: since(RULES_SINCE.guestHistory, v.optional(v.boolean())),
+  hidden: since(RULES_SINCE.linkScreening, v.optional(v.boolean())),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_TTL_MS_MAX)),
   files_max: v.pipe(countSchema, v.maxValue(LINK_UPLOAD_FILES_MAX)),
   bytes_max: countSchema,

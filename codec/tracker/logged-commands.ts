@@ -41,7 +41,7 @@ import {
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
-import { groupStoreStatusSchema, storeCopiesEntries } from './store-api.ts';
+import { groupStoreStatusSchema, leftoverEntries, storeCopiesEntries } from './store-api.ts';
 import { downloadEvictionEntries, ignoreChangeEntries } from './tree-rpc.ts';
 
 export const groupFields = { group_id: idSchema };
@@ -145,6 +145,8 @@ export const userCommands = {
     { ...groupFields, on: v.boolean(), force: v.optional(v.boolean()) },
     { since: RULES_SINCE.store, result: v.strictObject({ stored: groupStoreStatusSchema, ...storeCopiesEntries }) },
   ),
+  /** Has the store delete the copies of the group that it has left; for the owner. */
+  delete_leftover: command(groupFields, { since: RULES_SINCE.completePurges }),
   /** Makes a group read-only, or reopens it; for the owner and admins. */
   archive_group: command(archivingEntries, { since: RULES_SINCE.archiving, result: archivingReportSchema }),
   join_group: command(groupFields),
@@ -179,7 +181,7 @@ export const userCommands = {
   /** Sets whether a link shows names that begin with a dot. */
   set_link_hidden: command(
     { ...groupFields, link_id: linkIdSchema, hidden: v.boolean() },
-    { since: RULES_SINCE.guestHistory },
+    { since: RULES_SINCE.linkScreening },
   ),
   allow_links: command({ ...groupFields, allow: linkMakersSchema }, { since: RULES_SINCE.gateway }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: RULES_SINCE.invitations }),
@@ -206,6 +208,8 @@ const daemonCommands = {
     result: v.strictObject({ files: countSchema, done: v.boolean() }),
   }),
   purge: command(purgeEntries, { since: RULES_SINCE.admins, result: purgeResultSchema }),
+  /** From the store. `own` may be true for a group that it still stores. */
+  report_leftover: command(leftoverEntries, { since: RULES_SINCE.completePurges }),
   /** One batch of a rewind. */
   revert: command(revertEntries, { since: RULES_SINCE.rewind, result: revertResultSchema }),
   /**

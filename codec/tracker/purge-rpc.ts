@@ -1,18 +1,46 @@
 // Purging, between a daemon and the trackers (log rules 4). Part of tracker-rpc.ts; logged-commands.ts has the command
 // `purge`. When `changes` has a new `purged`, a client calls `check_purged` for every content that it stores.
 import * as v from 'valibot';
+import { MtError, withCommand } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
+import { since } from './since.ts';
+import { leftoverRowSchema } from './store-api.ts';
 
 /** The items of one `check_purged`. With the longest paths they still fit a request. */
 export const PURGE_CHECKS_MAX = 180;
+
+/** The versions of bundles that one step takes. With the longest paths they still fit a request. */
+export const PURGED_ITEMS_MAX = 100;
+const purgedItemSchema = v.strictObject({ path: groupPathSchema, hash: sha256Schema });
+export type PurgedItem = v.InferOutput<typeof purgedItemSchema>;
+
+/** A version of a bundle, which may have the purged path at `inner`. */
+const itemCandidateSchema = v.strictObject({
+  ...purgedItemSchema.entries,
+  version: countSchema,
+  inner: v.string(),
+  is_current: v.boolean(),
+  is_online: v.boolean(),
+  /** A snapshot that has this content. */
+  snapshot: v.nullable(idSchema),
+  /** Only an earlier name of a purged file leads to it, and the purge makes the trackers forget that name. */
+  is_earlier_name: v.optional(v.literal(true)),
+});
+export type ItemCandidate = v.InferOutput<typeof itemCandidateSchema>;
 
 /** One step of a purge, of bounded size. Pass `next` as `from` until it is null. */
 export const purgeEntries = {
   group_id: idSchema,
   path: groupPathSchema,
   from: v.nullable(v.pipe(v.string(), v.maxLength(8_192))),
+  /** Earlier versions of bundles that contain the path, and go too. */
+  items: since(
+    RULES_SINCE.completePurges,
+    v.optional(v.pipe(v.array(purgedItemSchema), v.maxLength(PURGED_ITEMS_MAX))),
+  ),
 };
 export const purgeResultSchema = v.strictObject({
   /** The number of paths that have had a file or a symlink. */
@@ -49,6 +77,11 @@ const itemSchema = v.strictObject({ path: v.nullable(groupPathSchema), hash: sha
 /** A content, and optionally its path, to check against a group's purges. */
 export type PurgeItem = v.InferOutput<typeof itemSchema>;
 
+export function unknownPurgedPath(groupId: string, path: string): MtError {
+  const advice = withCommand('Find its name with: ', `mt history ${groupId}`);
+  return new MtError('NO_SUCH_FILE', `${groupId} knows of no removed file or directory "${path}"`, advice);
+}
+
 /** The tracker queries that preview a purge, and check whether contents were purged. */
 export const purgeReads = {
   /** Previews one step of `purge`. It fails as the command would. */
@@ -57,9 +90,19 @@ export const purgeReads = {
     result: v.strictObject({
       ...purgeResultSchema.entries,
       kept: v.array(keptContentSchema),
-      /** Ancestors that were once shared as one item. Those versions may contain the path, and stay. */
+      /** For daemons of 0.11.0: the paths of `items`. */
       bundles: v.array(v.string()),
+      items: v.array(itemCandidateSchema),
+      /** The trackers know of no such path, so only a bundle can have it. */
+      is_unknown: v.boolean(),
+      /** The store has left a copy of the group, which no purge reaches. */
+      has_leftover: v.boolean(),
     }),
+  },
+  /** For the store: the groups of which it may have left a copy. */
+  list_leftovers: {
+    params: v.strictObject({ session: tokenSchema }),
+    result: v.strictObject({ leftovers: v.array(leftoverRowSchema) }),
   },
   check_purged: {
     params: v.strictObject({

@@ -19,6 +19,16 @@ export type GroupStoreStatus = v.InferOutput<typeof groupStoreStatusSchema>;
 export const storeProblemSchema = v.picklist(['offline', 'missing', 'attention', 'behind', 'full', 'write_back']);
 export type StoreProblem = v.InferOutput<typeof storeProblemSchema>;
 
+/** Where the store has a copy that no purge reaches: its `own` place, or the `former` directory of a bucket. */
+export const leftoverEntries = { group_id: idSchema, own: v.boolean(), former: v.boolean() };
+/** `is_unwanted`: the group's owner has asked for its deletion. */
+export const leftoverRowSchema = v.strictObject({
+  ...leftoverEntries,
+  created_at: countSchema,
+  is_unwanted: v.boolean(),
+});
+export type LeftoverRow = v.InferOutput<typeof leftoverRowSchema>;
+
 /** Marks the store among computers and seeders. */
 export const isStoreSchema = v.optional(v.literal(true));
 

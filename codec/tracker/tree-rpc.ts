@@ -246,7 +246,7 @@ export const commitEntries = {
    * The ids of directories that get entries of an unrelated local directory with the same path. This suspends the links
    * to them that show later content.
    */
-  merged: since(RULES_SINCE.guestHistory, v.optional(batchOf(countSchema))),
+  merged: since(RULES_SINCE.linkScreening, v.optional(batchOf(countSchema))),
 };
 /** A folder's atomic request to the trackers: its status report, its changes to the tree, and what it holds. */
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;

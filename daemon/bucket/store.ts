@@ -157,9 +157,9 @@ export class BucketStore implements Holder {
         emit(progress);
       });
     },
-    bucket_forget: ({ group_id, dry_run }) => {
+    bucket_forget: ({ group_id, created_at, dry_run }) => {
       this.#requireMoved();
-      return forget(this.keeper, { groupId: group_id, isDryRun: dry_run });
+      return forget(this.keeper, { groupId: group_id, createdAtMs: created_at, isDryRun: dry_run });
     },
   };
 

@@ -4,12 +4,13 @@ import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
+import { describeItemVersion } from '../../render/purges.ts';
 import { isGateway } from '../api/mode.ts';
 import { type RequestError, request, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { Dialog } from '../widgets/dialog.tsx';
-import { attempt, showNotice } from '../widgets/notices.tsx';
+import { attempt, showErrorNotice, showNotice } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
@@ -18,8 +19,6 @@ const LISTED_MAX = 5;
 interface Plan extends PurgeResult {
   /** The ignore rule that keeps the files in members' folders. */
   readonly rule: string | null;
-  /** The server has a copy from the time when it stored the group. */
-  readonly wasStored: boolean;
 }
 
 interface PurgeProps {
@@ -36,13 +35,14 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
   const [problem, setProblem] = useState<RequestError | null>(null);
   const [hasChanged, setHasChanged] = useState(false);
   const [password, setPassword] = useState('');
+  const [withItem, setWithItem] = useState(false);
 
   const preview = async (): Promise<Plan | null> => {
-    const found = (await planOf(groupId, row).catch(setProblem)) ?? null;
+    const found = (await planOf(groupId, row, withItem).catch(setProblem)) ?? null;
     setPlan(found);
     return found;
   };
-  useEffect(() => void preview(), []);
+  useEffect(() => void preview(), [withItem]);
 
   const { isBusy, submit } = useSubmit(async () => {
     // The dialog may have been open for long, and more may have been deleted under this name.
@@ -51,11 +51,16 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
     setHasChanged(!isAsShown);
     if (!isAsShown) return;
 
-    const body = JSON.stringify({ group_id: groupId, path, ...(isGateway && { password }) });
-    if (!(await attempt(() => request('POST', '/ask/purge', { body })))) return;
+    const body = JSON.stringify({ group_id: groupId, path, with_item: withItem, ...(isGateway && { password }) });
+    let isComplete = false;
+    const purge = async () => {
+      isComplete = (await request<PurgeResult>('POST', '/ask/purge', { body })).is_complete;
+    };
+    if (!(await attempt(purge))) return;
     await onPurged();
     onClose();
-    showNotice(`Deleted ${path} for good.`);
+    if (isComplete) showNotice(`Deleted ${path} for good.`);
+    else showErrorNotice(`${path} is not gone for good. ${managedCopiesOf(now).join(' ')}`);
   });
 
   return (
@@ -76,12 +81,21 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
               : 'That includes anything that was deleted under this name earlier.'}{' '}
             Links to it stop working.
           </p>
+          {plan.item_versions.some(({ stays }) => !stays) && (
+            <p>With it go: {someOf(plan.item_versions.filter(({ stays }) => !stays).map(describeItemVersion))}.</p>
+          )}
           <h3>What stays</h3>
           <ul class="effects">
             {remainsOf(plan).map((line) => (
               <li key={line}>{line}</li>
             ))}
           </ul>
+          {plan.item_versions.some(({ obstacle }) => obstacle !== null && obstacle !== 'snapshot') && (
+            <label class="check">
+              <input type="checkbox" checked={withItem} onChange={() => setWithItem(!withItem)} />
+              Delete those earlier versions too, with every file in them
+            </label>
+          )}
           {isGateway && <PasswordField text="Your password" value={password} onInput={setPassword} />}
           <footer>
             <button type="button" class="quiet-button" onClick={onClose}>
@@ -114,14 +128,13 @@ function Refusal({ path, problem }: { path: string; problem: RequestError | null
   );
 }
 
-async function planOf(group_id: Id, { path, is_directory }: TrashRow): Promise<Plan> {
-  const [purged, { rule }, { was_stored }] = await Promise.all([
-    rpc('preview_purge', { group_id, path }),
+async function planOf(group_id: Id, { path, is_directory }: TrashRow, with_item: boolean): Promise<Plan> {
+  const [purged, { rule }] = await Promise.all([
+    rpc('preview_purge', { group_id, path, with_item }),
     // A rule for directories matches only a path below a directory that no longer exists.
     rpc('explain_ignore', { group_id, path: is_directory ? `${path}/-` : path }),
-    rpc('list_members', { group_id }),
   ]);
-  return { ...purged, rule, wasStored: was_stored === true };
+  return { ...purged, rule };
 }
 
 function amountOf({ files, versions }: PurgeResult): string {
@@ -129,15 +142,25 @@ function amountOf({ files, versions }: PurgeResult): string {
   return versions > 0 ? `${plural(files, 'file')} with ${plural(versions, 'version')}` : plural(files, 'file');
 }
 
-function remainsOf({ kept, bundles, waiting, older, rule, wasStored }: Plan): string[] {
+/** Describes the copies that make a purge incomplete. */
+function managedCopiesOf({ item_versions, has_leftover }: PurgeResult): string[] {
+  const staying = item_versions.filter(({ stays }) => stays).map(describeItemVersion);
+  const lines: string[] = [];
+  if (staying.length > 0) lines.push(`Members can still read it in: ${someOf(staying)}.`);
+  if (has_leftover)
+    lines.push('The server has an old copy of this group. Delete that where you turn storing on or off.');
+  return lines;
+}
+
+function remainsOf(plan: Plan): string[] {
+  const { kept, waiting, older, rule } = plan;
   const twins = kept.map(({ used_by, current }) => (current ? used_by : `an earlier or deleted version of ${used_by}`));
   const lines = [
     twins.length > 0 && `The same content under another name: ${someOf(twins)}.`,
-    bundles.length > 0 && `Earlier versions of ${someOf(bundles)}, which may contain it.`,
+    ...managedCopiesOf(plan),
     rule !== null && `Copies in members’ folders, because the rule ${rule} ignores them.`,
     waiting.length > 0 && `Copies on these computers, until they sync again: ${computersOf(waiting)}.`,
     older.length > 0 && `Copies on these computers, until their program is updated: ${computersOf(older)}.`,
-    wasStored && 'The copy that the server made while it stored this group. Ask whoever runs the server to delete it.',
     'Copies that people have downloaded or saved elsewhere, and those of former members.',
     'Backups and the server’s off-site copies, until they expire.',
     'Its name, in the server’s records. Members can still look it up.',

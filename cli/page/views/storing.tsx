@@ -8,7 +8,7 @@ import { LossList } from '../state/last-copies.tsx';
 import { useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { type Group, refreshGroups } from '../state/page-state.ts';
-import { Dialog } from '../widgets/dialog.tsx';
+import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
@@ -46,6 +46,9 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
   const [onlyCopies, setOnlyCopies] = useState<string | null>(null);
   const canTurnOff = stored === 'on' && group.standing === 'owner';
   const { data: preview } = useQuery('plan_store_off', canTurnOff ? { group_id } : null, PREVIEW_MS);
+  const { data: about, refresh } = useQuery('list_members', { group_id }, PREVIEW_MS);
+  const deleteLeftover = () =>
+    attempt(() => rpc('delete_leftover', { group_id }), 'The server will delete its old copy.').then(refresh);
   const change = (on: boolean, force = false) =>
     attempt(async () => {
       try {
@@ -72,8 +75,8 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
         <>
           {stored === 'on' && (
             <p>
-              If you turn it off, the server keeps its copy until an operator deletes it, but members cannot get files
-              from it.
+              If you turn it off, the server keeps its copy until you delete it here, but members cannot get files from
+              it.
             </p>
           )}
           {(preview?.only_copies || preview?.losses) && <p>Turning it off now has these consequences:</p>}
@@ -82,6 +85,17 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
             <p class="problem" role="alert">
               {onlyCopies}. If you turn storing off now, members may lose these files. To keep them, first let another
               computer fetch them.
+            </p>
+          )}
+          {about?.was_stored && (
+            <p>
+              The server still has an old copy, which keeps even what you delete for good.{' '}
+              <ConfirmButton
+                action="Delete"
+                of="the server’s old copy"
+                question="It may have the only earlier versions of files. This cannot be undone."
+                onYes={deleteLeftover}
+              />
             </p>
           )}
           <footer>

@@ -36,7 +36,7 @@ const commit: Handler<'commit'> = async (context, caller, { request, session, ep
 
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
   // Older rules cannot log it, and the commit must not wait for them. This tracker may only be behind with the upgrade.
-  const canLogMerged = (): boolean => context.state().version >= RULES_SINCE.guestHistory;
+  const canLogMerged = (): boolean => context.state().version >= RULES_SINCE.linkScreening;
   if (params.merged && !canLogMerged()) await context.engine.readBarrier(timeoutMs);
   const merged = canLogMerged() ? params.merged : undefined;
   const payload = payloadOfCommit({ ...params, merged, evict: withoutDamaged(context, caller, params) });

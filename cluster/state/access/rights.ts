@@ -95,6 +95,8 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   make_admin:                   [no,          no,          no,          yes,         yes],
   transfer_ownership:           [no,          no,          no,          yes,         yes],
   allow_edits:                  [no,          no,          no,          yes,         yes],
+  delete_leftover:              [no,          no,          no,          yes,         yes],
+  report_leftover:              [yes,         no,          yes,         yes,         yes],
   store_group:                  [no,          no,          no,          yes,         yes],
   archive_group:                [no,          no,          no,          yes,         yes],
   set_display_name:             [byRule,      ifOwnName,   no,          yes,         yes],

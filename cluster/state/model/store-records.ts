@@ -35,6 +35,12 @@ export class StoreChoice extends StateRecord {
   isDeclined = false;
   /** Whether the store is, or ever was, in the group. */
   isAdmitted = false;
+  /** The store has left the group, and has reported that its copy is gone. */
+  isCleared = false;
+  /** The directory that a bucket has replaced still has the group. */
+  hasFormerCopy = false;
+  /** The owner has asked the store to delete the copies that it has left. */
+  isUnwanted = false;
 
   constructor(group: Group) {
     super();
@@ -42,6 +48,7 @@ export class StoreChoice extends StateRecord {
   }
 
   row(): Row {
-    return [TABLE.storeChoice, this.group.id, this.isDeclined, this.isAdmitted];
+    const later = [this.isCleared, this.hasFormerCopy, this.isUnwanted];
+    return [TABLE.storeChoice, this.group.id, this.isDeclined, this.isAdmitted, ...(later.some(Boolean) ? later : [])];
   }
 }

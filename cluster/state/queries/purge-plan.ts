@@ -4,7 +4,7 @@
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { isBelow, leafName, parentOf } from '../../../codec/group-path.ts';
-import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
+import { type PurgeItem, type PurgeVerdict, unknownPurgedPath } from '../../../codec/tracker/purge-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
@@ -50,10 +50,22 @@ export interface PurgePlan {
   readonly files: number;
   readonly versions: number;
   readonly next: string | null;
+  /** The trackers know of no such path. */
+  readonly isUnknown: boolean;
 }
 
-/** Plans one step of a purge. @throws MtError NOT_OWNER, FILE_EXISTS, SNAPSHOT_EXISTS, NO_SUCH_FILE, FORBIDDEN */
-export function planPurge(state: State, group: Group, user: User, { path, from }: Payloads['purge']): PurgePlan {
+/**
+ * Plans one step of a purge.
+ * @param mayBeInBundle a bundle may have the path, so the trackers need not know it.
+ * @throws MtError NOT_OWNER, FILE_EXISTS, SNAPSHOT_EXISTS, NO_SUCH_FILE, FORBIDDEN
+ */
+export function planPurge(
+  state: State,
+  group: Group,
+  user: User,
+  { path, from }: Payloads['purge'],
+  mayBeInBundle: boolean,
+): PurgePlan {
   requirePeopleRules(state, 'Purging');
   requireOwner(group, user);
   requireRemoved(state, group, path);
@@ -79,13 +91,8 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
 
   const isOnlyStep = from === null && next === null;
   // Repeating a purge is no error, although it finds nothing.
-  if (isOnlyStep && places.length === 0 && state.purges.timeOf(group, path) === 0) {
-    throw new MtError(
-      'NO_SUCH_FILE',
-      `${group.id} knows of no removed file or directory "${path}"`,
-      withCommand('Find its name with: ', `mt history ${group.id}`),
-    );
-  }
+  const isUnknown = isOnlyStep && places.length === 0 && state.purges.timeOf(group, path) === 0;
+  if (isUnknown && !mayBeInBundle) throw unknownPurgedPath(group.id, path);
   if (isOnlyStep && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
   if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
     throw new MtError(
@@ -96,7 +103,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
   }
 
   const versions = places.reduce((count, place) => count + place.versions.length, 0);
-  return { places, files: places.filter(({ isFile }) => isFile).length, versions, next };
+  return { places, files: places.filter(({ isFile }) => isFile).length, versions, next, isUnknown };
 }
 
 /** Returns a version with this content that is not at or below `root`, if it finds any. */

@@ -33,7 +33,7 @@ import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { countCopiesOn, shownHolders } from './counted-copies.ts';
 import { FilePage } from './file-pages.ts';
 import { storeProblemField } from './store-problem.ts';
-import { storedField } from './store-queries.ts';
+import { hasLeftover, storedField } from './store-queries.ts';
 
 /** Selects a page: at most `limit` rows after the key `after`, or from the start if that is null. */
 export interface PageParams {
@@ -112,7 +112,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
     ...archivedField(group),
     ...storeProblemField(state, group),
     ...(state.version >= RULES_SINCE.store && { is_team: group.tree?.team ?? false }),
-    ...(group.storeChoice?.isAdmitted && group.storeMember === null && { was_stored: true as const }),
+    ...(hasLeftover(group) && { was_stored: true as const }),
     next: nextPageKey(members, limit, ({ user }) => user.id),
   };
 }

@@ -2,7 +2,7 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
-import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
+import type { GroupStoreStatus, LeftoverRow } from '../../../codec/tracker/store-api.ts';
 import type { LastRestore } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../access/guards.ts';
@@ -12,6 +12,9 @@ import type { State } from '../model/state.ts';
 
 /** For this long after a restore, the store publishes the saves that are newer than the backup. */
 const RESTORE_MS_MAX = 30 * DAY_MS;
+
+/** With the longest names, this many rows fit a frame. */
+const LEFTOVERS_LISTED_MAX = 2_000;
 
 /**
  * Returns whether the store keeps a group; undefined for a non-team group and under earlier rules. The store's
@@ -30,6 +33,28 @@ export function storeStatusOf(
 export function storedField(state: State, group: Group): { stored?: GroupStoreStatus } {
   const stored = storeStatusOf(state, group);
   return stored ? { stored } : {};
+}
+
+/** Reports whether the store may have a copy of the group that no purge reaches. */
+export function hasLeftover(group: Group): boolean {
+  return hasOwnLeftover(group) || group.storeChoice?.hasFormerCopy === true;
+}
+
+function hasOwnLeftover({ storeChoice, storeMember }: Group): boolean {
+  return storeChoice?.isAdmitted === true && storeMember === null && !storeChoice.isCleared;
+}
+
+export function listLeftovers(state: State, actor: Actor): { leftovers: LeftoverRow[] } {
+  if (!requireSession(state, actor).daemon.user.isStore) throw new MtError('FORBIDDEN', 'Only the store may ask that');
+  const groups = [...state.groups.values()].filter(hasLeftover).slice(0, LEFTOVERS_LISTED_MAX);
+  const leftovers = groups.map((group) => ({
+    group_id: group.id,
+    created_at: group.createdAt,
+    own: hasOwnLeftover(group),
+    former: group.storeChoice!.hasFormerCopy,
+    is_unwanted: group.storeChoice!.isUnwanted,
+  }));
+  return { leftovers };
 }
 
 /** Returns the latest restore, from the audit trail. Only the store may ask, since the search has no index. */

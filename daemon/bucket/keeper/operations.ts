@@ -70,13 +70,14 @@ export async function check(
  */
 export function forget(
   keeper: Keeper,
-  { groupId, isDryRun }: { groupId: string | null; isDryRun: boolean },
+  { groupId, createdAtMs, isDryRun }: { groupId: string | null; createdAtMs?: number | undefined; isDryRun: boolean },
 ): Promise<Result<BucketApi, 'bucket_forget'>> {
   return keeper.withGroups(async () => {
     const running = groupId === null ? keeper.groups() : [];
     const ended = keeper
       .ended()
-      .filter(({ group }) => groupId !== null && group.progress.identity?.groupId === groupId);
+      .filter(({ group }) => groupId !== null && group.progress.identity?.groupId === groupId)
+      .filter(({ group }) => createdAtMs === undefined || group.progress.identity!.createdAtMs === createdAtMs);
     if (groupId !== null && ended.length === 0) throw notEnded(groupId, keeper.group(groupId) !== undefined);
     if (!isDryRun) await keeper.owner.require();
     // A content may have become known since the last review.

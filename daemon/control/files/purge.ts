@@ -4,69 +4,120 @@
 import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { PurgeResult, purgeApi } from '../../../codec/control/purge-api.ts';
-import { MtError, toMtError } from '../../../codec/errors.ts';
+import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { pagesOf } from '../../../codec/pages.ts';
+import { PURGED_ITEMS_MAX, unknownPurgedPath } from '../../../codec/tracker/purge-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import { type CallSettings, COMMAND_MS_DEFAULT, type TrackerClient } from '../../network/trackers/client.ts';
+import type { DaemonReader } from '../../transfers/reader/daemon-reader.ts';
 import { callOptions } from '../base/context.ts';
+import { type JudgedItem, judgeItems } from './purge-items.ts';
 
 interface Target {
   readonly group_id: string;
   readonly path: string;
+  readonly with_item?: boolean | undefined;
+}
+
+export interface PurgeDeps {
+  readonly client: TrackerClient;
+  readonly reads: Pick<DaemonReader, 'tree'>;
 }
 
 /** Returns the control handlers that remove a directory, and that delete removed files permanently. */
-export function purgeHandlers({
-  client,
-}: {
-  readonly client: TrackerClient;
-}): Pick<Handlers<ControlApi>, keyof typeof purgeApi> {
+export function purgeHandlers(deps: PurgeDeps): Pick<Handlers<ControlApi>, keyof typeof purgeApi> {
   return {
-    remove_directory: async ({ group_id, path, ...rest }) => {
-      let files = 0;
-      for (let isFirst = true; ; isFirst = false) {
-        const step = await client
-          .command('remove_directory', { group_id, path }, callOptions(rest))
-          .catch(partWay(isFirst));
-        files += step.files;
-        if (step.done) return { files };
-      }
-    },
-    preview_purge: ({ group_id, path, ...rest }, { signal }) =>
-      preview(client, { group_id, path }, callOptions(rest, signal)),
-    purge: ({ group_id, path, ...rest }) => purgePath(client, { group_id, path }, callOptions(rest)),
+    remove_directory: ({ group_id, path, ...rest }) =>
+      removeDirectory(deps.client, { group_id, path }, callOptions(rest)),
+    preview_purge: async ({ timeout_ms, ...target }, { signal }) =>
+      (await preview(deps, target, callOptions({ timeout_ms }, signal))).result,
+    purge: ({ timeout_ms, ...target }) => purgePath(deps, target, callOptions({ timeout_ms })),
   };
 }
 
-/** Permanently deletes a removed path's versions from the group, in as many commands as that takes. */
-export async function purgePath(client: TrackerClient, target: Target, wait: CallSettings): Promise<PurgeResult> {
-  // The preview raises any refusal before the first change.
-  const purged = { ...(await preview(client, target, wait)), files: 0, versions: 0 };
-  const purge = (from: string | null) =>
-    client.command('purge', { ...target, from }, wait).catch(partWay(from === null));
-  for await (const { files, versions } of pagesOf(purge)) {
-    purged.files += files;
-    purged.versions += versions;
+export async function removeDirectory(
+  client: TrackerClient,
+  target: Pick<Target, 'group_id' | 'path'>,
+  wait: CallSettings,
+): Promise<{ files: number }> {
+  let files = 0;
+  for (let isFirst = true; ; isFirst = false) {
+    const step = await client.command('remove_directory', target, wait).catch(partWay(isFirst));
+    files += step.files;
+    if (step.done) return { files };
   }
+}
+
+/** Permanently deletes a removed path's versions from the group, in as many commands as that takes. */
+export async function purgePath(deps: PurgeDeps, target: Target, wait: CallSettings): Promise<PurgeResult> {
+  // The preview raises any refusal before the first change.
+  const { result, taken, staying, isUnknown } = await preview(deps, target, wait);
+  const { group_id, path } = target;
+  const untraceable = staying.find(({ is_earlier_name }) => is_earlier_name);
+  if (untraceable) {
+    const message = `Nothing was purged. "${path}" came from "${untraceable.path}", whose version ${untraceable.version} would stay, and no later purge would find that`;
+    throw new MtError(
+      'NEEDS_ATTENTION',
+      message,
+      withCommand('Remove any snapshot that has it, and add ', '--with-item', '.'),
+    );
+  }
+  if (isUnknown && taken.length === 0) return result;
+
+  const purged = { ...result, files: 0, versions: 0 };
+  const purge = async (from: string | null) => {
+    const items = taken.splice(0, PURGED_ITEMS_MAX).map((item) => ({ path: item.path, hash: item.hash }));
+    const step = { group_id, path, from, ...(items.length > 0 && { items }) };
+    const done = await deps.client.command('purge', step, wait).catch(partWay(purged.files + purged.versions === 0));
+    purged.files += done.files;
+    purged.versions += done.versions;
+    return done.next;
+  };
+  let from = await purge(null);
+  while (from !== null || taken.length > 0) from = await purge(from);
   return purged;
 }
 
-async function preview(client: TrackerClient, target: Target, wait: CallSettings): Promise<PurgeResult> {
+async function preview({ client, reads }: PurgeDeps, { group_id, path, with_item }: Target, wait: CallSettings) {
   const steps = [];
-  for await (const step of pagesOf((from) => client.read('preview_purge', { ...target, from }, wait))) steps.push(step);
-  const { devices } = await client.read('list_devices', { group_id: target.group_id }, wait);
+  for await (const step of pagesOf((from) => client.read('preview_purge', { group_id, path, from }, wait)))
+    steps.push(step);
+  const { is_unknown: isUnknown, has_leftover } = steps[0]!;
+
+  const { timeoutMs = COMMAND_MS_DEFAULT, signal = new AbortController().signal } = wait;
+  const tree = reads.tree({ groupId: group_id, revision: null, timeoutMs });
+  const reader = { client, tree, groupId: group_id, wait: { timeoutMs, signal } };
+  const items = await judgeItems(
+    reader,
+    path,
+    steps.flatMap((step) => step.items),
+  );
+  if (isUnknown && items.length === 0) throw unknownPurgedPath(group_id, path);
+  const stays = ({ obstacle, is_current }: JudgedItem): boolean =>
+    obstacle !== null && (!with_item || is_current || obstacle === 'snapshot');
+  const taken = items.filter((item) => !stays(item));
+  const staying = items.filter(stays);
+
+  const { devices } = await client.read('list_devices', { group_id }, wait);
   const waiting = devices.filter(
     ({ state, online }) => !online || state === undefined || state === 'paused' || state === 'missing',
   );
   const named = (some: typeof devices) => some.map(({ user_id, name }) => ({ user_id, name }));
-  return {
+  const result: PurgeResult = {
     files: steps.reduce((count, { files }) => count + files, 0),
-    versions: steps.reduce((count, { versions }) => count + versions, 0),
+    versions: steps.reduce((count, { versions }) => count + versions, taken.length),
     kept: steps.flatMap(({ kept }) => kept),
-    bundles: steps[0]!.bundles,
+    bundles: [...new Set(staying.map((item) => item.path))],
+    item_versions: items.map((item) => {
+      const { version, obstacle, needed_by } = item;
+      return { path: item.path, version, obstacle, needed_by, stays: stays(item) };
+    }),
+    has_leftover,
+    is_complete: staying.length === 0 && !has_leftover,
     waiting: named(waiting),
     older: [],
   };
+  return { result, taken, staying, isUnknown };
 }
 
 function partWay(isFirst: boolean): (error: unknown) => never {

@@ -5,15 +5,15 @@ import { MtError } from '../../../codec/errors.ts';
 import { pathProblem } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { callOptions } from '../../control/base/context.ts';
-import { purgeHandlers } from '../../control/files/purge.ts';
+import { type PurgeDeps, purgeHandlers } from '../../control/files/purge.ts';
 import { resolveRuleChange, ruleListingOf } from '../../control/folders/ignore.ts';
-import type { TrackerClient } from '../../network/trackers/client.ts';
 import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
 type GroupMethod =
   'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'set_link_hidden' | 'preview_purge';
 
-export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, GroupMethod> {
+export function groupSettingHandlers(deps: PurgeDeps): Pick<Handlers<ControlApi>, GroupMethod> {
+  const { client } = deps;
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
       if (local) throw new MtError('INVALID_ARGUMENT', 'A browser has no folder, so it has no ignore rules of its own');
@@ -50,6 +50,6 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
     extend_link: ({ timeout_ms, ...terms }) => client.command('extend_link', terms, callOptions({ timeout_ms })),
     set_link_hidden: ({ timeout_ms, ...terms }) =>
       client.command('set_link_hidden', terms, callOptions({ timeout_ms })),
-    preview_purge: purgeHandlers({ client }).preview_purge,
+    preview_purge: purgeHandlers(deps).preview_purge,
   };
 }

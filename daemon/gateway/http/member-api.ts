@@ -15,7 +15,7 @@ import { commandHandlers } from '../../control/base/commands.ts';
 import { callOptions } from '../../control/base/context.ts';
 import { activityHandlers } from '../../control/files/activity.ts';
 import { trashHandlers } from '../../control/files/browse.ts';
-import { purgeHandlers } from '../../control/files/purge.ts';
+import { removeDirectory } from '../../control/files/purge.ts';
 import { snapshotHandlers } from '../../control/files/rewind.ts';
 import { linkHandlers } from '../../control/links/links.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
@@ -116,9 +116,9 @@ export function memberHandlers({ client, userId, access }: Browser): Pick<Handle
       boundedRewind(trackersOfGroup(proof, group_id, callOptions(request, signal)), userId, request),
     make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, callOptions(rest)),
     move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, callOptions(rest)),
-    delete_entry: async ({ group_id, path, ...rest }, call) => {
+    delete_entry: async ({ group_id, path, ...rest }) => {
       const isDirectory = (await findListedEntry(client, group_id, path, callOptions(rest)))?.kind === 'directory';
-      if (isDirectory) await purgeHandlers({ client }).remove_directory({ group_id, path, ...rest }, call);
+      if (isDirectory) await removeDirectory(client, { group_id, path }, callOptions(rest));
       else await client.command('remove_file', { group_id, file_name: fileNameOfPath(path) }, callOptions(rest));
       return { kept: 0 };
     },

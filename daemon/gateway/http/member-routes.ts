@@ -29,7 +29,7 @@ import { Logins } from './logins.ts';
 import { memberHandlers } from './member-api.ts';
 import { isTusPath, MemberUploads } from './member-uploads.ts';
 import type { PackageRoutes } from './package-routes.ts';
-import { PurgeRoute } from './purge-route.ts';
+import { PurgeRoute, purgeDepsOf } from './purge-route.ts';
 
 /** How long a finished download stays listed, so that the page's polling sees it once or twice. */
 const FINISHED_MS = 2_500;
@@ -132,10 +132,9 @@ export class MemberRoutes {
   readonly #tus: Route = (exchange, browser) => this.#uploads.tus(exchange, browser);
 
   readonly #callMethod: Route = async (exchange, browser) => {
-    const { client, userId } = browser;
     const handlers = {
       ...memberHandlers(browser),
-      ...groupSettingHandlers(client),
+      ...groupSettingHandlers(purgeDepsOf(this.#context, browser)),
       ...accountHandlers(browser, this.#context.url),
     };
     const method = /^\/api\/ask\/(\w+)$/.exec(pathOf(exchange))?.[1] as keyof typeof handlers;
@@ -155,7 +154,7 @@ export class MemberRoutes {
       timeout_ms: TIMEOUTS.trackersMs,
     };
     const handler = handlers[method] as (...all: unknown[]) => object | Promise<object>;
-    return await this.#apiCalls.use(userId, async () => await handler(params, { signal: exchange.signal }));
+    return await this.#apiCalls.use(browser.userId, async () => await handler(params, { signal: exchange.signal }));
   };
 
   #sessionOf(browser: Browser | null): PageSession {

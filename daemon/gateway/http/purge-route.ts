@@ -2,18 +2,21 @@
 // request carries the account's password, which the trackers check and count as they do a login's.
 
 import * as v from 'valibot';
-import type { PurgeResult } from '../../../codec/control/purge-api.ts';
+import { type PurgeResult, purgeFields } from '../../../codec/control/purge-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
 import { Slots } from '../../../codec/service/slots.ts';
-import { pathFields } from '../../../codec/tracker/lock-api.ts';
-import { purgePath } from '../../control/files/purge.ts';
+import { type PurgeDeps, purgePath } from '../../control/files/purge.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from './context.ts';
 import { type Exchange, readJson } from './exchange.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 
-const purgeSchema = v.strictObject({ ...pathFields, password: passwordSchema });
+const purgeSchema = v.strictObject({ ...purgeFields, password: passwordSchema });
+
+export function purgeDepsOf({ downloads }: RouteContext, { client, access }: Browser): PurgeDeps {
+  return { client, reads: { tree: (options) => downloads.treeOf({ ...options, access }) } };
+}
 
 export class PurgeRoute {
   readonly #context: RouteContext;
@@ -27,7 +30,7 @@ export class PurgeRoute {
     const { password, ...target } = await readJson(exchange, purgeSchema);
     return await this.#running.use(browser.userId, async () => {
       await this.#requirePassword(exchange, browser, password);
-      return await purgePath(browser.client, target, { timeoutMs: TIMEOUTS.trackersMs });
+      return await purgePath(purgeDepsOf(this.#context, browser), target, { timeoutMs: TIMEOUTS.trackersMs });
     });
   }
 

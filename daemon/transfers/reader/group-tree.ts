@@ -99,6 +99,16 @@ export class GroupTree implements FileTree {
     return (await this.#nodeAt(then, path, walk.wait)) ?? this.#notFound(path, ` in version ${version}`);
   }
 
+  /** Returns every node in one version of a bundle, with its path inside it. */
+  async nodesOfBundle(
+    { path, hash }: Required<Pick<PathRow, 'path' | 'hash'>>,
+    signal: AbortSignal,
+  ): Promise<TreeNode[]> {
+    const row: PathRow = { path, hash, kind: 'bundle', size: 0, changed_at: 0 };
+    const { entries } = await this.#indexOf(row, this.#walk(signal, null).wait);
+    return [...entries.values()].map((entry) => this.#node(row, entry.path, entry));
+  }
+
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
     return this.#list(path, cursor, signal, async (entries, place, walk) => {
       const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, childPath(path, child))));

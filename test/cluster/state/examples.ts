@@ -189,6 +189,8 @@ const PAYLOADS: Payloads = {
   assign_display_name: { of: { kind: 'server' }, display_name: 'Müller & Söhne' },
   store_code: { invitation_id: INVITATION, secret_hash: manifest_hash, life_ms: 3_600_000, beside: FINGERPRINT },
   admit_group: G,
+  delete_leftover: G,
+  report_leftover: { ...G, own: true, former: false },
   store_group: { ...G, on: false, force: true },
   store_login: { invitation_id: INVITATION, secret_hash: manifest_hash, session: tokenOf('store'), address: ADDRESS },
   retire_store: { force: true },

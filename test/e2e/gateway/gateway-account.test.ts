@@ -221,6 +221,7 @@ runSideBySide('the account at the gateway', [
         'preview_purge',
         'extend_link',
         'set_link_hidden',
+        'delete_leftover',
         'ignore',
         'explain_ignore',
         'lock',

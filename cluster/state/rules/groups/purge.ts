@@ -1,18 +1,20 @@
 // Purging: the owner makes a removed path unrecoverable. Its versions and spans are deleted, and the table `purges`
 // records its contents, so that every daemon deletes its own bytes when it next checks. Tombstones and events stay,
 // since they have only names and hashes. queries/guest-view.ts keeps those from guests.
-import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import type { KeptContent } from '../../../../codec/tracker/purge-rpc.ts';
 import { requireSession } from '../../access/guards.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { pastPrefixOf } from '../../base/past-contents.ts';
 import type { Actor, Payloads } from '../../log/types.ts';
 import { isHiddenName } from '../../model/entry.ts';
-import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { changeTree } from '../../model/tree-records.ts';
+import { makeAvailabilityOf } from '../../queries/availability.ts';
+import { earlierNamesOf, itemCandidatesOf, requirePurgeableItems } from '../../queries/purge-items.ts';
 import { findContentOutside, planPurge } from '../../queries/purge-plan.ts';
-import { requireGroupAsMember } from '../../queries/queries.ts';
+import { allPiecesServable, requireGroupAsMember } from '../../queries/queries.ts';
+import { hasLeftover } from '../../queries/store-queries.ts';
 import { ensureTree } from '../../tree/tree.ts';
 import { eventFileFields } from '../../tree/versions.ts';
 import { requireCallerInGroup } from '../files/files.ts';
@@ -22,7 +24,12 @@ export const purgeRules = {
   purge(tx, payload) {
     const { state } = tx;
     const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
-    const { places, files, versions, next } = planPurge(state, group, daemon.user, payload);
+    const { items = [] } = payload;
+    const { places, files, versions, next } = planPurge(state, group, daemon.user, payload, items.length > 0);
+    // Those at or below the path go with their places.
+    const bundles = requirePurgeableItems(state, group, items).filter(
+      ({ path }) => !places.some((place) => place.path === path),
+    );
 
     changeTree(state, ensureTree(state, group), { revision: tx.index, purged: tx.index });
     state.purges.add(group, '', payload.path);
@@ -30,6 +37,11 @@ export const purgeRules = {
       for (const { hash, path } of place.contents) state.purges.add(group, hash, path);
       for (const span of place.spans) state.spans.delete(group, span);
       for (const version of place.versions) state.entries.delete(version);
+    }
+    // Their spans stay, so that a rewind finds an item without content, and not a time without the item.
+    for (const bundle of bundles) {
+      state.purges.add(group, bundle.content.manifestHash, bundle.path);
+      state.entries.delete(bundle);
     }
 
     // A new epoch invalidates the tickets for the purged contents.
@@ -44,14 +56,30 @@ export const purgeRules = {
       payload.path,
       places.flatMap(({ spans }) => spans),
     );
-    return { files, versions, next };
+    return { files, versions: versions + bundles.length, next };
   },
 } satisfies Partial<Rules>;
 
 /** Returns what a purge would delete, and which of its contents would remain at other paths. */
-export function previewPurge(state: State, actor: Actor, params: Payloads['purge']) {
+export function previewPurge(
+  state: State,
+  actor: Actor,
+  params: Payloads['purge'],
+  servablePiecesOf = allPiecesServable,
+) {
   const group = requireGroupAsMember(state, actor, params.group_id);
-  const { places, files, versions, next } = planPurge(state, group, requireSession(state, actor).daemon.user, params);
+  const candidatesOf = (path: string) => itemCandidatesOf(state, group, path, makeAvailabilityOf(servablePiecesOf));
+  const items = params.from === null ? candidatesOf(params.path) : [];
+  const { user } = requireSession(state, actor).daemon;
+  const { places, files, versions, next, isUnknown } = planPurge(state, group, user, params, items.length > 0);
+  for (const name of earlierNamesOf(
+    places.flatMap(({ contents }) => contents),
+    params.path,
+  ))
+    items.push(
+      ...candidatesOf(name).flatMap((item) => (item.is_current ? [] : { ...item, is_earlier_name: true as const })),
+    );
+
   const kept = places.flatMap(({ path, contents }): KeptContent[] => {
     const hashes = new Set(contents.flatMap(({ hash }) => (hash === pastPrefixOf(hash) ? [] : hash)));
     const twins = [...hashes].flatMap((hash) => findContentOutside(state, group, hash, params.path) ?? []);
@@ -61,11 +89,6 @@ export function previewPurge(state: State, actor: Actor, params: Payloads['purge
       ...new Map(others.map((twin) => [twin.path, { path, used_by: twin.path, current: twin.retired === 0 }])).values(),
     ];
   });
-  return { files, versions, next, kept, bundles: bundlesAbove(state, group, parentOf(params.path)) };
-}
-
-function bundlesAbove(state: State, group: Group, path: string): string[] {
-  if (path === '') return [];
-  const wasBundle = state.entries.versions(state.entries.place(group, path)).some(({ treeSize }) => treeSize !== null);
-  return [...bundlesAbove(state, group, parentOf(path)), ...(wasBundle ? [path] : [])];
+  const bundles = [...new Set(items.map(({ path }) => path))];
+  return { files, versions, next, kept, bundles, items, is_unknown: isUnknown, has_leftover: hasLeftover(group) };
 }

@@ -6,7 +6,7 @@
 //
 // While registration is open, a stranger could fill the server's disk, so an administrator must admit each group. When
 // the store leaves a group, no file is removed: the store's directory stays, and it declares its copies again when it
-// rejoins.
+// rejoins. It deletes such a leftover only when the owner asks.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { countOnlyCopies, type LossPreview, losesContent } from '../../../../codec/tracker/losses.ts';
@@ -18,7 +18,7 @@ import type { State } from '../../model/state.ts';
 import { StoreAccount, StoreChoice } from '../../model/store-records.ts';
 import { changeTree } from '../../model/tree-records.ts';
 import { storeCopiesIn } from '../../queries/computer-queries.ts';
-import { storeStatusOf } from '../../queries/store-queries.ts';
+import { hasLeftover, storeStatusOf } from '../../queries/store-queries.ts';
 import { isReceivingMode } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { endKeeping } from '../files/keeping.ts';
@@ -89,6 +89,26 @@ export const storeRules = {
     return { stored: storeStatusOf(state, group)! };
   },
 
+  delete_leftover(tx, { group_id }) {
+    const { daemon } = tx.session();
+    const group = requireGroup(tx.state, group_id);
+    requireMember(group, daemon);
+    requireOwner(group, daemon.user);
+    if (hasLeftover(group)) choiceToChange(tx.state, group).isUnwanted = true;
+    return {};
+  },
+
+  report_leftover(tx, { group_id, own, former }) {
+    if (!tx.session().daemon.user.isStore) throw new MtError('FORBIDDEN', 'Only the store may report that');
+    const group = requireGroup(tx.state, group_id);
+    if (group.storeChoice === null) return {};
+    const choice = choiceToChange(tx.state, group);
+    choice.isCleared ||= !own && group.storeMember === null;
+    choice.hasFormerCopy = former;
+    choice.isUnwanted &&= hasLeftover(group);
+    return {};
+  },
+
   admit_group(tx, { group_id }) {
     const group = requireGroup(tx.state, group_id);
     requireTeam(group);
@@ -120,6 +140,8 @@ export function removeStoreMember(tx: Transaction, group: Group): void {
   const { storeMember } = group;
   if (storeMember === null) return;
   const { user } = storeMember;
+  // That request was about another copy.
+  if (group.storeChoice?.isUnwanted) choiceToChange(state, group).isUnwanted = false;
   state.removeMember(storeMember);
   endKeeping(state, group, user);
   removeSharers(state, group, user.daemons.items(), null);
@@ -173,7 +195,7 @@ function addStoreMember(tx: Transaction, group: Group): void {
   const { state } = tx;
   if (state.store === null || group.storeMember !== null) return;
   const { user } = state.store;
-  choiceToChange(state, group).isAdmitted = true;
+  Object.assign(choiceToChange(state, group), { isAdmitted: true, isCleared: false, isUnwanted: false });
   // The off-site copies until now lack the group.
   if (group.isArchived) changeTree(state, group.tree!, { archivedAt: tx.now });
   state.addMember(new Member(group, user, tx.index));

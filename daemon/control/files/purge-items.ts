@@ -1,0 +1,97 @@
+// Decides which earlier versions of items a purge takes, by reading their indexes. A version goes as a whole, so it
+// stays while it has the only copy of another file.
+import { createHash } from 'node:crypto';
+import { withCause } from '../../../codec/causes/causes.ts';
+import type { FileNode } from '../../../codec/content/file-tree.ts';
+import type { ItemVersion } from '../../../codec/control/purge-api.ts';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
+import { fileNameOfPath, isBelow, pathProblem } from '../../../codec/group-path.ts';
+import type { ItemCandidate } from '../../../codec/tracker/purge-rpc.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import type { GroupTree } from '../../transfers/reader/group-tree.ts';
+
+export interface ItemReader {
+  readonly client: TrackerClient;
+  /** The group as it is now. */
+  readonly tree: GroupTree;
+  readonly groupId: string;
+  readonly wait: CallSettings & { readonly signal: AbortSignal };
+}
+
+export interface JudgedItem extends ItemCandidate {
+  /** Why the version stays without `with_item`; null if it goes. */
+  readonly obstacle: ItemVersion['obstacle'];
+  /** The snapshot's name, or the other file's path. */
+  readonly needed_by: string | null;
+}
+
+/**
+ * Returns the candidates that contain the purged path, or may.
+ * @throws MtError FILE_EXISTS if an item's current version contains it.
+ */
+export async function judgeItems(
+  reader: ItemReader,
+  purged: string,
+  candidates: readonly ItemCandidate[],
+): Promise<JudgedItem[]> {
+  const judged: JudgedItem[] = [];
+  for (const same of Map.groupBy(candidates, ({ path, version }) => `${version} ${path}`).values()) {
+    const item = same.find(({ is_earlier_name }) => !is_earlier_name) ?? same[0]!;
+    const verdict = await judge(reader, purged, same).catch((error: unknown) => {
+      if (!isMtError(error) || isMtError(error, 'FILE_EXISTS') || reader.wait.signal.aborted) throw error;
+      return { obstacle: 'unreadable', needed_by: null } as const;
+    });
+    if (verdict && item.snapshot !== null) judged.push({ ...item, obstacle: 'snapshot', needed_by: item.snapshot });
+    else if (verdict) judged.push({ ...item, ...verdict });
+  }
+  return judged;
+}
+
+/** @param same one version, with each path inside it that is purged. @returns null if it has none of them. */
+async function judge(
+  reader: ItemReader,
+  purged: string,
+  same: readonly ItemCandidate[],
+): Promise<Pick<JudgedItem, 'obstacle' | 'needed_by'> | null> {
+  const { tree, groupId, wait } = reader;
+  const item = same[0]!;
+  if (!item.is_online) return { obstacle: 'unreadable', needed_by: null };
+  const isPurged = ({ path }: { path: string }) => same.some(({ inner }) => path === inner || isBelow(path, inner));
+  const nodes = await tree.nodesOfBundle(item, wait.signal);
+  if (!nodes.some(isPurged)) return null;
+  if (item.is_current) {
+    const message = `"${purged}" is still in ${groupId}, inside "${item.path}", and only what was removed can be purged`;
+    throw new MtError('FILE_EXISTS', withCause(message, 'purge_listed', { group: groupId, file: item.path }));
+  }
+
+  // The item's directory may have been renamed since.
+  const homes = new Set([item.path]);
+  if (purged.endsWith(`/${item.inner}`)) homes.add(purged.slice(0, -item.inner.length - 1));
+  for (const node of item.snapshot === null ? nodes : []) {
+    if (node.kind !== 'file' || node.size === 0 || isPurged(node)) continue;
+    const paths = [...homes].map((home) => `${home}/${node.path}`);
+    if (!(await hasOtherCopy(reader, node, paths))) return { obstacle: 'only_copy', needed_by: paths.at(-1)! };
+  }
+  return { obstacle: null, needed_by: null };
+}
+
+/** Reports whether a computer has the file's bytes as a version of one of these paths, or in a present item there. */
+async function hasOtherCopy(reader: ItemReader, file: FileNode, paths: readonly string[]): Promise<boolean> {
+  const { client, tree, groupId: group_id, wait } = reader;
+  const sha1 = await sha1Of(reader, file);
+  for (const path of paths.filter((candidate) => pathProblem(candidate) === null)) {
+    const named = { group_id, file_name: fileNameOfPath(path) };
+    const listed = await client.read('list_versions', named, wait).catch(nullOn('NO_SUCH_FILE'));
+    if (listed?.versions.some((version) => version.copies > 0 && hexOf(version.sha1) === sha1)) return true;
+    const now = await tree.find(path, wait.signal).catch(nullOn('NO_SUCH_FILE'));
+    if (now?.kind === 'file' && now.size === file.size && (await sha1Of(reader, now)) === sha1) return true;
+  }
+  return false;
+}
+
+async function sha1Of({ tree, wait }: ItemReader, file: FileNode): Promise<string> {
+  const hash = createHash('sha1');
+  await tree.read(file, { first: 0, length: file.size }, async (bytes) => void hash.update(bytes), wait.signal);
+  return hash.digest('hex');
+}
