@@ -216,7 +216,7 @@ test('a cursor from before rules 4 stays valid, and nothing of rules 4 applies e
   const { world, alice } = team(3);
   alice.commit([alice.put('a', 'one', true)]);
   const { revision, revision_at } = feed(world);
-  assert.is(revision_at, undefined);
+  assert.is(revision_at, 0);
   refused(attempt(world, alice, {}), 'PROTOCOL_VERSION');
   world.runCluster('upgrade', { version: 4 });
   assert.equal(cursorOf(world), { revision, at: 0 });
