@@ -73,7 +73,7 @@ export function shouldSwitchCluster(
   { can_move, cluster_keys = [] }: Result<ControlApi, 'status'>,
   { fingerprint }: Cluster,
 ): boolean {
-  return can_move === true && cluster_keys.length > 0 && !cluster_keys.includes(fingerprint);
+  return can_move && cluster_keys.length > 0 && !cluster_keys.includes(fingerprint);
 }
 
 /** Restarts a stopped daemon in the code's cluster. */

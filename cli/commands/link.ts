@@ -253,7 +253,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       link.user_id,
       formatTime(link.expires_at),
       describeLink(link),
-      link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state!,
+      link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state,
       link.upload ? '' : describeDownloads(link, formatTime),
       describeReceived(link),
     ];

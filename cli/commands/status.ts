@@ -79,7 +79,7 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   const lines: [string, string][] = [
     ['user', status.user_id ?? 'nobody is logged in'],
     ['daemon', `version ${status.version}, process ${status.pid}, running for ${formatDuration(status.uptime_ms)}`],
-    ['address', [status.address, ...(status.other_addresses ?? [])].join(', ')],
+    ['address', [status.address, ...status.other_addresses].join(', ')],
     ['fingerprint', status.fingerprint],
     ['socket', status.socket],
     ['data', status.data_dir],
@@ -108,11 +108,10 @@ function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string]
   if (status.requests > 0) lines.push(['requests', describePendingRequests(status.requests)]);
 
   // A folder's files are not shares to its user.
-  const { shares, outdated } = status.singles ?? status;
+  const { shares, outdated, unavailable } = status.singles;
   if (shares > 0 || status.shares === 0) {
     lines.push(['shares', `${shares}${outdated ? `, ${outdated} of them with a newer version in the group` : ''}`]);
   }
-  const unavailable = status.singles?.unavailable;
   if (unavailable) {
     const files =
       unavailable === 1 ? '1 shared file has changed or is' : `${unavailable} shared files have changed or are`;

@@ -142,7 +142,7 @@ export const METHOD_MEANINGS: Readonly<Record<string, string>> = {
   'create_link.params.note': 'A message below the heading, which may have several lines',
   'create_link.params.password': 'What visitors must type. Default: none',
   'list_links.may_link': 'This user may make links',
-  'list_links.may_live': 'The trackers can make live links',
+  'list_links.may_live': 'Always true',
   'list_links.params.check':
     "Find the files of fixed links that no computer has. `quick` checks a link's first entries",
 };

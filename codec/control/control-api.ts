@@ -18,12 +18,7 @@ import {
   openedInvitationSchema,
 } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
-import {
-  dialVerdictSchema,
-  passwordStatusSchema,
-  removalsHoldSchema,
-  trackerStatusSchema,
-} from '../tracker/tracker-rpc.ts';
+import { dialVerdictSchema, passwordStatusSchema, trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
 import { bucketApi } from './bucket.ts';
 import { changesApi } from './changes-api.ts';
@@ -145,7 +140,7 @@ export const controlApi = {
   join_as_store: change({ code: v.string() }, v.strictObject({ user_id: idSchema })),
   list_invitations: read(
     { group_id: v.nullable(idSchema) },
-    v.strictObject({ invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema }),
+    v.strictObject({ invitations: v.array(invitationRowSchema) }),
   ),
   whoami: read({}, v.strictObject({ user_id: v.nullable(idSchema), guest: isGuestSchema })),
   status: read(

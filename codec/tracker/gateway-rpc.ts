@@ -101,9 +101,8 @@ const linkViewSchema = v.strictObject({
   title: v.optional(v.string()),
   note: v.optional(v.string()),
   logo_id: v.optional(countSchema),
-  /** Since log rules 11: this upload link records a visitor's name. */
+  /** This field and the next are sent for every upload link. Admitted releases read them. */
   takes_names: v.optional(v.literal(true)),
-  /** Since log rules 10: this upload link takes directories too. */
   takes_directories: v.optional(v.literal(true)),
   /** For an upload link: its remaining quota, and the settings that decide whether a name is ignored. */
   room: v.nullable(
@@ -321,9 +320,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         manifest: manifestSchema,
         address: addressSchema,
         mtime_ms: v.optional(countSchema),
-        /** Only for a link with `takes_directories`. */
         directory: v.optional(visitorDirectorySchema),
-        /** Only for a link with `takes_names`. */
         visitor_name: v.optional(visitorNameSchema),
       }),
       result: nothing,

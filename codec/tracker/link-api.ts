@@ -134,7 +134,7 @@ export const linkListEntries = {
   may_link: v.boolean(),
   /** Null: no gateway is recorded, so no link can be made. */
   gateway_url: v.nullable(gatewayUrlSchema),
-  /** The trackers can make live links. */
+  /** Always true. Released clients read it. */
   may_live: v.optional(v.boolean()),
 };
 

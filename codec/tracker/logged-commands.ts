@@ -121,7 +121,7 @@ const invitationEntries = {
   further_groups: since(RULES_SINCE.displayNames, v.optional(furtherGroupsSchema)),
 };
 const invitedSchema = v.strictObject({ expires_at: countSchema });
-/** A guest's invitation is a command of its own: an older program would drop a field, and grant a full account. */
+/** A guest's invitation is a command of its own, since a program that ignored a field would grant a full account. */
 const guestInvitation = command(
   { ...invitationEntries, ...groupFields },
   { since: RULES_SINCE.guests, result: invitedSchema },
@@ -163,8 +163,7 @@ export const userCommands = {
   allow_edits: command({ ...groupFields, everyone: v.boolean() }, { since: RULES_SINCE.editRights }),
   change_role: command({ ...memberFields, role: roleSchema }, { since: RULES_SINCE.trees }),
   /**
-   * Makes a member an admin. It is separate from `change_role`, because an older tracker would forward an unknown role
-   * to the leader and then halt at its entry.
+   * Makes a member an admin. It is separate from `change_role`, whose released payload has no such role.
    */
   make_admin: command(memberFields, { since: RULES_SINCE.admins }),
   remove_file: command(fileFields),
@@ -229,8 +228,8 @@ const daemonCommands = {
     { since: RULES_SINCE.admins, result: retiredSchema },
   ),
   /**
-   * Retires one of the user's own computers, and ends what a thief could use. It is a command of its own, because an
-   * older program would drop a field, and report success.
+   * Retires one of the user's own computers, and ends what a thief could use. It is a command of its own, because a
+   * program that ignored a field would report success.
    */
   retire_stolen_computer: command(
     { fingerprint: fingerprintSchema },

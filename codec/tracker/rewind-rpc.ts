@@ -121,7 +121,7 @@ export const rewindReads = {
       revision: countSchema,
       current: countSchema,
       history_since: historySinceSchema,
-      /** The trackers follow rules 4, so they take `by_entry` and `entry`. */
+      /** Always sent. Admitted releases read it. */
       by_entry: v.optional(v.literal(true)),
     }),
   },

@@ -117,7 +117,7 @@ const manifestSchema = v.pipe(
 const ofSession = { request: requestIdSchema, session: tokenSchema };
 
 /** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
-export const removalsHoldSchema = v.optional(v.boolean());
+const removalsHoldSchema = v.optional(v.boolean());
 
 /** `is_drawn`: an administrator's command generated the password, and its user has not replaced it yet. */
 export const passwordStatusSchema = v.strictObject({ is_drawn: v.boolean() });

@@ -69,7 +69,7 @@ export function LinkButton({ groupId, entry }: { groupId: Id; entry: Pick<EntryR
   if (!data?.may_link || data.gateway_url === null || entry.kind === 'link') return null;
   return (
     <DialogButton text="Make a link">
-      {(close) => <LinkDialog groupId={groupId} entry={entry} mayLive={data.may_live === true} onClose={close} />}
+      {(close) => <LinkDialog groupId={groupId} entry={entry} onClose={close} />}
     </DialogButton>
   );
 }
@@ -77,15 +77,13 @@ export function LinkButton({ groupId, entry }: { groupId: Id; entry: Pick<EntryR
 function LinkDialog({
   groupId,
   entry,
-  mayLive,
   onClose,
 }: {
   groupId: Id;
   entry: Pick<EntryRow, 'path' | 'kind'>;
-  mayLive: boolean;
   onClose: () => void;
 }) {
-  const isLive = mayLive && entry.kind === 'directory';
+  const isLive = entry.kind === 'directory';
   const [mode, setMode] = useState<LinkMode>(isLive ? 'newest' : 'fixed');
   const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
   const [showsHidden, setShowsHidden] = useState(false);

@@ -29,7 +29,7 @@ const HIDDEN_IN_DIRECTORY = /\/(\.|~\$)/;
 
 const form = document.querySelector('form')!;
 const endpoint = form.dataset.endpoint!;
-const nameField = form.querySelector<HTMLInputElement>('[name=visitor_name]');
+const nameField = form.querySelector<HTMLInputElement>('[name=visitor_name]')!;
 const NAME_KEY = 'visitor name';
 
 function UploadPage(): JSX.Element {
@@ -135,7 +135,7 @@ function taskOf(file: File, metadata: Readonly<Record<string, string>>, onDone: 
   const upload = new TusTask(endpoint, file, metadata);
   return {
     async send(progress) {
-      if (nameField) upload.setMetadata('visitor_name', nameField.value);
+      upload.setMetadata('visitor_name', nameField.value);
       const skip = await upload.send(progress);
       onDone(skip ? 'skipped' : 'arrived');
       return skip;
@@ -144,11 +144,9 @@ function taskOf(file: File, metadata: Readonly<Record<string, string>>, onDone: 
   };
 }
 
-if (nameField) {
-  nameField.value ||= recall(NAME_KEY) ?? '';
-  nameField.addEventListener('input', () => remember(NAME_KEY, nameField.value));
-  form.before(nameField.closest('label')!);
-}
+nameField.value ||= recall(NAME_KEY) ?? '';
+nameField.addEventListener('input', () => remember(NAME_KEY, nameField.value));
+form.before(nameField.closest('label')!);
 form.remove();
 keepPageOnDrop();
 maskBidiInViews();

@@ -31,7 +31,7 @@ export async function readFeed(context: GroupContext): Promise<void> {
         group.save({ isDeclared: false, applied: 0 });
       }
       if (isForgotten || mustReload || (page.purged ?? 0) !== purged) group.save({ reviewedAtMs: null });
-      const next = page.revision_at === undefined ? null : { revision: page.revision, at: page.revision_at };
+      const next = { revision: page.revision, at: page.revision_at };
       group.save({ epoch: page.epoch, joined: page.joined, purged: page.purged ?? 0, cursor: next });
       if (mustReload) group.save({ revision: 0 });
       else for (const change of page.changes) applyChange(context, change, page.revision_at || ports.clock.wallMs());

@@ -102,15 +102,9 @@ export function invitingHandlers(
   return {
     invite: (params) => makeInvitation(client, 'invite', params, gatewayUrl),
     invite_guest: (params) => makeInvitation(client, 'invite_guest', params, gatewayUrl),
-    list_invitations: async ({ group_id, ...rest }, { signal }) => {
-      const invitations = [];
-      let removals_hold = false;
-      for await (const page of client.pages('list_invitations', { group_id }, callOptions(rest, signal))) {
-        invitations.push(...page.invitations);
-        removals_hold = page.removals_hold ?? false;
-      }
-      return { invitations, removals_hold };
-    },
+    list_invitations: async ({ group_id, ...rest }, { signal }) => ({
+      invitations: await client.listAll('list_invitations', { group_id }, callOptions(rest, signal)),
+    }),
   };
 }
 

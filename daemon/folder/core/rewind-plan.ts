@@ -161,14 +161,8 @@ export function directoryMovesOf({ reverts }: RewindPlan): PlannedRevert[] {
   return moves.filter(({ difference, from }) => !isNested(difference.path) && !isNested(from.path));
 }
 
-/**
- * Converts a planned revert to its wire form.
- * @param byEntry the trackers find the earlier state by its entry's id, since the path may have had another name then.
- */
-export function revertOf(
-  { difference: { path, expect, revision, before }, from }: PlannedRevert,
-  byEntry: boolean,
-): Revert {
-  const entry = byEntry && before?.id !== 0 && { entry: before?.id ?? 0 };
+/** Converts a planned revert to its wire form. It names the entry, since the path may have had another name then. */
+export function revertOf({ difference: { path, expect, revision, before }, from }: PlannedRevert): Revert {
+  const entry = before?.id !== 0 && { entry: before?.id ?? 0 };
   return { path, expect, revision, from: from && { path: from.path, expect: from.expect }, ...entry };
 }

@@ -85,7 +85,7 @@ export async function restore(trackers: RestoreTrackers, deleted: readonly Delet
   for await (const { item, reason } of sendReverts(trackers, byEntry, revertOf))
     refusals.set(item, refusalOf(reason, item.path));
 
-  // Trackers before rules 4 name no entry, and neither do later ones for a file that has outlived the group's history.
+  // The trackers name no entry for a file that has outlived the group's history.
   const byVersion = deleted.filter((item) => item.kind === 'file').filter(({ entry }) => entry === undefined);
   await forEachConcurrently(byVersion, RESTORES_AT_ONCE, async (file) => {
     try {

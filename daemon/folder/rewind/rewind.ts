@@ -23,15 +23,13 @@ export interface RewindRequest {
   readonly dry_run: boolean;
 }
 
-type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; by_entry?: true };
+type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; by_entry: true };
 
 /** The tracker calls of a rewind, for one group. All calls throw MtError. */
 export interface RewindTrackers extends Reverter {
   /** Returns the reverts that `revert` would refuse for lack of fresh proof. It changes nothing. */
   prove: Reverter['revert'];
-  resolve(
-    moment: Moment,
-  ): Promise<Pick<RewindResult, 'revision' | 'history_since'> & { current: number; by_entry?: true | undefined }>;
+  resolve(moment: Moment): Promise<Pick<RewindResult, 'revision' | 'history_since'> & { current: number }>;
   differences(
     scope: Scope & { after: string | null },
   ): Promise<{ differences: readonly Difference[]; next: string | null }>;
@@ -39,18 +37,18 @@ export interface RewindTrackers extends Reverter {
 
 /** Reverts a group's tree, or a part of it, to an earlier moment. With `dry_run`, it only previews that. */
 export async function rewind(trackers: RewindTrackers, request: RewindRequest): Promise<RewindResult> {
-  const { revision, current, by_entry, history_since = null } = await trackers.resolve(request.to);
+  const { revision, current, history_since = null } = await trackers.resolve(request.to);
   const { path, by, until } = request;
-  const scope = { path, by, revision, until: until ?? current, ...(by_entry && { by_entry }) };
+  const scope: Scope = { path, by, revision, until: until ?? current, by_entry: true };
   const about = { revision, undo: current, history_since };
   const preview = await planOf(trackers, scope);
   if (request.dry_run) return { ...about, ...summaryOf(preview.reverts), ...leftBy(preview) };
 
   let plan = preview;
-  for (let round = 0; by_entry && by === null && round < MOVE_ROUNDS_MAX; round++) {
+  for (let round = 0; by === null && round < MOVE_ROUNDS_MAX; round++) {
     const moves = directoryMovesOf(plan);
     let movedCount = moves.length;
-    for await (const _ of sendReverts(trackers, moves, (move) => revertOf(move, true))) movedCount--;
+    for await (const _ of sendReverts(trackers, moves, revertOf)) movedCount--;
     if (movedCount === 0) break;
     plan = await planOf(trackers, scope);
   }
@@ -58,9 +56,7 @@ export async function rewind(trackers: RewindTrackers, request: RewindRequest): 
   const { unavailable, skipped } = leftBy(plan);
   const undone = new Set(plan.differences.map(keyOf));
   for (const { difference } of plan.reverts) undone.delete(keyOf(difference));
-  for await (const { item, reason } of sendReverts(trackers, plan.reverts, (planned) =>
-    revertOf(planned, by_entry === true),
-  )) {
+  for await (const { item, reason } of sendReverts(trackers, plan.reverts, revertOf)) {
     const { path, now, before } = item.difference;
     if (!['stale', 'unavailable', 'unconfirmed'].includes(reason)) throw refusedBy(reason, path, current);
     undone.add(keyOf(item.difference));
@@ -80,8 +76,7 @@ async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPla
   const plan = planRewind(differences);
   const restores = plan.reverts.filter(({ difference }) => difference.before?.kind === 'file');
   const unproven = new Set<Difference>();
-  const byEntry = scope.by_entry === true;
-  for await (const { item } of sendReverts({ revert: trackers.prove }, restores, (one) => revertOf(one, byEntry)))
+  for await (const { item } of sendReverts({ revert: trackers.prove }, restores, revertOf))
     unproven.add(item.difference);
   if (unproven.size === 0) return { ...plan, differences };
 

@@ -135,9 +135,7 @@ export function uploadPage(
     link.title === undefined
       ? 'Other visitors cannot see them.'
       : `Your files go to ${makerOf(link)}, and other visitors cannot see them.`;
-  const nameField =
-    link.takes_names === true &&
-    html`<label>Your name<input name="visitor_name" maxlength="${LINK_TEXT_LENGTH_MAX.name}" autocomplete="name"></label>`;
+  const nameField = html`<label>Your name<input name="visitor_name" maxlength="${LINK_TEXT_LENGTH_MAX.name}" autocomplete="name"></label>`;
   const room = html`<p class="quiet" id="room">There is room for ${files} ${files === 1 ? 'file' : 'files'} and ${formatSize(bytes)}.</p>`;
   return page(
     title,

@@ -212,7 +212,7 @@ export class LinkUploads {
     return async (manifest: Uint8Array<ArrayBuffer>, request?: RequestId): Promise<void> => {
       const date = mtimeMs !== undefined && { mtime_ms: mtimeMs };
       const directory = directoryKey !== undefined && { directory: { key: directoryKey, path: parentOf(name) } };
-      const visitor = link.takes_names && visitorName !== undefined && { visitor_name: visitorName };
+      const visitor = visitorName !== undefined && { visitor_name: visitorName };
       const params = {
         pass,
         name: leafName(name),
@@ -260,7 +260,6 @@ function pathFor({ link, exchange }: LinkVisit, { name, directoryKey }: Details)
   if (directoryKey === undefined) return path;
 
   const advice = 'Upload its files, or a ZIP archive of it.';
-  if (!link.takes_directories) throw new PublicError('INVALID_NAME', 'This link does not accept folders', advice);
   if (names.length - 1 > LINK_UPLOAD_DEPTH_MAX)
     throw new PublicError('INVALID_NAME', `A folder may be at most ${LINK_UPLOAD_DEPTH_MAX} levels deep`, advice);
   if (!v.is(visitorDirectorySchema, { key: directoryKey, path: parentOf(name) }))

@@ -25,6 +25,7 @@ export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K]
   | 'is_team'
   | 'archived'
   | 'was_stored'
+  | 'removals_hold'
 >];
 
 /** Waits two event loop iterations, by which time a request queued in the current iteration has been written. */

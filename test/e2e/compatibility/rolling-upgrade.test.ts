@@ -146,7 +146,7 @@ test(
     const notes = async () =>
       (await world.status(scene.ann)).trackers.map(({ note }) => /new features/.test(note ?? ''));
     assert.equal(await notes(), [false, false, true]);
-    assert.match((await scene.ann.mt('tracker_status')).stdout.replaceAll(/\s+/g, ' '), 'new features wait');
+    assert.match((await scene.ann.mt('tracker_status')).stderr, 'Tracker 3: new features wait');
 
     await world.startTracker(3);
     await until('the newest rules are in force', () => world.logs().includes(`"version":${RULES_VERSION}`));

@@ -157,7 +157,7 @@ export class Publisher {
       case 'put':
       case 'touch': {
         const { executable } = step;
-        const mtimeMs = local!.kind === 'file' ? Math.max(this.#earliestMtimeMs, mtimeMsOf(local!)) : 0;
+        const mtimeMs = local!.kind === 'file' ? mtimeMsOf(local!) : 0;
         // If the published bit is the group's and not this disk's, the feed then shows it as a change to apply.
         const effect = becomes({ mtimeMs, executable: local!.executable });
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
@@ -203,11 +203,6 @@ export class Publisher {
         };
       }
     }
-  }
-
-  /** Trackers before rules 4, which give no cursor, take no time before 1970. */
-  get #earliestMtimeMs(): number {
-    return this.#workspace.db.progress.cursor ? Number.NEGATIVE_INFINITY : 0;
   }
 
   /** Returns the fields of a `put` that relate its content to a version that the group no longer has. */

@@ -72,7 +72,7 @@ export async function readFeed(workspace: Workspace): Promise<void> {
     noteReopening(workspace, page);
     noteResumption(workspace, page);
     if (isForgotten) await distrustGroup(workspace, isOtherLog);
-    const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
+    const next = { revision: page.revision, at: page.revision_at };
     db.updateProgress({ epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
 
     const isFirstOfLoad = since === 0 && after === null;
