@@ -177,7 +177,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'download_file.leftovers, download_directory.leftovers':
     'The first files that stay in the directory although the group no longer has them there',
   last_copies_replaced:
-    'The number of replaced files whose content a snapshot or a current file has, and no other computer. Absent if none',
+    'The number of replaced files that were set aside, because the group needs them and no other computer confirmed a copy. Absent if none',
   'download_file.steps, download_directory.steps': 'Only with `--dry-run`: what the download would do',
   'steps.action': '`refuse`: the download would fail. `stay`: a file that the group no longer has there would remain',
   'steps.path': "Relative to a directory's copy, with a closing slash for a new directory. A single file's is absolute",
