@@ -1,8 +1,9 @@
 // Small file systems of their own for tests: full and read-only disks are real ones.
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync } from 'node:fs';
+import { appendFileSync, closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { configDir } from '../../codec/system/base/default-paths.ts';
 
 /** Why nothing can be mounted here; null: it can. */
 export function mountRefusal(): string | null {
@@ -51,6 +52,12 @@ export async function withBindfs(dir: string, options: readonly string[], body: 
   } finally {
     execFileSync('umount', ['-l', dir]);
   }
+}
+
+/** Lets the programs with this environment confirm their copies on a FUSE mount. */
+export function listAsWriteThrough(env: NodeJS.ProcessEnv, mountPoint: string): void {
+  mkdirSync(configDir(env), { recursive: true });
+  appendFileSync(join(configDir(env), 'write-through-mounts'), `${mountPoint}\n`);
 }
 
 /** Why there can be no such disk here; null: there can. */

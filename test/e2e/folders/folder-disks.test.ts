@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
 import { ARCHIVE, type Folder, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
 import {
+  listAsWriteThrough,
   mountRefusal,
   whyNoDisk,
   whyNoUnmappableDisk,
@@ -127,6 +128,7 @@ runSideBySide('disks', [
     skip: await whyNoUnmappableDisk(),
     async run(scene) {
       const [a, b] = await scene.join();
+      listAsWriteThrough(scene.world.env, b.root);
       await withBindfs(b.root, ['-o', 'attr_timeout=60'], async () => {
         a.write({ plan: 'first' });
         await settle(await a.sync(), await b.sync());

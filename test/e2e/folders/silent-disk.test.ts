@@ -8,6 +8,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { DISK_THREADS_MAX } from '../../../daemon/base/system/network-disks.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { expectEverywhere, Folder, Scene, settle } from '../../harness/folders.ts';
+import { listAsWriteThrough } from '../../harness/mount.ts';
 import { writeFiles } from '../../harness/offsite.ts';
 import { safety } from '../../harness/safety.ts';
 import { onLoopback, withComputers } from '../../harness/server.ts';
@@ -41,6 +42,7 @@ function onLaptop(name: string, body: (laptop: Laptop) => Promise<void>): void {
       await world.startTrackers();
       const { ann, bob } = await world.people('ann', 'bob');
       const nas = bob.path('nas');
+      listAsWriteThrough(world.env, nas);
       await withSilentDisk(nas, async (disk) => {
         const local = await new Scene(world, 'local', { ann, bob }).pair({ old: 'old' });
         const [ofAnn] = await new Scene(world, 'remote', { ann, bob }).join();
