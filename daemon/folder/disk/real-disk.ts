@@ -456,8 +456,9 @@ export class RealDisk implements Disk {
     this.#inheritAcl(staged, path, role === 'update');
     if (role === 'update') this.#carryAccess(staged, path);
     const old = role === 'new' ? null : this.#lstat(path);
-    const uid = old?.isFile() ? Number(old.uid) : -1;
-    const gid = old?.isFile() ? Number(old.gid) : this.#defaultsIn(parentOf(path)).gid;
+    const model = role === 'update' || old?.isFile() ? old : null;
+    const uid = model?.isFile() ? Number(model.uid) : -1;
+    const gid = model ? Number(model.gid) : this.#defaultsIn(parentOf(path)).gid;
     if (gid !== null) ifSupported(() => this.#withFile(staged, O_RDONLY, (fd) => takeOwner(fd, uid, gid)));
   }
 
