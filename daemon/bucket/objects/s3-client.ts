@@ -18,6 +18,7 @@ import { REQUESTS_MAX, RequestWindow } from './request-window.ts';
 import {
   type Attempted,
   connectionError,
+  isTransient,
   type ListingPage,
   readListing,
   readXml,
@@ -31,6 +32,8 @@ const ATTEMPTS_MAX = 5;
 const RESPONSE_SIZE_MAX = 9 * 2 ** 20;
 /** Ends a response that trickles. An object takes this long at 14 KB/s. */
 const REQUEST_MS_MAX = 10 * MINUTE_MS;
+/** Over TLS, Node sees progress only when a write ends, so one large write on a slow line would look like silence. */
+const WRITE_SIZE_MAX = 64 * 1024;
 
 export type S3Access = Omit<BucketAccess, 'key'>;
 
@@ -91,7 +94,8 @@ export class S3Client implements ObjectStorage {
       'Content-MD5': hash('md5', body, 'base64'),
       'Content-Type': 'application/octet-stream',
     };
-    const read = (response: S3Response) => (response.status === 200 && isAboutObject(response)) || null;
+    const read = (response: S3Response) =>
+      (response.status === 200 && isAboutObject(response) && !isTransient(response)) || null;
     await this.#request(
       { method: 'PUT', action: 's3:PutObject', path: this.#pathOf(key), headers, body, read },
       signal,
@@ -105,8 +109,10 @@ export class S3Client implements ObjectStorage {
       const { status, headers: received, body } = response;
       if (status === 416) return Buffer.alloc(0);
       if (!isAboutObject(response)) return null;
-      if (status === 200) return body.subarray(start, end);
-      return status === 206 && received['content-range']?.startsWith(`bytes ${start}-`) ? body : null;
+      // `rclone serve s3` answers a range with 200, and marks it only by the header.
+      const range = received['content-range'];
+      if (status === 200 && range === undefined) return body.subarray(start, end);
+      return (status === 200 || status === 206) && range?.startsWith(`bytes ${start}-`) ? body : null;
     };
     return this.#request({ method: 'GET', action: 's3:GetObject', path: this.#pathOf(key), headers, read }, signal);
   }
@@ -137,9 +143,8 @@ export class S3Client implements ObjectStorage {
   /** Reports whether the bucket keeps deleted objects as versions; null if it does not say, or the key may not ask. */
   async isVersioned(signal?: AbortSignal): Promise<boolean | null> {
     const path = `/${this.#bucket}?versioning=`;
-    const read = ({ status, body }: S3Response) => ({
-      fields: status === 200 ? readXml(body, 'VersioningConfiguration')?.fields : undefined,
-    });
+    const read = (response: S3Response) =>
+      isTransient(response) ? null : { fields: readXml(response.body, 'VersioningConfiguration')?.fields };
     const { fields } = await this.#request({ method: 'GET', action: 's3:GetBucketVersioning', path, read }, signal);
     return fields ? fields.get('Status') === 'Enabled' : null;
   }
@@ -250,9 +255,16 @@ export class S3Client implements ObjectStorage {
         if (!request.writableFinished) request.destroy();
       });
     });
-    request.end(body);
+    writeBody(request, body);
     return promise.finally(() => clearTimeout(deadline));
   }
+}
+
+function writeBody(request: http.ClientRequest, body: Buffer | undefined): void {
+  if (body === undefined || body.length <= WRITE_SIZE_MAX) return void request.end(body);
+  request.write(body.subarray(0, WRITE_SIZE_MAX), (error) => {
+    if (!error) writeBody(request, body.subarray(WRITE_SIZE_MAX));
+  });
 }
 
 /** Escapes as the signature does (RFC 3986), since Garage checks it against the path as it was sent. */

@@ -79,8 +79,20 @@ export function readListing(body: Buffer): ListingPage | null {
   return objects.every(isValid) ? { objects, prefixes, token } : null;
 }
 
+/**
+ * Reports whether a repetition may succeed. A provider that fails after it has sent its headers puts the error into the
+ * body of a 200. A 501 only says that it lacks the operation.
+ */
+export function isTransient({ status, body }: S3Response): boolean {
+  const code = readXml(body, 'Error')?.fields.get('Code');
+  if (status === 200) return code !== undefined;
+  const isTransientCode = /^(RequestTimeout|BadDigest|IncompleteBody|OperationAborted)$/.test(code ?? '');
+  return (status >= 500 && status !== 501) || status === 408 || status === 429 || isTransientCode;
+}
+
 /** Returns the error for a response that is not the expected one. */
-export function responseError({ status, headers, body }: S3Response, attempted: Attempted): BucketError {
+export function responseError(received: S3Response, attempted: Attempted): BucketError {
+  const { status, headers, body } = received;
   const { host, bucket, action } = attempted;
   const fields = readXml(body, 'Error')?.fields;
   const code = /^[\w.]{1,64}$/.exec(fields?.get('Code') ?? '')?.[0] ?? '';
@@ -91,9 +103,10 @@ export function responseError({ status, headers, body }: S3Response, attempted: 
     new BucketError(kind, `${message} (${response})`, { advice });
 
   if (status === 404 && code === 'NoSuchKey') return new BucketError('missing', 'An object is missing from the bucket');
-  if (status >= 500 || status === 429 || /^(RequestTimeout|BadDigest|IncompleteBody|OperationAborted)$/.test(code)) {
+  if (isTransient(received)) {
     // Throttling is a refusal. After any other failure, a server behind the one that responded may still be at work.
-    const isUnanswered = status >= 500 && !/^(SlowDown\w*|ServiceUnavailable)$/.test(code);
+    const isUnanswered =
+      (status >= 500 || status === 200 || status === 408) && !/^(SlowDown\w*|ServiceUnavailable)$/.test(code);
     return new BucketError('unavailable', `${host} cannot serve requests now (${response})`, { isUnanswered });
   }
   if (code === 'NoSuchBucket' || code === 'InvalidBucketName')
@@ -113,6 +126,11 @@ export function responseError({ status, headers, body }: S3Response, attempted: 
   if (/^(AuthorizationHeaderMalformed|InvalidRegion\w*)$/.test(code)) {
     const advice = `Set AWS_DEFAULT_REGION=${region ?? 'REGION'} in the file of --env.`;
     return error('region', `${host} refuses the region "${attempted.region}"`, advice);
+  }
+  if (code === 'InvalidObjectState') {
+    const advice =
+      'Remove the lifecycle rule that archives objects, and restore them to a class that can be read at once.';
+    return error('refused', `An object of the bucket "${bucket}" is in an archive class`, advice);
   }
   if (status === 401 || status === 403) {
     const advice = "Check the key's policy, and whether the account is suspended or has reached a cap.";

@@ -1,4 +1,5 @@
 // The S3 client and the probe, against the harness's server and its faults.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -64,6 +65,9 @@ s3Test('only NoSuchKey means that an object is missing, and only passing failure
     [{ status: 400, code: 'ExpiredToken' }, 'access_key', 1],
     [{ status: 400, code: 'QuotaExceeded' }, 'refused', 1],
     [{ status: 301, code: 'PermanentRedirect', headers: { Location: s3.endpoint } }, 'region', 1],
+    [{ status: 403, code: 'InvalidObjectState' }, 'refused', 1],
+    [{ status: 408 }, 'unavailable', 5],
+    [{ status: 200, code: 'InternalError' }, 'unavailable', 5],
     [{ status: 500, code: 'NoSuchKey' }, 'unavailable', 5],
     [{ status: 200, body: Buffer.alloc(10 * MiB).toString(), headers: { ETag: '"1"' } }, 'unavailable', 5],
   ];
@@ -85,8 +89,35 @@ s3Test("a web page in the bucket's place acknowledges nothing, and is no object 
 s3Test('a range is cut from a whole object, and one from another offset is refused', async (s3, client) => {
   failOnce(s3, { status: 200, body: BODY.toString(), headers: { ETag: '"1"' } });
   assert.is((await client.get('a', 2, 4)).toString(), '23');
+  failOnce(s3, { status: 200, body: '23', headers: { ETag: '"1"', 'Content-Range': 'bytes 2-3/10' } });
+  assert.is((await client.get('a', 2, 4)).toString(), '23');
   failOnce(s3, { status: 206, body: '01', headers: { ETag: '"1"', 'Content-Range': 'bytes 0-1/10' } });
   await failsAs('address', client.get('a', 2, 4));
+});
+
+s3Test('an error in the body of a 200 acknowledges no PUT, and says nothing about versioning', async (s3, client) => {
+  const failure = { status: 200, code: 'InternalError', headers: { ETag: '"1"' } };
+  failOnce(s3, failure);
+  await client.put('b', BODY);
+  safety.equal(s3.objects.get('b'), BODY);
+  s3.isVersioned = true;
+  failOnce(s3, failure, SLOW_DOWN);
+  assert.is(await client.isVersioned(), true);
+  failOnce(s3, { status: 501, code: 'NotImplemented' });
+  assert.is(await client.isVersioned(), null);
+});
+
+s3Test('a large body is written in parts, so that a slow line shows progress', async (s3, client) => {
+  const sizes: number[] = [];
+  const watch = ({ request }) => {
+    for (const method of ['write', 'end']) {
+      const original = request[method].bind(request);
+      request[method] = (part, done) => sizes.push(part.length) && original(part, done);
+    }
+  };
+  subscribe('http.client.request.created', watch);
+  await client.put('b', Buffer.alloc(MiB, 1)).finally(() => unsubscribe('http.client.request.created', watch));
+  assert.equal({ stored: s3.objects.get('b')?.length, largest: Math.max(...sizes) }, { stored: MiB, largest: 65_536 });
 });
 
 s3Test('a listing that is cut short, malformed or endless fails', async (s3, client) => {
