@@ -167,7 +167,7 @@ async function fetch(run: Run): Promise<void> {
   await allSettled([flushStaged(staged, root), run.stamps.takeStaged(missing, join(root, STAGED_TREE))]);
 }
 
-/** Passes through the gate what another snapshot's unfinished installation has staged. It may be a moved file's only copy. */
+/** Passes through the gate what an unfinished installation has staged. It may be a moved file's only copy. */
 async function keepStaged(run: Run): Promise<void> {
   const { unfinished, root, recorded } = run.destination;
   const tree = join(root, STAGED_TREE);

@@ -149,7 +149,7 @@ async function findOldContent(
 
 /**
  * Returns the guard of the content that the download would destroy, or null if there is none.
- * @param verified the unchanged version at the destination. Any other file there is read, because `force` overwrites it.
+ * @param verified the unchanged version at the destination. Any other file there is read if `force` overwrites it.
  */
 async function guardDestination(
   record: DownloadRecord,

@@ -86,7 +86,7 @@ export class DownloadManager {
   /** Runs only while a download is due. */
   #timer: Ticker | null = null;
   #userId: string | null = null;
-  /** Whose downloads the commands see: the latest user to log in. It does not wait for a slow disk, as `setUser` may. */
+  /** Whose downloads the commands see: the latest user to log in. Unlike `setUser`, it waits for no slow disk. */
   listedUserId: string | null = null;
 
   constructor(context: DownloadContext, fetches: Fetches) {

@@ -1,4 +1,4 @@
-// Moves out of a tree download's way what it may not destroy: a content that the gate keeps, and the user's own changes.
+// Moves out of a download's way what it may not destroy: a content that the gate keeps, and the user's own changes.
 // Without --force, those changes are refused instead.
 
 import { accessSync, constants, mkdirSync, renameSync, rmdirSync, statSync } from 'node:fs';
