@@ -3,6 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { parseCount, parseQuota, parseUndoDays } from '../../codec/text/typed-size.ts';
+import { UNDO_DAYS_MIN } from '../../codec/undo-period.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
@@ -20,7 +21,7 @@ Removed files and earlier versions stay in the archive, the hidden directory .mt
 
 --room is a quota. Files with the fewest copies are fetched first. When the quota is reached, archived versions are evicted first, then files that at least two other computers have. A last copy is never evicted.
 
-Run the command again to change the limits; one that you leave out is removed, unless the folder is moving or has failed. With another directory it moves the folder there with its limits, also to another disk; a synced folder stays two-way.`;
+Run the command again to change an option. Those that you leave out stay, and the value off removes one. With another directory it moves the folder there with its limits, also to another disk; a synced folder stays two-way.`;
   static override examples = [
     'mt keep lab /srv/lab',
     { description: 'In at most 500 GB:', command: 'mt keep lab /srv/lab --room 500G' },
@@ -58,19 +59,15 @@ Run the command again to change the limits; one that you leave out is removed, u
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Keep);
-    const undoDays = flags['undo-days'] === undefined ? null : parseUndoDays(flags['undo-days']);
-    const request = {
+    const kept = await this.rpc('keep', {
       group_id: requireId('group', args.group_id),
       path: this.absolutePath(args.directory),
-      room: flags.room === undefined ? null : quotaOf(flags.room),
-      copies: flags.copies === undefined ? null : parseCount('--copies', flags.copies, { max: COUNT_MAX }),
-      versions: flags.versions === undefined ? 0 : parseCount('--versions', flags.versions, { min: 0, max: COUNT_MAX }),
-      ...(undoDays !== null && { undo_days: undoDays, yes: flags.yes === true }),
-    };
-    let kept = await this.rpc('keep', request);
-    // In a request that moves or repairs the folder, 0 stands for a flag that was left out.
-    if (flags.versions !== undefined && kept.versions !== request.versions)
-      kept = await this.rpc('keep', { ...request, room: kept.room, copies: kept.copies, exact: true });
+      room: optionOf(flags.room, null, quotaOf),
+      copies: optionOf(flags.copies, null, (text) => parseCount('--copies', text, { max: COUNT_MAX })),
+      versions: optionOf(flags.versions, 0, (text) => parseCount('--versions', text, { min: 0, max: COUNT_MAX })),
+      undo_days: optionOf(flags['undo-days'], UNDO_DAYS_MIN, parseUndoDays),
+      yes: flags.yes,
+    });
 
     const undo = kept.undo_days ? `, with undo for ${kept.undo_days} days` : '';
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
@@ -85,8 +82,14 @@ Run the command again to change the limits; one that you leave out is removed, u
   }
 }
 
+/** Parses a flag. @returns undefined if it was left out, so that the option stays as it is. */
+function optionOf<T>(text: string | undefined, off: T, parse: (text: string) => T): T | undefined {
+  if (text === undefined) return undefined;
+  return text === 'off' ? off : parse(text);
+}
+
 function quotaOf(text: string): number {
   const room = parseQuota('--room', text);
   if (room > 0) return room;
-  throw new MtError('INVALID_ARGUMENT', 'With no room, nothing can be kept', 'Leave --room out for no limit.');
+  throw new MtError('INVALID_ARGUMENT', 'With no room, nothing can be kept', 'For no limit, use --room off.');
 }

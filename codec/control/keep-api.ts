@@ -14,7 +14,7 @@ const keeperOptions = {
   copies: v.nullable(v.pipe(countSchema, v.minValue(1))),
   /** The number of earlier versions of each file that are kept regardless of age. */
   versions: countSchema,
-  /** The undo period. Absent in a request: it stays. Absent in a response: the default. */
+  /** The undo period. Absent in a response: the default. */
   undo_days: v.optional(undoDaysSchema),
 };
 
@@ -25,10 +25,9 @@ export const keepApi = {
     {
       ...groupFields,
       path: pathSchema,
-      ...keeperOptions,
+      /** An option that is absent stays as it is. */
+      ...v.partial(v.object(keeperOptions)).entries,
       yes: v.optional(v.boolean()),
-      /** Without it, a folder that moves or has failed keeps each limit that is null or 0 here. */
-      exact: v.optional(v.boolean()),
     },
     v.strictObject({
       ...groupFields,

@@ -17,7 +17,7 @@ const MOVE_MS_MAX = 3_000;
 
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
-    keep: async ({ group_id, path, room, copies, versions, undo_days, yes, exact, ...rest }, { signal }) => {
+    keep: async ({ group_id, path, room, copies, versions, undo_days, yes, ...rest }, { signal }) => {
       const { folder, isNew, ended } = await modes.keep(
         group_id,
         path,
@@ -25,9 +25,8 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
           roomBytes: room,
           copies,
           versions,
-          ...(undo_days && { undoDays: undo_days }),
+          undoDays: undo_days,
           isConfirmed: yes,
-          isExact: exact,
         },
         callOptions(rest, signal),
       );

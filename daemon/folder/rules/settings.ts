@@ -86,11 +86,11 @@ export function isReceiver({ isActive, mode }: FolderRecord): boolean {
 
 /**
  * Returns the settings with which an ended folder or a watch begins to receive: those of a new folder. Only the undo
- * period stays, because a shorter one would delete versions from the archive.
+ * period and the number of versions stay, because less of either would delete versions from the archive.
  */
-export function settingsOfNewReceiver({ keep: { undoDays } }: FolderRecord): Partial<FolderRecord> {
+export function settingsOfNewReceiver({ keep: { undoDays, versions } }: Pick<FolderRecord, 'keep'>) {
   const { isPaused, selection, isDeep, keep } = DEFAULT_SETTINGS;
-  return { isPaused, selection, isDeep, keep: { ...keep, ...(undoDays && { undoDays }) } };
+  return { isPaused, selection, isDeep, keep: { ...keep, versions, ...(undoDays && { undoDays }) } };
 }
 
 /** Reports whether the folder is a keeper. A two-way folder is a keeper only if `mt keep` gave it an option. */

@@ -6,7 +6,7 @@
 // is published at its old path.
 //
 // What protects files outlasts a folder's end, such as ignore rules, private marks and the archive. The rest does not:
-// its selection, its pause, a keeper's limits and `--guard off`.
+// its selection, its pause, `--room`, `--copies` and `--guard off`.
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -34,6 +34,7 @@ import {
 import { GroupReplaced, topFolderError } from '../rules/failures.ts';
 import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
 import {
+  DEFAULT_SETTINGS,
   type FolderRecord,
   isReceiver,
   type MoveSource,
@@ -67,12 +68,11 @@ export interface SyncChange {
   readonly isPaused: boolean | null;
 }
 
-interface KeepChange extends KeepOptions {
+/** The options that `mt keep` changes. undefined leaves one as it is. */
+type KeepChange = { readonly [Option in keyof KeepOptions]?: KeepOptions[Option] | undefined } & {
   /** The user accepts that a shorter undo period deletes versions. */
   readonly isConfirmed?: boolean | undefined;
-  /** A limit that is left out is removed in any case. */
-  readonly isExact?: boolean | undefined;
-}
+};
 
 type Sharing = Partial<FolderRecord> & Pick<FolderRecord, 'groupId' | 'path' | 'mode'>;
 
@@ -147,15 +147,11 @@ export class Modes {
     });
   }
 
-  /**
-   * Starts or changes a keeper. Without `undoDays`, its period stays. So do all limits during a move or a failure,
-   * when the command is meant to place the folder.
-   * @throws MtError
-   */
+  /** Starts or changes a keeper. @throws MtError */
   keep(
     groupId: string,
     typed: string,
-    { isConfirmed, isExact, ...options }: KeepChange,
+    { isConfirmed, ...options }: KeepChange,
     wait: CallSettings,
   ): Promise<StartedFolder> {
     return this.#folders.serialized(async () => {
@@ -165,14 +161,12 @@ export class Modes {
       const known = arrived ? undefined : this.#folders.receiver(groupId);
       const before = known ?? this.#at(groupId, directory.path) ?? this.#endedMovedTo(groupId, directory.path);
 
-      const fromDays = before?.record.keep.undoDays ?? UNDO_DAYS_MIN;
+      const former = known?.record.keep ?? settingsOfNewReceiver(before?.record ?? DEFAULT_SETTINGS).keep;
+      const fromDays = former.undoDays ?? UNDO_DAYS_MIN;
+      const { roomBytes = former.roomBytes, copies = former.copies, versions = former.versions } = options;
       const toDays = options.undoDays ?? fromDays;
       if (!isConfirmed) requireNotShorter({ fromDays, toDays });
-      const limits =
-        known && !isExact && isBeingPlaced(known, directory.path)
-          ? withFormerLimits(options, known.record.keep)
-          : options;
-      const keep = { ...limits, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
+      const keep = { roomBytes, copies, versions, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
 
       // Keeping does not end the publishing of a folder that is synced or watched.
       const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
@@ -550,19 +544,6 @@ export class Modes {
 function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
   const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
-}
-
-/** Reports whether naming this directory moves the folder, repeats its unfinished move, or repairs it. */
-function isBeingPlaced({ record, view }: Folder, path: string): boolean {
-  return record.path !== path || Boolean(record.movingFrom || view.failure);
-}
-
-function withFormerLimits(given: KeepOptions, former: KeepOptions): KeepOptions {
-  return {
-    roomBytes: given.roomBytes ?? former.roomBytes,
-    copies: given.copies ?? former.copies,
-    versions: given.versions || former.versions,
-  };
 }
 
 /** Publishes what a watch has from a time without membership. It has no `--confirm`, so a repeated `mt watch` does. */

@@ -57,7 +57,7 @@ runSideBySide('keeper limits', [
       await untilKept(bob, { state: 'full', files: 1, missing: 1 });
       await bob.ok('wait', '--everyone');
       assert.equal(await copiesIn(ann), { ann: 1, bob: 2 });
-      await bob.ok('keep', bob.path('Team'));
+      await bob.ok('keep', bob.path('Team'), '--room', 'off');
       await bob.ok('wait');
       safety.is(sha1Of(bob.path('Team/ann')), sha1Of(ann.path('Team/ann')));
     },

@@ -50,7 +50,11 @@ test(
     await limitsAfter('first', '--room', '1M', '--copies', '2', '--versions', '3');
     assert.equal(await limitsAfter('second'), limits);
     assert.equal(await limitsAfter('third', '--copies', '1', '--versions', '0'), { ...limits, copies: 1, versions: 0 });
-    assert.equal(await limitsAfter('third'), { room: null, copies: null, versions: 0 });
+    assert.equal(await limitsAfter('third', '--room', 'off', '--copies', 'off'), {
+      room: null,
+      copies: null,
+      versions: 0,
+    });
 
     // The advice for a missing directory is to name it again.
     await limitsAfter('third', '--room', '1M', '--copies', '2', '--versions', '3');

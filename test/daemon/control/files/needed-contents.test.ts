@@ -87,7 +87,7 @@ test('a snapshot that the archive has no room for is taken, and fails without ye
 test("a single share's snapshot fails alone, and succeeds once a keeper has fetched the file", async () => {
   await ann.publish('a', 'first');
   safety.is(await codeOf(ann.call('snapshot', { ...group(), name: 's' })), 'NEEDS_ATTENTION');
-  await bob.call('keep', { ...group(), path: bob.path(), room: null, copies: null, versions: 0 });
+  await bob.call('keep', { ...group(), path: bob.path() });
   await ann.publish('b', 'other');
   await ann.call('snapshot', { ...group(), name: 't' });
   safety.is(bob.read('b'), 'other');
@@ -148,6 +148,19 @@ test("a restore relies on this computer's own copy, and a rewind moves a file ba
     const { unavailable, restored } = await ann.call('rewind', rewind);
     assert.equal({ unavailable, restored }, { unavailable: [], restored: 1 });
   });
+});
+
+test('a repeated keep changes only the given options, and the earlier versions outlast unkeep', async () => {
+  const keep = async (options: object) => {
+    const { room, copies, versions } = await bob.call('keep', { ...group(), path: bob.path(), ...options });
+    return { room, copies, versions };
+  };
+  await keep({ versions: 5, copies: 2 });
+  safety.equal(await keep({ room: 1e9 }), { room: 1e9, copies: 2, versions: 5 });
+  safety.equal(await keep({ copies: null }), { room: 1e9, copies: null, versions: 5 });
+  await bob.call('unkeep', group());
+  safety.equal(await keep({}), { room: null, copies: null, versions: 5 });
+  assert.equal(await keep({ versions: 0 }), { room: null, copies: null, versions: 0 });
 });
 
 test.run();

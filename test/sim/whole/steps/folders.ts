@@ -36,7 +36,7 @@ export const FOLDER_STEPS: StepKinds = {
     },
     async run(world, me, { path, room = null }) {
       world.losses.mayDropEarlier ||= room !== null;
-      const request = { ...IN_GROUP, path: me.at(path), room, copies: null, versions: 0, exact: true };
+      const request = { ...IN_GROUP, path: me.at(path), room, copies: null, versions: 0 };
       if (await begin(world, me, path, GROUP, () => world.run(me, 'keep', request))) me.hasQuota = room !== null;
     },
   }),
