@@ -146,7 +146,8 @@ test('two groups share a directory only as two watches or two keepers', async ()
   const allowed: string[] = [];
   for (const first of ['sync', 'keep', 'watch'] as const) {
     await team.nextGroup();
-    const [owner, path] = [team.groupId, bob.path()];
+    const owner = team.groupId;
+    const path = bob.path();
     symlinkSync(path, `${path}-link`);
     await START[first](bob, owner, path);
     for (const second of ['sync', 'keep', 'watch'] as const) {
