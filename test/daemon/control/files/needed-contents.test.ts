@@ -2,7 +2,7 @@
 import '../../../harness/cheap-scrypt.cjs';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'uvu';
+import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MtError } from '../../../../codec/errors.ts';
 import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
@@ -12,6 +12,7 @@ import { type LocalMember, LocalTeam } from '../../local-team.ts';
 
 speedUpSchedules(20);
 
+const test = suite('needed contents');
 const team = await LocalTeam.start();
 const ann = await team.member('ann');
 const bob = await team.member('bob');
