@@ -266,6 +266,32 @@ test('a link reads its own path and content, and nothing else', () => {
   fc.assert(property, { seed: Number(process.env.SEED ?? 1), numRuns: 2_000 });
 });
 
+test("a link's pages count its hidden and deleted entries once, and no cursor names one", () => {
+  const { world, ann } = team();
+  const names = (prefix: string) => Array.from({ length: 200 }, (_, index) => `pub/${prefix}${index}`.padEnd(250, 'x'));
+  for (const prefix of ['-', '.', 'd', 'e', 'z']) ann.commit(names(prefix).map((path) => ann.put(path)));
+  ok(makeLink(world, 'bob', 's'));
+  ann.commit(names('d').map((path) => ann.remove(path)));
+  ann.commit(names('f').map((path) => ann.put(path)));
+
+  const total = { hidden: 0, deleted: 0 };
+  const cursors: string[] = [];
+  for (let from: string | null = ''; from !== null; ) {
+    const page = listLinkDirectory(world.state, linkOf(world, 's'), { path: 'pub', revision: null, from });
+    total.hidden += page.left_out?.hidden ?? 0;
+    total.deleted += page.left_out?.deleted ?? 0;
+    from = page.next;
+    if (from !== null) cursors.push(from);
+  }
+  assert.equal([total, cursors.length > 0], [{ hidden: 200, deleted: 200 }, true]);
+  safety.not(cursors.some((cursor) => /^pub\/[.df]/.test(cursor)));
+  for (const path of [names('.')[0]!, names('d')[0]!])
+    safety.is(
+      codeOf(() => linkContent(world.state, linkOf(world, 's'), fileNameOfPath(path), hashOf(path))),
+      'NO_SUCH_FILE',
+    );
+});
+
 test('a link to the newest reaches no version from before it, and no directory that takes its name', () => {
   const { world, ann } = team();
   const old = world.index;

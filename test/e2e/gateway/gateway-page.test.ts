@@ -283,7 +283,7 @@ onPhone("a directory's link is live, and the member resumes it after another dir
   await page.getByText('suspended: something else took its name').waitFor();
   await inspect(page, 'suspended-link');
   await click(page, 'Resume the link to Site');
-  await page.getByText('hidden or ignored files: Site/.env').waitFor();
+  await page.getByText('which is 1 file').waitFor();
   await inspect(page, 'resume-link');
   await click(page, 'Resume link');
   await page.getByText('The link works again.').waitFor();

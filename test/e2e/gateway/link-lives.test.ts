@@ -266,9 +266,16 @@ runSideBySide('the life of a link', [
       await a.ok('wait');
       const made = await a.ok<CreatedLink>('link', 'site/');
       safety.equal(
-        { files: made.files, hidden: made.hidden, reach: made.reach },
-        { files: 3, hidden: ['site/.env', 'site/keys.pem'], reach: 'private' },
+        { files: made.files, hidden: made.hidden, left_out: made.left_out, reach: made.reach },
+        { files: 2, hidden: ['site/keys.pem'], left_out: ['site/.env'], reach: 'private' },
       );
+      const env = `${new URL(made.download_url).pathname}/.env`;
+      safety.is(await visitor.status(env), 404);
+      await a.member.fails('USAGE', 'link', a.group, '--change', made.link_id);
+      await a.ok('link', '--change', made.url, '--hidden');
+      assert.is((await visitor.send(env)).text, 'KEY');
+      await a.ok('link', '--change', made.link_id, '--no-hidden');
+      safety.is(await visitor.status(env), 404);
 
       const words = ['link', 'report.pdf', '--days', '3', '--password-stdin', '--timeout', '60'];
       const typed = await scene.world.mt(a.member.socket, words, a.root, {}, 'sesame\r\n\r\n');

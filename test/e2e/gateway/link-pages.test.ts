@@ -245,6 +245,66 @@ testCase("a row's menu makes a link and renames, and a directory has a date", as
   assert.is(await page.getByRole('dialog').count(), 0);
 });
 
+testCase('a link leaves out hidden files, unless they are ticked in the dialog or in the list', async () => {
+  for (const name of ['index.html', '.env']) await member.upload('lab', `site/${name}`, name);
+  const page = await newPage({ isMember: true });
+  const makeLink = async (isTicked: boolean): Promise<string> => {
+    await page.goto('/#/group/lab');
+    await page.getByLabel('Select site', { exact: true }).check();
+    await click(page, 'Make a link');
+    await page.getByLabel('Title').fill(isTicked ? 'All' : 'Visible');
+    await page.getByLabel('Show hidden files').setChecked(isTicked);
+    await inspectWidths(page, 'hidden-tick');
+    await click(page, 'Create link');
+    return await page.getByLabel('Address of the link').inputValue();
+  };
+  const plain = await makeLink(false);
+  await page.getByText('It leaves out hidden files: site/.env').waitFor();
+  await page.goto(plain);
+  await page.getByText('1 hidden entry is left out.').waitFor();
+  safety.not.match(await page.content(), '.env');
+  await inspectWidths(page, 'hidden-left-out');
+  await page.goto(await makeLink(true));
+  await page.getByText('.env').waitFor();
+
+  await page.goto('/#/group/lab/links');
+  await page.getByRole('listitem').filter({ hasText: 'Visible' }).getByLabel('Show hidden files').click();
+  await page.getByText('The link now shows hidden files.').waitFor();
+  await inspectWidths(page, 'hidden-list');
+  await page.goto(plain);
+  await page.getByText('.env').waitFor();
+});
+
+testCase("a purge names an item's version that stays, and takes it once that is ticked", async () => {
+  await ann.ok('create_group', 'album', '--team');
+  const shared = new Folder(ann, 'source');
+  shared.write({ 'photos/a.txt': 'a', 'photos/b.txt': 'b' });
+  await ann.ok('upload_file', shared.path('photos'), 'album');
+  const folder = new Folder(ann, 'album');
+  await folder.sync();
+  await folder.ok('wait');
+  folder.remove('photos/a.txt');
+  folder.write({ 'photos/b.txt': 'edited', 'photos/c.txt': 'c' });
+  await folder.ok('wait');
+  const refused = await ann.mt('purge', 'album', 'photos/a.txt', '--yes');
+  safety.is(refused.code, 9);
+  assert.match(refused.stdout, /Only partly.*version 1 of photos, which has the only copy of photos\/b.txt/s);
+
+  await member.upload('album', 'photos/a.txt', 'again');
+  await ann.ok('remove_file', 'album', 'photos/a.txt');
+  const page = await newPage({ isMember: true });
+  await page.goto('/#/group/album/trash');
+  await click(page, 'Delete for good: photos/a.txt');
+  await page.getByText('Members can still read it in: version 1 of photos').waitFor();
+  await inspectWidths(page, 'purge-item');
+  await page.getByLabel('Delete those earlier versions too').check();
+  await page.getByText('With it go: version 1 of photos').waitFor();
+  await page.getByLabel('Your password').fill('pw-ann');
+  await click(page, 'Delete for good');
+  await page.getByText('Deleted photos/a.txt for good.').waitFor();
+  assert.equal((await ann.ok<{ bundles: string[] }>('purge', 'album', 'photos/a.txt', '--yes')).bundles, []);
+});
+
 testCase("the operator's list of people shows a newcomer without a reload", async () => {
   const page = await newPage({ isMember: true });
   await page.goto('/#/server/people');

@@ -17,6 +17,8 @@ const BATCHES = 'daemon/transfers/fetch/batch/batch-guards';
 const LAST_COPIES = 'daemon/tree-downloads/last-copies';
 const PRIVACY = 'daemon/folder/service/privacy';
 const NEEDED = 'daemon/control/files/needed-contents';
+const LINKS = 'daemon/gateway/http/link-content';
+const PURGES = 'daemon/control/purge';
 const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const BUCKET = 'sim/bucket/seeds';
@@ -29,6 +31,56 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: "isSameComputer(found, own) ? 'ended' : 'unknown'",
     replace: "'ended'",
     test: ['codec/system/process/directory-claim', 'does not admit a second computer'],
+  },
+  // Links and purges.
+  {
+    name: 'links: hidden names are shown',
+    file: 'cluster/state/queries/link-queries.ts',
+    find: 'return !terms.showsHidden && isHiddenBelow(path, terms.path);',
+    replace: 'return false;',
+    test: [LINKS, 'leaves out hidden names'],
+  },
+  {
+    name: "links: an item's hidden names are listed",
+    file: 'daemon/transfers/reader/group-tree.ts',
+    find: 'row.omits_hidden &&',
+    replace: 'false &&',
+    test: [LINKS, 'to an item leaves out'],
+  },
+  {
+    name: 'links: a deleted file is served',
+    file: 'cluster/state/queries/link-queries.ts',
+    find: "if (terms.mode !== 'fixed' || isSnapshot || kind === 'directory') return false;",
+    replace: 'return false;',
+    test: [LINKS, 'withholds it once'],
+  },
+  {
+    name: 'links: an unrelated directory is merged unreported',
+    file: 'daemon/folder/engine/workspace/former-directories.ts',
+    find: ' || isUnrelated(trees, row);',
+    replace: ';',
+    test: [LINKS, 'suspends a live link'],
+  },
+  {
+    name: "purges: an item's version is not deleted",
+    file: 'cluster/state/rules/groups/purge.ts',
+    find: 'state.entries.delete(bundle);',
+    replace: '',
+    test: [PURGES, 'takes an item'],
+  },
+  {
+    name: "purges: another file's only copy is taken",
+    file: 'daemon/control/files/purge-items.ts',
+    find: '!(await hasOtherCopy(reader, node, paths))',
+    replace: 'false',
+    test: [PURGES, 'only copy stays'],
+  },
+  {
+    name: "purges: the store's leftover is overlooked",
+    file: 'daemon/control/files/purge.ts',
+    find: ' && !has_leftover',
+    replace: '',
+    test: [PURGES, 'until the store has deleted'],
   },
   // Privacy of a directory.
   {

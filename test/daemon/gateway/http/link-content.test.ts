@@ -1,8 +1,9 @@
 // What a link's visitor can read: no hidden name and no deleted file, by any address.
-import { readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { secretInAddress } from '../../../../codec/auth/link-secret.ts';
 import type { ControlApi } from '../../../../codec/control/control-api.ts';
 import type { Params } from '../../../../codec/wire/rpc.ts';
 import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
@@ -130,6 +131,33 @@ test('a link to a hidden file shows it, and withholds it once it is deleted', as
   await untilGroupLacks('site/.env');
   safety.equal([await gateway.read(url), await gateway.read(download_url)], [null, null]);
   assert.is((await ann.call('list_links', { group_id, check: 'quick' })).links[0]!.deleted_files, 1);
+});
+
+test("a member's own directory of the same name suspends a live link before its files arrive", async () => {
+  await publishSite('a directory');
+  const { url } = await link('site', { mode: 'newest', live: true });
+  await bob.call('join_group', { group_id });
+  await ann.call('accept_request', { group_id, user_id: 'bob' });
+  bob.write(at('site/salaries'), 'SECRET');
+  await bob.call('sync', { group_id, path: bob.path(at()) });
+  await until('it is published', () => existsSync(ann.path(at('site/salaries'))));
+  safety.is((await gateway.request(url)).status, 404);
+  assert.is((await ann.call('list_links', { group_id })).links[0]!.suspension, 'merged');
+});
+
+test('a caller that is no recorded gateway gets no ticket for an item with hidden names', async () => {
+  await publishSite('an item');
+  const { client } = bob.daemon.context;
+  const { entry } = await client.read('find_entry', { group_id, path: 'site', revision: null });
+  const locate = async (hidden: boolean) => {
+    const pass = { secret: secretInAddress((await link('site', { hidden })).url)!, proof: null };
+    const locating = client.read('link_locate_file', { pass, file_name: 'site', manifest_hash: entry!.hash! });
+    return await locating.then(
+      () => 'ok',
+      ({ code }) => code,
+    );
+  };
+  safety.equal([await locate(false), await locate(true)], ['FORBIDDEN', 'ok']);
 });
 
 test.run();
