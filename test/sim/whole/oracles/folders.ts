@@ -84,6 +84,9 @@ function differencesOf({ group, disks }: World, computer: Computer, folder: Fold
     const isMovedTo = (other: string): boolean =>
       disks.hasHad(computer.name, `${folder.path}/${other}`, wanted.get(path)!);
     if (!present.has(path) && named.some(isMovedTo)) return false;
+    // A keeper counts the files without a source, and does not name them.
+    const isCounted = status.troubles.some(({ file, cause }) => file === null && cause === 'no_source');
+    if (isCounted && !present.has(path) && group.files.get(path)?.seeders === 0) return false;
     return isSelected(status, path) && !(computer.hasQuota && status.state === 'full');
   };
   return [...new Set([...wanted.keys(), ...present.keys()])]
