@@ -499,8 +499,8 @@ export class Modes {
   }
 
   /**
-   * Refuses evictions in a directory that two groups have shared since before 0.12.0. A file that one group evicts from a directory would look
-   * deleted to another group that is synced there.
+   * Refuses evictions in a directory that two groups have shared since before 0.12.0. A file that one group evicts
+   * would look deleted to the other.
    * @throws MtError
    */
   #requireOwnEvictions(wanted: Sharing): void {
