@@ -38,23 +38,25 @@ testOrSkip(test, 'a keeper on bindfs counts, but confirms only once it is listed
   });
 });
 
-testOrSkip(test, 'an update on bindfs keeps a needed content, whoever confirms it', whyNoBindfs, async () => {
+testOrSkip(test, 'an update on a remote mount keeps a needed content despite a confirmer', whyNoBindfs, async () => {
   const group_id = team.groupId;
-  const tree = { group_id, path: 'tree', destination: bob.path(), force: false, detach: false, peer: null };
+  // bindfs names its mount after this path, so that it looks like one of sshfs.
+  const destination = bob.path('nas:lab');
+  const tree = { group_id, path: 'tree', destination, force: false, detach: false, peer: null };
   const publishAndDownload = async (text: string): Promise<void> => {
     for (const name of ['file', 'tree/file']) ann.write(name, `${name} ${text}`);
     await ann.call('wait_for_folder', { group_id });
-    await bob.download('file', { update: true });
+    await bob.download('file', { destination, update: true });
     await bob.call('download_subdirectory', { ...tree, update: true });
   };
   ann.write('same', 'file 1');
   ann.write('same-as-in-tree', 'tree/file 1');
   await ann.call('sync', { group_id, path: ann.path() });
 
-  await withBindfs(bob.path(), [], async () => {
+  await withBindfs(destination, [], async () => {
     await publishAndDownload('1');
     await publishAndDownload('22');
-    safety.equal(readdirSync(bob.path()).sort(), ['file', 'file.old-1', 'tree', 'tree.old']);
+    safety.equal(readdirSync(destination).sort(), ['file', 'file.old-1', 'tree', 'tree.old']);
   });
 });
 

@@ -80,15 +80,26 @@ export function writeBackProgramAt(path: string, mounts: readonly Mount[] = read
  * @param path absolute, without symlinks.
  */
 export function unknownMountAt(path: string, mounts: readonly Mount[] = readMounts()): Mount | null {
+  const own = plainFuseMountAt(path, mounts);
+  if (!own) return null;
+  const lines = orNull(() => readFileSync(writeThroughListPath(), 'utf8').split('\n')) ?? [];
+  return lines.some((line) => line.startsWith('/') && resolve(line.trimEnd()) === own.path) ? null : own;
+}
+
+/** Reports whether a path is on a remote FUSE mount such as sshfs's `nas:/lab`, which makes up its inode numbers. */
+export function hasOwnInodeNumbers(path: string, mounts: readonly Mount[]): boolean {
+  return plainFuseMountAt(path, mounts)?.source.includes(':') ?? false;
+}
+
+/** Returns the mount that holds a path, if it is FUSE and no distributed file system. */
+function plainFuseMountAt(path: string, mounts: readonly Mount[]): Mount | null {
   // A later mount hides an earlier one at its path, and the longest path is the innermost.
   const own = mounts
     .filter((mount) => holds(mount, path))
     .sort((a, b) => a.path.length - b.path.length)
     .at(-1);
   if (!own || !/^fuse(\.|$)/.test(own.type)) return null;
-  if (WRITE_THROUGH_TYPE.test(own.type) || WRITE_THROUGH_SOURCE.test(own.source)) return null;
-  const lines = orNull(() => readFileSync(writeThroughListPath(), 'utf8').split('\n')) ?? [];
-  return lines.some((line) => line.startsWith('/') && resolve(line.trimEnd()) === own.path) ? null : own;
+  return WRITE_THROUGH_TYPE.test(own.type) || WRITE_THROUGH_SOURCE.test(own.source) ? null : own;
 }
 
 /** Reports whether a file may be only in a cache, although it was flushed. Such a copy gives no fresh proof. */

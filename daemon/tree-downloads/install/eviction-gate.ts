@@ -6,7 +6,7 @@
 // the first confirms nothing from then until its gate is disposed of.
 
 import { getOrInsert } from '../../../codec/maps.ts';
-import { readMounts, unknownMountAt } from '../../../codec/system/files/mounts.ts';
+import { hasOwnInodeNumbers, readMounts } from '../../../codec/system/files/mounts.ts';
 import { CONFIRM_INODES_MAX } from '../../../codec/tracker/proof.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { shortInodeOf } from '../../storage/local-content/holder.ts';
@@ -49,7 +49,7 @@ export class EvictionGate implements Disposable {
   readonly #isDryRun: boolean;
   /** By hash, the inodes of the copies. A daemon that has one of those very files does not confirm. */
   readonly #inodes = new Map<string, Set<number>>();
-  /** The contents on a mount whose inode numbers may be its own, as sshfs's are. Any confirmer may have that file. */
+  /** The contents on a mount with inode numbers of its own. Any confirmer may have that very file. */
   readonly #unprovable = new Set<string>();
   readonly #mounts = readMounts();
   /** The expected contents that were not requested yet. */
@@ -92,7 +92,7 @@ export class EvictionGate implements Disposable {
   #register(copy: Candidate): boolean {
     if (copy.sizeBytes === 0 || this.staying.has(copy.hash)) return false;
     getOrInsert(this.#inodes, copy.hash, () => new Set()).add(shortInodeOf(copy));
-    if (unknownMountAt(copy.path, this.#mounts)) this.#unprovable.add(copy.hash);
+    if (hasOwnInodeNumbers(copy.path, this.#mounts)) this.#unprovable.add(copy.hash);
     return true;
   }
 
