@@ -151,7 +151,12 @@ test('--delete keeps a removed file that is restored just before its eviction', 
   await mirror(team, bob);
   await group.remove('set/file');
   using _restored = interceptEviction(bob, async (send) => {
-    await ann.call('restore_file', { group_id: team.groupId, file_name: fileNameOfPath('set/file'), version: null });
+    // Ann's daemon would want proof, which Bob withholds by now. A restore whose proof came earlier reaches the log.
+    await ann.daemon.context.client.command('restore_file', {
+      group_id: team.groupId,
+      file_name: fileNameOfPath('set/file'),
+      version: null,
+    });
     return await send();
   });
   await clean(bob);
