@@ -1,5 +1,5 @@
 // The copies that the store has left: of a group that it no longer stores, or in the directory that a bucket has
-// replaced. No purge reaches them, so the store reports each to the trackers, and deletes it when the group's owner asks.
+// replaced. No purge reaches them, so the store reports each to the trackers, and deletes it if the owner asks.
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

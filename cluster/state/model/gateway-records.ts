@@ -216,6 +216,8 @@ export class GatewayRecords {
   readonly replaced = new Map<Group, Set<string>>();
   /** Likewise: the directories to which an entry of another one has returned. */
   readonly entered = new Map<Group, Set<string>>();
+  /** Likewise: the directories into which a folder has merged an unrelated one. */
+  readonly merged = new Map<Group, Set<string>>();
   readonly #records: RecordStorage;
   readonly #linksByGroup = new Map<string, SortedList<Link, string>>();
   readonly #linkCounts = new Map<User, number>();
@@ -304,6 +306,10 @@ export class GatewayRecords {
 
   noteEntered(entry: Entry): void {
     this.#note(this.entered, entry);
+  }
+
+  noteMerged(entry: Entry): void {
+    this.#note(this.merged, entry);
   }
 
   #note(paths: Map<Group, Set<string>>, { group, path }: Entry): void {

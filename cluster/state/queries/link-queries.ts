@@ -245,7 +245,7 @@ export function linkContent(state: State, link: LinkScope, fileName: string, has
   return { group_id: group.id, file_name: source.name, manifest_hash: hash };
 }
 
-/** Checks that the path is within the link, and returns the revision to read. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
+/** Returns the revision to read, if the path is within the link. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
 function requireShown(state: State, link: LinkScope, path: string, wanted: number | null): number {
   const { mode, path: root, isDirectory } = link.terms;
   const isInside = path === root || (isDirectory && isBelow(path, root) && pathProblem(path) === null);

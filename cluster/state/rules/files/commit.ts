@@ -38,12 +38,11 @@ import { move } from '../../tree/moves.ts';
 import { addToPast, createDirectory, createSymlink, ensureTree, removeEntry, touchEntry } from '../../tree/tree.ts';
 import { enforceVersionLimit } from '../../tree/version-limit.ts';
 import { publishNextVersion } from '../../tree/versions.ts';
-import { suspendMergedLinks } from '../gateway/links.ts';
 import { limitPublisherClaims, publisherOf, refusalsOf } from './commit-plan.ts';
 import { contentIn, dropFile, emitVersionEvent, publish, requireCallerInGroup } from './files.ts';
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
-import { hasLinksOrAppPasswords, noteReplaced } from './replacements.ts';
+import { hasLinksOrAppPasswords, noteMerged, noteReplaced } from './replacements.ts';
 
 type Commit = Payloads['commit'];
 type StepOf<Op> = Extract<LoggedStep, { op: Op }>;
@@ -80,7 +79,7 @@ export const commitRules = {
     const folder = known ?? newFolder(tx, group, daemon, report.id);
     const publishers = new Set<User>([defaultPublisher(group, daemon.user)]);
     if (commit.replaced) applyReplacements(tx, group, daemon, commit.replaced);
-    if (commit.merged && steps.length > 0) suspendMergedLinks(tx, group, commit.merged);
+    if (commit.merged && steps.length > 0) noteMerged(tx, group, commit.merged);
     for (const step of steps) applyStep(tx, group, daemon, step, publishers);
     const kept = applyHoldings(tx, group, daemon, commit, publishers);
     for (const publisher of publishers) enforceMetadataQuota(state, publisher);

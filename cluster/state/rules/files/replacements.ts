@@ -23,6 +23,11 @@ export function noteReplaced(tx: Transaction, group: Group, replaced: readonly E
   revokeAppPasswordsWithin(tx, group, replaced);
 }
 
+/** Records that these directories get an unrelated directory's entries, which their links must not show. */
+export function noteMerged({ state }: Transaction, group: Group, entryIds: readonly number[]): void {
+  for (const entry of entryIds.flatMap((id) => state.entries.withId(group, id) ?? [])) state.gateway.noteMerged(entry);
+}
+
 /**
  * Disables the links and app passwords on directories that received another directory's entry. Links below them are
  * unaffected.

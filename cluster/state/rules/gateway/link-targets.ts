@@ -5,6 +5,7 @@
 //   saved, by any method | stays              | stays
 //   moved                | is revoked         | follows
 //   deleted or replaced  | is revoked         | is suspended
+//   merged with another  | `newest` suspended | is suspended, unless it takes uploads
 import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
@@ -20,13 +21,15 @@ import { endLink, suspendLink } from './links.ts';
 /** Rebinds, suspends or revokes the links whose entries were moved, deleted or replaced. Runs after each command. */
 export function followLinkTargets(tx: Transaction): void {
   const { state } = tx;
-  const { vacated, replaced, entered } = state.gateway;
-  if (vacated.size + replaced.size + entered.size === 0) return;
-  for (const group of new Set([...vacated.keys(), ...replaced.keys(), ...entered.keys()])) {
+  const { vacated, replaced, entered, merged } = state.gateway;
+  if (vacated.size + replaced.size + entered.size + merged.size === 0) return;
+  for (const group of new Set([...vacated.keys(), ...replaced.keys(), ...entered.keys(), ...merged.keys()])) {
     state.settle();
     for (const link of state.gateway.linksIn(group.id)) {
       const { mode, path } = link.terms;
       if (mode === 'fixed') continue;
+      if (mode === 'newest' && link.suspension === null && merged.get(group)?.has(path))
+        suspendLink(tx, link, { doubt: 'merged' });
       const hasLeft = isWithin(path, vacated.get(group));
       const isReplaced = isWithin(path, replaced.get(group)) || entered.get(group)?.has(path);
       if (link.loss !== null && hasLeft) followParent(state, link);
@@ -37,6 +40,7 @@ export function followLinkTargets(tx: Transaction): void {
   vacated.clear();
   replaced.clear();
   entered.clear();
+  merged.clear();
 }
 
 /** Rebinds a file's live links for a rename that is applied as a put and a remove. Call it between the two. */

@@ -244,16 +244,6 @@ export function suspendLinksOfUser(tx: Transaction, user: User): number {
   return links.length;
 }
 
-/** Suspends the links that show later content of these directories, which get an unrelated directory's entries. */
-export function suspendMergedLinks(tx: Transaction, group: Group, entryIds: readonly number[]): void {
-  const { gateway, entries } = tx.state;
-  const paths = new Set(entryIds.map((id) => entries.withId(group, id)?.path));
-  for (const link of gateway.linksIn(group.id)) {
-    if (link.terms.mode === 'newest' && link.suspension === null && paths.has(link.terms.path))
-      suspendLink(tx, link, { doubt: 'merged' });
-  }
-}
-
 /** Returns the user's links that show later content or take uploads. @param group null for all of the user's groups. */
 function openLinksOf(state: State, user: User, group: Group | null): Link[] {
   return (group ? [group.id] : [...user.groups].map(({ id }) => id).sort(compareText))

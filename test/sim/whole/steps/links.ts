@@ -1,4 +1,4 @@
-// Links: a visitor of a real gateway reads only what the link's maker saw, no hidden name, and nothing that was deleted.
+// Links: a visitor of a real gateway reads only what the link's maker saw, no hidden name, and no deleted file.
 import { hash as digest } from 'node:crypto';
 import { isWithin } from '../world/disks.ts';
 import { IN_GROUP } from '../world/group.ts';
