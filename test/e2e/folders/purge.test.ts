@@ -219,7 +219,8 @@ runSideBySide('purge', [
       b.rename('conf', 'mine');
       a.remove('conf/keys');
       await until('the item is unpacked', async () => (await a.listed()).includes('conf/plan'));
-      await a.ok('purge', 'conf/keys', '--yes');
+      // Only the renamed copy has the item, so its version cannot be read, and stays.
+      safety.is((await a.member.mt('purge', a.group, 'conf/keys', '--yes', '--timeout', '3')).code, 9);
       await b.ok('sync', '--resume');
       await b.untilTrouble('mine/keys', /purged/);
       await a.untilHas('mine/plan', 'stays');

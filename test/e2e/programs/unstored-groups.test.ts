@@ -1,6 +1,6 @@
 // The server says what it has of the groups that its store does not keep.
 import { randomBytes } from 'node:crypto';
-import { cpSync, readFileSync, renameSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync } from 'node:fs';
 import { suite } from 'uvu';
 import { hostIn, MIB } from '../../harness/gateway.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
@@ -44,6 +44,28 @@ test(
     await next.ok('wait', 'lab');
     safety.is(await next.text('cat', 'lab', 'contract.txt'), 'signed');
     safety.is(readFileSync(next.path('Team/contract.txt'), 'utf8'), 'signed');
+  }),
+);
+
+test(
+  'a purge exits with 9 until the store has deleted its directory of a declined group',
+  withComputers(async (add, world) => {
+    const server = add('server');
+    await server.ok('server', 'start', ...onLoopback(server, world).options);
+    for (const command of ['create_user', 'login']) await server.ok(command, 'ann', 'pw-ann');
+    await server.ok('create_group', 'lab', '--team');
+    writeFiles(server.path('files'), { key: 'secret' });
+    await server.ok('upload_file', server.path('files/key'), 'lab');
+    const stored = server.state('stored-groups/lab');
+    await until('it is stored', () => existsSync(`${stored}/key`));
+    safety.match(await server.text('store', 'lab', 'off', '--yes'), /mt\s+store\s+lab\s+--delete/);
+    await server.ok('remove_file', 'lab', 'key');
+
+    const purge = async () => (await server.mt('purge', 'lab', 'key', '--yes')).code;
+    safety.equal([await purge(), existsSync(stored)], [9, true]);
+    await server.ok('store', 'lab', '--delete');
+    await until('the purge succeeds', async () => (await purge()) === 0, { everyMs: 1000 });
+    safety.not(existsSync(stored));
   }),
 );
 
