@@ -103,22 +103,6 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
     },
     lend_state: () => requireMember().lender.lend(from.incarnation),
     read_state: ({ index, offset }) => ({ data: requireMember().lender.read(from.incarnation, index, offset) }),
-    snapshot_begin: (header) => {
-      requireLog().receiver.beginLegacy(header);
-      return {};
-    },
-    snapshot_chunk: ({ index, position, data }) =>
-      requireLog()
-        .receiver.legacyChunk(index, position, data)
-        .then(() => ({})),
-    snapshot_end: async ({ index, term }) => {
-      offer(await requireLog().receiver.endLegacy(index, from.incarnation), term);
-      return {};
-    },
-    get_manifest: ({ hash }) => {
-      requireLog();
-      return { manifest: context.database().manifests.get(hash) };
-    },
     state_hash_at: ({ index }) => ({ hash: requireMember().stateCheck.hashAt(index) }),
     majority_hash: ({ index, hash }) => {
       requireMember().stateCheck.onMajority(index, hash);

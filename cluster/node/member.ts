@@ -150,10 +150,10 @@ export class Member {
     this.administrator = new Administrator(this.engine, channels);
     const { driver } = this.engine;
     this.#scrubber = new Scrubber(driver, log);
-    this.receiver = new RaftSnapshotReceiver(database, channels, log, driver);
+    this.receiver = new RaftSnapshotReceiver(database, log, driver);
     const images = new StateImages(driver);
     this.lender = new StateLender(images);
-    this.#sender = new RaftSnapshotSender(database, channels, log, driver, images, () => this.#scrubber.start());
+    this.#sender = new RaftSnapshotSender(channels, log, driver, images, () => this.#scrubber.start());
     this.#checkpointer = new Checkpointer(database, driver, log, options.snapshots, options.retainEvents, () =>
       this.#sender.neededAfter(),
     );

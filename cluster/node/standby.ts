@@ -77,12 +77,12 @@ export class Standby implements DriverHost {
 
   /** Verifies the log. @throws DamageError */
   constructor(options: StandbyOptions) {
-    const { database, channels, log } = options;
+    const { database, log } = options;
     this.#options = options;
     verifyLog(database);
     const { incarnation: id, boot } = database.identity;
     this.driver = new Driver(database, null, { ...RAFT_SETTINGS, id, boot, seed: randomInt(2 ** 32) }, this);
-    this.receiver = new RaftSnapshotReceiver(database, channels, log, this.driver);
+    this.receiver = new RaftSnapshotReceiver(database, log, this.driver);
   }
 
   start(): void {

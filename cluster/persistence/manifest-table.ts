@@ -10,7 +10,6 @@ import { attachmentFrom, unpackManifests } from './manifest-pack.ts';
 export class ManifestTable {
   readonly #insert: Statement<[Uint8Array, Uint8Array]>;
   readonly #select: Statement<[Uint8Array], { data: Buffer }>;
-  readonly #exists: Statement<[Uint8Array]>;
   readonly #any: Statement<[]>;
   readonly #deleteSome: Statement<[number]>;
 
@@ -19,17 +18,12 @@ export class ManifestTable {
     this.#select = db.prepare('SELECT data FROM manifests WHERE hash = ?');
     this.#deleteSome = db.prepare('DELETE FROM manifests WHERE rowid IN (SELECT rowid FROM manifests LIMIT ?)');
     this.#any = db.prepare('SELECT 1 FROM manifests LIMIT 1');
-    this.#exists = db.prepare('SELECT 1 FROM manifests WHERE hash = ?');
   }
 
   /** Stores a manifest, or a pack and every manifest in it, in the caller's transaction. */
   put(attachment: Attachment): void {
     for (const { hash, bytes } of [attachment, ...unpackManifests(attachment.bytes).map(attachmentFrom)])
       this.#insert.run(hash, bytes);
-  }
-
-  has(hash: Uint8Array): boolean {
-    return this.#exists.get(hash) !== undefined;
   }
 
   hasAny(): boolean {

@@ -60,18 +60,12 @@ const founders = v.pipe(v.array(founderSchema), v.minLength(1), v.maxLength(64))
 const numberedTrackerSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
 export type NumberedTracker = v.InferOutput<typeof numberedTrackerSchema>;
 
-export const raftSnapshotHeaderSchema = v.strictObject({
+export const checkpointHeaderSchema = v.strictObject({
   meta: snapshotMetaSchema,
   /** Chain hash of the entry at meta.index. */
   chain: sha256Schema,
-  chunk_count: countSchema,
   size: countSchema,
-  /** SHA-256 of all chunks, one after the other. */
-  hash: sha256Schema,
 });
-export type RaftSnapshotHeader = v.InferOutput<typeof raftSnapshotHeaderSchema>;
-
-export const checkpointHeaderSchema = v.pick(raftSnapshotHeaderSchema, ['meta', 'chain', 'size']);
 /** The log position and size of a state file that one tracker sends to another. */
 export type CheckpointHeader = v.InferOutput<typeof checkpointHeaderSchema>;
 
@@ -218,22 +212,6 @@ export const channelApi = {
   read_state: {
     params: v.strictObject({ index: countSchema, offset: countSchema }),
     result: v.strictObject({ data: bytes }),
-  },
-
-  /**
-   * Starts a state transfer under log rules 1 to 3, in the Raft snapshot format of those releases. The follower
-   * requests the manifests.
-   */
-  snapshot_begin: { params: raftSnapshotHeaderSchema, result: nothing },
-  snapshot_chunk: {
-    params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),
-    result: nothing,
-  },
-  /** Installs the snapshot, once all of it and its manifests have arrived. `term` is the leader's. */
-  snapshot_end: { params: v.strictObject({ index: countSchema, term: countSchema }), result: nothing },
-  get_manifest: {
-    params: v.strictObject({ hash: sha256Schema }),
-    result: v.strictObject({ manifest: v.nullable(bytes) }),
   },
 
   /** From the leader: the receiver's state hash at that index, or null if it is no longer or not yet known. */

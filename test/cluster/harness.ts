@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
+import * as v from 'valibot';
 import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import { HEARTBEAT_MS } from '../../codec/limits.ts';
@@ -19,6 +20,12 @@ import { until } from '../harness/until.ts';
 export { until };
 
 export const PROGRAM = process.env.MT_TRACKERD ?? join(import.meta.dirname, '../../cluster/bin/mt-trackerd.cjs');
+/** Early releases omit some fields that today's daemons require. */
+const API_OF_ANY_RELEASE = {
+  ...trackerApi,
+  changes: { ...trackerApi.changes, result: v.partial(trackerApi.changes.result, ['revision_at', 'member_since']) },
+  heartbeat: { ...trackerApi.heartbeat, result: v.partial(trackerApi.heartbeat.result, ['now']) },
+} as unknown as TrackerApi;
 const HOST = '127.0.0.1';
 
 export class TestTracker {
@@ -206,7 +213,7 @@ export class TestClient {
     const rpc = new RpcConnection(socket, {
       // Tests of stored data let released trackers write it.
       versions: ANY_VERSION,
-      calls: trackerApi,
+      calls: API_OF_ANY_RELEASE,
       hello: { role: 'daemon' },
       helloSchema: trackerHelloSchema,
     });

@@ -376,6 +376,9 @@ async function server(surface: Surface): Promise<void> {
     if (surface.commands.has('offsite')) await offsite(surface, old, next);
     await run(old, 'backup', next.path('lab.backup'));
     await run(old, 'stop');
+    // Only a later start has warnings.
+    await run(old, 'start');
+    await run(old, 'stop');
     await run(next, 'restore', 'lab.backup');
     surface.visited.add('server');
   } finally {

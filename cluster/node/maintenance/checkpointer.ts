@@ -1,6 +1,5 @@
 // Decides when to save the state and when to compact the Raft log. Compacted entries stay in the database as history,
-// for audits. Under rules 1 to 3 the log is not compacted, since followers then receive only entries or the Raft
-// snapshot that is already stored.
+// for audits. Under rules 1 to 3 the log is not compacted, which lasts only until the first leader raises them.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { IMAGE_CHUNK_BYTES, ImageWriter, pointerSnapshotAt } from '../../persistence/raft-snapshot-forms.ts';

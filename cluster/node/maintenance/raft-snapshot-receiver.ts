@@ -1,46 +1,31 @@
-// The follower's side of a Raft snapshot transfer: one at a time, and a new one discards an unfinished one. It builds a
-// state file beside its own, and verifies all of it before its core sees the snapshot. Under rules 4 it receives the
-// leader's file. Under rules 1 to 3 it receives the rows of the earlier releases, fetches their manifests, and converts
-// them.
+// The follower's side of a Raft snapshot transfer: one at a time, and a new one discards an unfinished one. It receives
+// the leader's state file beside its own, and verifies all of it before its core sees the snapshot.
 import { closeSync, fsync, openSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Logger } from 'pino';
-import type { CheckpointHeader, RaftSnapshotHeader } from '../../../codec/cluster/tracker-channel.ts';
+import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import { isDamage } from '../../persistence/database.ts';
 import { incomingStatePath } from '../../persistence/load-state.ts';
-import {
-  importSnapshot,
-  pointerSnapshotAt,
-  requireClosedWhole,
-  requireSaved,
-} from '../../persistence/raft-snapshot-forms.ts';
+import { pointerSnapshotAt, requireClosedWhole } from '../../persistence/raft-snapshot-forms.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { removeStateFile, StateFile } from '../../persistence/state-file.ts';
 import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
-import type { NodeId } from '../../raft/types.ts';
-import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../../state/scrub.ts';
-import { sha256 } from '../base/digest.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import type { Driver, ReceivedRaftSnapshot } from '../replication/driver.ts';
-import type { Channels } from '../transport/channels.ts';
 import { SCRUB_ROWS_AT_ONCE } from './scrubber.ts';
 
-/** Manifests are fetched this many at a time and written in one transaction. */
-const MANIFESTS_AT_ONCE = 32;
 /** How long one `checkpoint_end` verifies before it responds. */
 const VERIFY_MS = 1_000;
 
 interface Receiving {
   readonly index: number;
-  /** The chunks or bytes so far. */
+  /** The bytes so far. */
   received: number;
-  /** Set for a snapshot in the format of rules 1 to 3. */
-  readonly header?: RaftSnapshotHeader;
-  readonly checkpoint?: CheckpointHeader;
+  readonly checkpoint: CheckpointHeader;
   fd?: number | undefined;
   file?: StateFile | undefined;
   scrub?: Scrub;
@@ -48,7 +33,6 @@ interface Receiving {
 
 export class RaftSnapshotReceiver {
   readonly #database: TrackerDatabase;
-  readonly #channels: Channels;
   readonly #log: Logger;
   readonly #driver: Driver;
   #receiving: Receiving | null = null;
@@ -57,9 +41,8 @@ export class RaftSnapshotReceiver {
   /** When the sender last made a call. A sender that dies leaves its transfer unfinished. */
   #usedAtMs = 0;
 
-  constructor(database: TrackerDatabase, channels: Channels, log: Logger, driver: Driver) {
+  constructor(database: TrackerDatabase, log: Logger, driver: Driver) {
     this.#database = database;
-    this.#channels = channels;
     this.#log = log;
     this.#driver = driver;
   }
@@ -85,7 +68,7 @@ export class RaftSnapshotReceiver {
     const receiving = this.#require(index, offset);
     receiving.received += data.length;
     return this.#guarded(receiving, () => {
-      if (receiving.fd === undefined || receiving.received > receiving.checkpoint!.size) throw notAsAnnounced();
+      if (receiving.fd === undefined || receiving.received > receiving.checkpoint.size) throw notAsAnnounced();
       writeFileSync(receiving.fd, data);
     });
   }
@@ -96,7 +79,7 @@ export class RaftSnapshotReceiver {
    * @throws MtError INTEGRITY
    */
   endCheckpoint(index: number): Promise<ReceivedRaftSnapshot | null> {
-    const receiving = this.#require(index, this.#receiving?.checkpoint?.size ?? -1);
+    const receiving = this.#require(index, this.#receiving?.checkpoint.size ?? -1);
     return this.#guarded(receiving, async () => {
       const { fd, checkpoint } = receiving;
       if (fd !== undefined) {
@@ -105,7 +88,7 @@ export class RaftSnapshotReceiver {
         this.#requireCurrent(receiving);
         receiving.file = new StateFile(this.#pathOf(receiving));
         const { position, state } = receiving.file;
-        if (position?.meta.index !== index || Buffer.compare(position.chain, checkpoint!.chain) !== 0)
+        if (position?.meta.index !== index || Buffer.compare(position.chain, checkpoint.chain) !== 0)
           throw notAsAnnounced();
         receiving.scrub = new Scrub(state);
       }
@@ -114,47 +97,7 @@ export class RaftSnapshotReceiver {
         this.#requireCurrent(receiving);
         if (performance.now() > endMs) return null;
       }
-      return this.#finish(receiving, pointerSnapshotAt(checkpoint!));
-    });
-  }
-
-  beginLegacy(header: RaftSnapshotHeader): void {
-    this.#begin({ index: header.meta.index, received: 0, header });
-  }
-
-  legacyChunk(index: number, position: number, data: Uint8Array): Promise<void> {
-    const receiving = this.#require(index, position);
-    const { snapshots } = this.#database;
-    receiving.received++;
-    return this.#guarded(receiving, () => {
-      // The stored snapshot may be the same one, whose chunks are already in place.
-      if (index !== snapshots.newest().meta.index)
-        this.#database.transaction(() => snapshots.putChunk(index, position, data));
-    });
-  }
-
-  /**
-   * Converts a received snapshot of rules 1 to 3 into a state file.
-   * @throws MtError INTEGRITY if it does not match its header, or a manifest is unavailable.
-   */
-  endLegacy(index: number, from: NodeId): Promise<ReceivedRaftSnapshot> {
-    const receiving = this.#require(index, this.#receiving?.header?.chunk_count ?? -1);
-    const { meta, chain, chunk_count: chunkCount, size, hash } = receiving.header!;
-    const snapshot = { meta, chain, chunkCount, size, hash };
-    receiving.received = -2; // rejects any further call of the sender
-    return this.#guarded(receiving, async () => {
-      for (const chunk of this.#database.snapshots.chunks(snapshot)) {
-        await this.#fetchManifests(manifestsIn(chunk), from);
-        await nextTurn();
-        this.#requireCurrent(receiving);
-      }
-      receiving.file = new StateFile(this.#pathOf(receiving), 'durable', true);
-      for (const _ of importSnapshot(this.#database, snapshot, receiving.file, sha256)) {
-        await nextTurn();
-        this.#requireCurrent(receiving);
-      }
-      requireSaved(receiving.file, { meta, chain });
-      return this.#finish(receiving, snapshot);
+      return this.#finish(receiving, pointerSnapshotAt(checkpoint));
     });
   }
 
@@ -174,10 +117,7 @@ export class RaftSnapshotReceiver {
   }
 
   #begin(receiving: Receiving): Receiving {
-    const running = this.#receiving;
-    // A leader may stop waiting for a long conversion, and begin again.
-    const isConverting = running?.header !== undefined && running.received < 0;
-    if (isConverting || this.#driver.hasSnapshot(receiving.index)) {
+    if (this.#driver.hasSnapshot(receiving.index)) {
       throw new MtError('OVERLOADED', 'The receiving tracker is still installing a snapshot');
     }
     this.stop();
@@ -192,26 +132,6 @@ export class RaftSnapshotReceiver {
     this.#receiving = null;
     this.#missedIndex = 0;
     return { snapshot, path: this.#pathOf(receiving) };
-  }
-
-  async #fetchManifests(hexes: readonly string[], from: NodeId): Promise<void> {
-    const { manifests } = this.#database;
-    const missing = [...new Set(hexes)].map((hex) => Buffer.from(hex, 'hex')).filter((hash) => !manifests.has(hash));
-    while (missing.length > 0) {
-      const hashes = missing.splice(0, MANIFESTS_AT_ONCE);
-      const rpc = this.#channels.byNode(from)?.rpc;
-      if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the sender of the snapshot');
-      const found = await Promise.all(
-        hashes.map((hash) => rpc.call('get_manifest', { hash }, { timeoutMs: SNAPSHOT_CALL_MS })),
-      );
-      this.#database.transactionUnsynced(() => {
-        for (const [at, { manifest: bytes }] of found.entries()) {
-          const hash = hashes[at]!;
-          if (!bytes || !hash.equals(sha256(bytes))) throw new MtError('INTEGRITY', 'A manifest is not right');
-          manifests.put({ hash, bytes });
-        }
-      });
-    }
   }
 
   /**

@@ -1,22 +1,18 @@
-// The leader's side of a Raft snapshot transfer. Under rules 4 it streams its state file, which has the manifests too.
-// Under rules 1 to 3 it streams the stored snapshot of an earlier release. A majority may need it to raise the rules.
+// The leader's side of a Raft snapshot transfer. It streams its state file, which has the manifests too.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isDamage } from '../../persistence/database.ts';
-import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import type { StateImage } from '../../persistence/state-file.ts';
-import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import type { InstallSnapshot } from '../../raft/messages.ts';
 import type { Index, NodeId } from '../../raft/types.ts';
-import { hasOldRules } from '../../state/base/limits.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
-import { headerOf, type StateImages, settleInOrder, windowsOf, wireMeta } from './images.ts';
+import { headerOf, type StateImages, settleInOrder, windowsOf } from './images.ts';
 
 /** The backoff between attempts for one receiver. It doubles each time, since a disk may be full for days. */
 const PAUSE_MS_MIN = 1_000;
@@ -33,7 +29,6 @@ interface Tries {
 
 /** Sends Raft snapshots, with one stream per receiver. A new stream replaces the old. */
 export class RaftSnapshotSender {
-  readonly #database: TrackerDatabase;
   readonly #channels: Channels;
   readonly #log: Logger;
   readonly #driver: Driver;
@@ -43,15 +38,7 @@ export class RaftSnapshotSender {
   readonly #tries = new Map<NodeId, Tries>();
 
   /** @param scrub called when a receiver finds damage, which may be this tracker's. */
-  constructor(
-    database: TrackerDatabase,
-    channels: Channels,
-    log: Logger,
-    driver: Driver,
-    images: StateImages,
-    scrub: () => void,
-  ) {
-    this.#database = database;
+  constructor(channels: Channels, log: Logger, driver: Driver, images: StateImages, scrub: () => void) {
     this.#channels = channels;
     this.#log = log;
     this.#driver = driver;
@@ -76,30 +63,20 @@ export class RaftSnapshotSender {
     }
     tries.count++;
 
-    const snapshot = this.#database.snapshots.newest();
-    let { index } = snapshot.meta;
-    let image: StateImage | null = null;
+    let { index } = message.snapshot;
     try {
       const rpc = this.#channels.byNode(to)?.rpc;
       if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the receiver');
-      if (!hasOldRules(this.#driver.state)) {
-        image = this.#images.take();
-        index = image.meta.index;
-        tries.index = index;
-      }
-      this.#log[tries.problem === null ? 'info' : 'debug'](
-        { index, size: (image ?? snapshot).size },
-        'sends a snapshot',
-      );
-      await (image ? this.#streamImage(rpc, image, term, isCurrent) : this.#stream(rpc, snapshot, term, isCurrent));
+      const image = this.#images.take();
+      index = image.meta.index;
+      tries.index = index;
+      this.#log[tries.problem === null ? 'info' : 'debug']({ index, size: image.size }, 'sends a snapshot');
+      await this.#streamImage(rpc, image, term, isCurrent);
       tries.problem = null;
       if (isCurrent()) done(index, true);
     } catch (error) {
       // This tracker's own copy may be the damaged one.
-      if (isDamage(error) || isMtError(error, 'INTEGRITY')) {
-        if (image) this.#scrub();
-        else this.#verify(snapshot);
-      }
+      if (isDamage(error) || isMtError(error, 'INTEGRITY')) this.#scrub();
 
       if (!isCurrent()) return;
       const { message: problem } = toMtError(error);
@@ -145,40 +122,6 @@ export class RaftSnapshotSender {
     const tries = { count: 0, lastAtMs: performance.now(), problem: null, index: null };
     this.#tries.set(receiver, tries);
     return tries;
-  }
-
-  /**
-   * Checks the stored snapshot after a failed transfer, since the receiver notices a corrupt chunk before the overall
-   * hash shows it here. Skips an older snapshot, which may have been removed.
-   */
-  #verify(snapshot: RaftSnapshot): void {
-    if (this.#database.snapshots.newest() !== snapshot) return;
-    try {
-      for (const _ of this.#database.snapshots.chunks(snapshot));
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      this.#driver.fail(error);
-    }
-  }
-
-  async #stream(rpc: ChannelConnection, snapshot: RaftSnapshot, term: number, isCurrent: () => boolean): Promise<void> {
-    const { meta, chain, chunkCount, size, hash } = snapshot;
-    const header = {
-      meta: wireMeta(meta),
-      chain,
-      chunk_count: chunkCount,
-      size,
-      hash,
-    };
-    const { index } = meta;
-    await rpc.call('snapshot_begin', header, { timeoutMs: SNAPSHOT_CALL_MS });
-    let position = 0;
-    for (const data of this.#database.snapshots.chunks(snapshot)) {
-      if (!isCurrent()) return;
-      await rpc.call('snapshot_chunk', { index, position, data }, { timeoutMs: SNAPSHOT_CALL_MS });
-      position++;
-    }
-    if (isCurrent()) await rpc.call('snapshot_end', { index, term }, { timeoutMs: SNAPSHOT_CALL_MS });
   }
 
   /**

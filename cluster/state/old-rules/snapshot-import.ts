@@ -53,12 +53,6 @@ export const OLD_TABLE = {
   span: 26,
   lockedEntry: 30,
 } as const;
-/** Where the rows of versions have their manifest hash. */
-const HASH_AT: Readonly<Record<number, number>> = {
-  [OLD_TABLE.file]: 7,
-  [OLD_TABLE.version]: 10,
-  [OLD_TABLE.treeVersion]: 10,
-};
 
 const word = v.pipe(v.number(), v.safeInteger());
 const chunkSchema = v.pipe(v.array(v.unknown()), v.minLength(2));
@@ -345,16 +339,6 @@ export class SnapshotImport {
     if (path.split('/').includes('')) throw damageError('a path has an empty name');
     return this.#state.entries.ensurePlace(group, path);
   }
-}
-
-/** Returns the manifest hashes of the versions in a chunk, in hex. @throws StateDamageError */
-export function manifestsIn(chunk: Uint8Array): string[] {
-  const document = read(() => documentOf(chunk));
-  if (document[0] !== 'rows') return [];
-  return rowsOf(document).flatMap((row) => {
-    const at = typeof row[0] === 'number' ? HASH_AT[row[0]] : undefined;
-    return at === undefined ? [] : hex(row[at]);
-  });
 }
 
 function documentOf(chunk: Uint8Array): unknown[] {

@@ -25,6 +25,8 @@ const desk = {
   status: 'up_to_date',
   logged_in: true,
   this_computer: true,
+  kind: 'computer',
+  version: VERSION,
 } as const;
 const computers = [desk, { ...desk, computer_id: '0123456789ab', name: 'laptop', online: false, this_computer: false }];
 const invitations = [
@@ -59,7 +61,7 @@ const events = [
   { at: 1_700_000_000_000, type: 'published' as const, user_id: 'alice', file_name: 'a b.txt', version: 1 },
   { at: 1_700_000_001_000, type: 'replaced' as const, user_id: 'bob', file_name: 'a b.txt', version: 2 },
 ];
-const seeders = [{ user_id: 'alice', pieces: 32, complete: true }];
+const seeders = [{ user_id: 'alice', pieces: 32, complete: true, open: null }];
 const sessions = [{ session: SESSION, this_daemon: true, address: '127.0.0.1:18000', online: true, since: 0 }];
 const shares = [
   { ...labFile, path: '/tmp/a b.txt', state: 'shared' as const },
@@ -141,8 +143,12 @@ const status = {
   fingerprint: 'f'.repeat(64),
   user_id: 'alice',
   tracker: { address: '127.0.0.1:5353', connected: true, leader: 2, outbox: 0, error: null },
+  other_addresses: [],
+  listening: '127.0.0.1:18000',
+  can_move: false,
   requests: 0,
   shares: 1,
+  singles: { shares: 1, outdated: 0 },
   downloads: { downloading: 1, complete: 0, failed: 0, paused: 0 },
   upload_rate: 0,
   download_rate: 0,
@@ -222,7 +228,13 @@ const CASES: Case[] = [
   },
   { words: ['create_group', 'lab'], params: lab, json: lab, shows: /Created group lab/ },
   { words: ['join_group', 'lab'], params: lab, json: lab, shows: /Asked to join lab/ },
-  { words: ['leave_group', 'lab'], params: lab, json: lab, shows: /Left lab/, ahead: 'list_members' },
+  {
+    words: ['leave_group', 'lab'],
+    params: lab,
+    json: { ...lab, only_copies: [] },
+    shows: /Left lab/,
+    ahead: 'list_members',
+  },
   { words: ['list_groups'], params: {}, json: { groups }, shows: /lab +alice +2 +member +The Lab/ },
   { words: ['list_members', 'lab'], params: lab, json: { members }, shows: /alice +owner +offline/ },
   {
@@ -425,7 +437,7 @@ const CASES: Case[] = [
     words: ['unkeep', 'lab'],
     params: { group_id: 'lab' },
     besides: 'list_watches',
-    json: { group_id: 'lab', directory: '/tmp/srv' },
+    json: { group_id: 'lab', directory: '/tmp/srv', only_copies: [] },
     shows: /no longer kept here.*\/tmp\/srv/,
   },
   {
@@ -510,7 +522,8 @@ test.before(async () => {
       versions,
       new_keep: true,
     }),
-    unkeep: ({ group_id }) => ({ group_id, directory: '/tmp/srv' }),
+    unkeep: ({ group_id }) => ({ group_id, directory: '/tmp/srv', only_copies: [] }),
+    leave_group: () => ({ only_copies: [] }),
     show_kept: () => ({ kept }),
     show_shares: () => ({ shares }),
     relocate: ({ group_id, file_name, path }) => ({ group_id, file_name, path }),

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
+import { RULES_VERSION, RULES_VERSION_MIN } from '../../../codec/versions.ts';
 import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
@@ -205,5 +205,30 @@ for (const [version, fileCount] of [[LAST_RELEASE, 100]] as const)
       for (const { number } of cluster.trackers) await followsNewRules(cluster, number);
       for (const { stderr } of cluster.trackers) safety.not.match(stderr, /damage|differs/);
     }));
+
+test('a tracker of 0.3.0 that is far behind gets the converted state, and so completes the majority for new rules', () =>
+  withRelease('0.3.0', { count: 3, fileCount: 20 }, async (cluster, ann) => {
+    const expected = await contentsOf(cluster, 1, ann, true);
+    await cluster.tracker(3).kill();
+    const snapshotCounts = () => [1, 2].map((number) => cluster.tracker(number).stderr.split('snapshot taken').length);
+    const before = snapshotCounts();
+    const isCompacted = async () => {
+      await Promise.all(Array.from({ length: 100 }, () => codeOf(ann.command('create_group', G))));
+      return snapshotCounts().every((count, at) => count > before[at]! + 2);
+    };
+    await until('the log has left tracker 3 behind', isCompacted, { timeoutMs: WAIT_MS });
+
+    for (const tracker of cluster.trackers) {
+      await tracker.kill();
+      tracker.program = PROGRAM;
+    }
+    for (const number of [2, 3]) cluster.spawn(number);
+    const leader = cluster.tracker(2);
+    await until('the rules are raised', () => leader.stderr.includes(`"version":${RULES_VERSION_MIN}`), {
+      timeoutMs: WAIT_MS,
+    });
+    assert.match(leader.stderr, 'sends a snapshot');
+    safety.equal(await contentsOf(cluster, 3, ann, true), expected);
+  }));
 
 test.run();
