@@ -28,7 +28,10 @@ export function listUnsecured(
     state.tallies
       .of(state.directories.rootOf(group))
       .filter(({ kind }) => kind === 'file')
-      .every(({ sharers }) => completeHolders(state.sharerSets.get(sharers)).some((holder) => secures(holder, true)));
+      .map(({ sharers }) => completeHolders(state.sharerSets.get(sharers)))
+      .every((holders) =>
+        holders.some((holder) => secures(holder, true) && (holder.user.isStore || holders.length > 1)),
+      );
   if (isAllKept) return { files: [], next: null };
 
   const receivers = onlineReceivers(group);
@@ -38,7 +41,9 @@ export function listUnsecured(
     const twins = [...samplesWith(state, group, toHex(hash))];
     const isCurrent = twins.some(({ retired }) => retired === 0);
     const holders = new Set(twins.flatMap(({ sharers }) => completeHolders(sharers)));
-    if ([...holders].some((holder) => secures(holder, isCurrent))) return [];
+    // A keeper's own upload is a file outside its folder, which may have left that path out.
+    const isUploader = ({ user }: Daemon): boolean => !user.isStore && twins.some(({ by }) => by === user.id);
+    if ([...holders].some((holder) => secures(holder, isCurrent) && !isUploader(holder))) return [];
 
     if ([...holders].filter((holder) => isCounted(holder, group)).length > 1)
       return [{ path, hash, copies: 'several' }];

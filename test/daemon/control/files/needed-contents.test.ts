@@ -1,6 +1,6 @@
 // Snapshots, restores, `stop_share` and `keep` leave no content that the group needs without a copy.
 import '../../../harness/cheap-scrypt.cjs';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -92,6 +92,14 @@ test("a single share's snapshot fails alone, and succeeds once a keeper has fetc
   await ann.publish('b', 'other');
   await ann.call('snapshot', { ...group(), name: 't' });
   safety.is(bob.read('b'), 'other');
+});
+
+test("a keeper's own upload does not secure a snapshot if the keeper leaves it out", async () => {
+  const path = bob.path('kept');
+  mkdirSync(path);
+  await bob.call('keep', { ...group(), path, room: 1, copies: null, versions: 0 });
+  await bob.publish('a', 'first');
+  safety.is(await codeOf(bob.call('snapshot', { ...group(), name: 's' })), 'NEEDS_ATTENTION');
 });
 
 test('stop_share needs yes only for the last copy of a file in a snapshot', async () => {
