@@ -24,6 +24,10 @@ const STORIES = {
     'bob publish path=src/a n=1; bob get name=a to=dl/a force; bob unplug path=dl mountPoint; bob scrub name=a; bob publish path=src/a n=2',
   'a second copy on an unplugged disk counts again, though the first was edited as an earlier version':
     'bob publish path=dl/a n=1; bob get name=a to=src/a force; bob unplug path=dl mountPoint; bob publish path=src2/a n=2; bob write path=src/a n=3 inPlace',
+  "a keeper's own upload, which it leaves out of its folder, does not secure a snapshot":
+    'cat keep path=Team room=1; cat publish path=src/a n=1; cat snapshot_and_edit label=s path=src/a n=2',
+  'a keeper comes to rest after items were uploaded from directories that it was still scanning':
+    'bob keep path=src; ann publish path=src/b n=1; bob publish_item path=src/d/c n=2; bob publish_item path=src/i/a n=3; bob publish_item path=src/e/a n=4; bob publish_item path=src/f/a n=5',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
   'a folder does not declare an earlier version that stop_share has withdrawn':

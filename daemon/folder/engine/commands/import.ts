@@ -152,8 +152,10 @@ function addBase(workspace: Workspace, scanner: Scanner, diskPath: string, impor
   scanner.request(path);
   const { base, marks } = workspace.trees.get(path);
   if (isSame(base?.local, local) && !marks.stopped) return;
+  // Only a scan clears the rows below a directory that has become a bundle.
+  const seen = workspace.trees.hasChildren(path) ? NO_LOCAL : local;
   // Before a receiving folder replaces or removes the file, the trackers confirm that they know its version.
-  place(workspace, diskPath, local, workspace.record.mode === 'send' ? {} : { unverified: true });
+  place(workspace, diskPath, seen, workspace.record.mode === 'send' ? {} : { unverified: true });
   workspace.trees.update(path, { base: { local, remote: assumedRemote(local) } });
   // A download may not be durable yet. Before the first round, the disk may be absent.
   if (workspace.db.progress.revision > 0) workspace.relyOn(diskPath, local.kind === 'file');
