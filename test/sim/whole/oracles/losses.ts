@@ -1,4 +1,4 @@
-// The product destroys no content, unless a documented rule allows it.
+// The product destroys no content, unless a user's purge, quota or download has asked for that.
 import { type DiskFile, isInternal, isWithin } from '../world/disks.ts';
 import type { World } from '../world/world.ts';
 
@@ -11,8 +11,10 @@ interface Download {
 }
 
 export class Losses {
-  /** Whether a purge or a keeper's quota may have deleted earlier versions from the folders. */
-  mayDropEarlier = false;
+  /** The contents that a purge has named. */
+  readonly #purged = new Set<string>();
+  /** The computers whose users have ever given a keeper a quota, which limits its earlier versions. */
+  readonly #limited = new Set<string>();
   readonly #world: World;
   /** The latest download to each destination. */
   readonly #downloads = new Map<string, Download>();
@@ -35,7 +37,16 @@ export class Losses {
     this.#downloads.set(`${who}/${path}/${kind}`, { who, path, kind });
   }
 
+  /** Records the versions of a path that is about to be purged. */
+  async onPurge(path: string): Promise<void> {
+    const { group, disks } = this.#world;
+    for (const name of [...group.names].filter((other) => isWithin(other, path)))
+      for (const { sha1 } of await group.versionsOf(name))
+        for (const hash of disks.partsOf(sha1)) this.#purged.add(hash);
+  }
+
   onStep(): void {
+    for (const { name, hasQuota } of this.#world.computers.values()) if (hasQuota) this.#limited.add(name);
     this.#current = new Set();
     this.#folders = [...this.#world.computers.values()].flatMap(({ name, folders }) =>
       folders.map(({ path }) => ({ who: name, path })),
@@ -79,7 +90,8 @@ export class Losses {
     const wasInFolder = this.#folders.some((folder) => folder.who === who && isWithin(path, folder.path));
     const isInFolder = wasInFolder || path.includes('.mt-kept') || this.#world.folderAround(computers.get(who)!, path);
     if (downloads.length > 0 && !path.includes('.mt-kept')) return null;
-    return isInFolder && this.mayDropEarlier ? null : 'No rule lets it be deleted';
+    const isLimited = this.#limited.has(who) || computers.get(who)!.hasQuota;
+    return isInFolder && (isLimited || this.#purged.has(hash)) ? null : 'No rule lets it be deleted';
   }
 
   #downloadsAround({ who, path }: DiskFile): Download[] {

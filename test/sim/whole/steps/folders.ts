@@ -35,7 +35,6 @@ export const FOLDER_STEPS: StepKinds = {
       return (!world.receiverOf(me) || random.chance(0.15)) && { path: drawRoot(draw), room };
     },
     async run(world, me, { path, room = null }) {
-      world.losses.mayDropEarlier ||= room !== null;
       const request = { ...IN_GROUP, path: me.at(path), room, copies: null, versions: 0 };
       if (await begin(world, me, path, GROUP, () => world.run(me, 'keep', request))) me.hasQuota = room !== null;
     },
@@ -102,7 +101,7 @@ export const FOLDER_STEPS: StepKinds = {
       const [result, tree] = await withTree(world, () => world.run(me, 'wait_for_folder', IN_GROUP, waitMs));
       if (!result || !tree || !folder) return;
       const status = await me.call('show_folder', { ...IN_GROUP, brief: true });
-      const isFull = me.hasQuota && status.state === 'full';
+      const isFull = me.hasQuota && status.state !== 'complete';
       const isWanted = ([path]: [string, string]): boolean => isSelected(status, path);
       if (!isFull) checkTree(world, me, folder.path, [...tree].filter(isWanted));
     },

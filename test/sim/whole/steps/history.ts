@@ -74,7 +74,7 @@ export const HISTORY_STEPS: StepKinds = {
       return withOne(random, removed, (name) => ({ name }));
     },
     async run(world, _, { name }) {
-      world.losses.mayDropEarlier = true;
+      await world.losses.onPurge(name);
       world.counts.release((share) => isWithin(share.name, name));
       await world.run(world.eve, 'purge', { ...IN_GROUP, path: name });
     },
