@@ -77,7 +77,10 @@ const frames: Target = {
 function connection(name: string, api: Api, helloSchema: v.GenericSchema): Target {
   const methods = Object.keys(api);
   const handlers = Object.fromEntries(methods.map((method) => [method, () => ({})])) as unknown as Handlers<Api>;
-  const hello = encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 99 }, hello: sample(helloSchema, () => 0) }));
+  const hello = encodeFrame(
+    'hello',
+    encodeCbor({ versions: { min: 1, max: 99 }, hello: sample(helloSchema, () => 0) }),
+  );
   return {
     name,
     seed: (random) => {
