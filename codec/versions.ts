@@ -182,8 +182,8 @@ export const RULES_SINCE = {
 } as const;
 
 /**
- * The protocol versions that trackers and peers admit (codec/wire/hello.ts). Programs ignore unknown error codes, fields
- * and values (codec/wire/lenient.ts). A change that needs more than that raises the minimum.
+ * The protocol versions that trackers and peers admit (codec/wire/hello.ts). Programs ignore unknown error codes,
+ * fields and values (codec/wire/lenient.ts). A change that needs more than that raises the minimum.
  */
 export const PROTOCOL_VERSION_MIN = 12;
 export const PROTOCOL_VERSION_MAX = 13;

@@ -128,7 +128,7 @@ export class OutgoingCalls {
   }
 }
 
-/** Leaves out the fields that are undefined. CBOR would carry their names, which would override the receiver's defaults. */
+/** Leaves out the fields that are undefined. CBOR would carry their names, and a strict schema would refuse those. */
 function withoutUnset(params: unknown): unknown {
   if (params?.constructor !== Object || !Object.values(params).includes(undefined)) return params;
   return Object.fromEntries(Object.entries(params).filter(([, value]) => value !== undefined));

@@ -84,8 +84,8 @@ export async function restartPrograms(
 }
 
 /**
- * Starts the daemon, or waits for one that is starting already. On Windows, the page that is being replaced can take the
- * stop for a crash, and start it first.
+ * Starts the daemon, or waits for one that is starting already. On Windows, the page that is being replaced can take
+ * the stop for a crash, and start it first.
  */
 async function ensureDaemon(program: readonly string[], socket: string): Promise<void> {
   const deadlineMs = performance.now() + OTHER_START_MS_MAX;

@@ -120,7 +120,7 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
   };
 }
 
-/** Returns the state of the daemon's folder that receives the group's files. An old record may have only its progress. */
+/** Returns the state of the daemon's folder that receives the group's files. An old record may lack it. */
 function stateOf({ folders }: Daemon, group: Group): FolderState | null {
   const [folder] = folders
     .filter((candidate) => candidate.group === group && isReceivingMode(candidate.mode))

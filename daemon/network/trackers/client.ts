@@ -189,7 +189,7 @@ export class TrackerClient {
     return this.#connector.lastError;
   }
 
-  /** The error for a status that does not wait for a connection. A refused version is no outage: it needs an upgrade. */
+  /** The error for a status that does not wait for a connection. A refused version needs an upgrade, and says so. */
   get offlineError(): MtError {
     return isMtError(this.connectionError, 'PROTOCOL_VERSION') ? this.connectionError : noTracker();
   }

@@ -514,7 +514,7 @@ test.before(async () => {
     }),
     unwatch: ({ path }) => ({ path, group_ids: ['lab'] }),
     list_watches: () => ({ watches }),
-    keep: ({ group_id, path, room, copies, versions }) => ({
+    keep: ({ group_id, path, room, copies, versions = 0 }) => ({
       group_id,
       directory: path,
       room,
