@@ -60,8 +60,9 @@ export class LocalGateway {
   /** Opens the page of a link to a directory and all pages below it, and downloads each listed file. */
   async visit(url: string, waitMs?: number): Promise<Visit> {
     const visit: Visit = { files: new Map(), pages: new Map() };
-    const open = async (prefix: string): Promise<void> => {
-      const page = (await this.read(`${url}/${prefix}`, waitMs))?.toString() ?? null;
+    const open = async (address: string): Promise<void> => {
+      const prefix = decodeURIComponent(address);
+      const page = (await this.read(`${url}/${address}`, waitMs))?.toString() ?? null;
       visit.pages.set(prefix.slice(0, -1), page);
       for (const [, name, href] of page?.matchAll(/<li[^>]*><a data-view="([^"]+)"[^>]* href="([^"]+)"/g) ?? [])
         visit.files.set(prefix + name, await this.read(href!, waitMs));

@@ -1,4 +1,5 @@
 // The product destroys no content, unless a user's purge, quota or download has asked for that.
+import { getOrInsert } from '../../../../codec/maps.ts';
 import { type DiskFile, isInternal, isWithin } from '../world/disks.ts';
 import type { World } from '../world/world.ts';
 
@@ -13,6 +14,8 @@ interface Download {
 export class Losses {
   /** The contents that a purge has named. */
   readonly #purged = new Set<string>();
+  /** Each path's contents. The trackers do not list one that has left with a member. */
+  readonly #listed = new Map<string, Set<string>>();
   /** The computers whose users have ever given a keeper a quota, which limits its earlier versions. */
   readonly #limited = new Set<string>();
   readonly #world: World;
@@ -40,6 +43,8 @@ export class Losses {
   /** Records the versions of a path that is about to be purged. */
   async onPurge(path: string): Promise<void> {
     const { group, disks } = this.#world;
+    for (const [name, hashes] of this.#listed)
+      if (isWithin(name, path)) for (const hash of hashes) this.#purged.add(hash);
     for (const name of [...group.names].filter((other) => isWithin(other, path)))
       for (const { sha1 } of await group.versionsOf(name))
         for (const hash of disks.partsOf(sha1)) this.#purged.add(hash);
@@ -60,7 +65,8 @@ export class Losses {
 
   /** Judges each content that is on no disk any more. */
   check(): void {
-    const { disks } = this.#world;
+    const { disks, group } = this.#world;
+    for (const [path, hash] of group.tree()) getOrInsert(this.#listed, path, () => new Set()).add(hash);
     if (this.#gone.size === 0) return;
     // A scan can miss a file that a daemon's thread is moving.
     const present = new Set<string>();
