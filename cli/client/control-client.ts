@@ -37,10 +37,10 @@ const RESPONSE_GRACE_MS = 3_000;
 /** The listings that grow with a group's files. Under the default timeout, only the daemon can tell that one stalls. */
 const LONG_LISTINGS: ReadonlySet<ControlMethod> = new Set(['list_files', 'history']);
 
-/** The control API as far as every release has it: `status` has only the daemon's process and version. */
+/** The control API as far as every release has it: `status` has only the daemon's process, version and key. */
 const anyReleaseApi = {
   ...controlApi,
-  status: { ...controlApi.status, result: v.pick(controlApi.status.result, ['pid', 'version']) },
+  status: { ...controlApi.status, result: v.pick(controlApi.status.result, ['pid', 'version', 'fingerprint']) },
 } as unknown as ControlApi;
 
 /** One RPC connection to the daemon's control socket. It neither retries nor reconnects. */

@@ -42,8 +42,11 @@ interface WaitOptions {
   readonly timeoutMs: number;
 }
 
-/** Returns the process and version of a daemon of any release. @throws MtError DAEMON_UNREACHABLE, TIMEOUT */
-export async function findDaemon(socket: string, wait: WaitOptions): Promise<{ pid: number; version: string }> {
+/** Returns the process, version and key of a daemon of any release. @throws MtError DAEMON_UNREACHABLE, TIMEOUT */
+export async function findDaemon(
+  socket: string,
+  wait: WaitOptions,
+): Promise<{ pid: number; version: string; fingerprint: string }> {
   using client = closing(await ControlClient.open(socket, { ...wait, isAnyRelease: true }));
   return await client.call('status', {}, wait);
 }

@@ -3,19 +3,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nullOn } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
+import { findDaemon } from '../client/daemon-process.ts';
 import { connectToOwnDaemon } from '../client/own-socket.ts';
 import type { AdoptedProcess } from './program.ts';
 import { runMt } from './run-mt.ts';
 
 const RECONNECT_MS = 100;
+const STATUS_TIMEOUT_MS = 10_000;
 
 /** Returns a handle on the daemon at `socket`, or null if no daemon responds there. */
 export async function adoptDaemon(socket: string): Promise<AdoptedProcess | null> {
-  const run = <T>(...words: string[]) => runMt<T>([...words, '--socket', socket]).catch(nullOn());
-  const status = await run<{ pid: number; version: string; fingerprint: string }>('status');
+  const wait = { signal: new AbortController().signal, timeoutMs: STATUS_TIMEOUT_MS };
+  const status = await findDaemon(socket, wait).catch(nullOn());
   if (status === null) return null;
   const { pid, version, fingerprint } = status;
-  return { pid, version, key: fingerprint, ended: untilRefused(socket), stop: () => run('daemon', 'stop') };
+  const stop = () => runMt(['daemon', 'stop', '--socket', socket]).catch(nullOn());
+  return { pid, version, key: fingerprint, ended: untilRefused(socket), stop };
 }
 
 /**

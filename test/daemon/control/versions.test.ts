@@ -31,7 +31,7 @@ test('mt refuses a daemon that is older than itself, and still stops it', async 
     const socket = join(team.dir, `old-${max}`);
     let isStopped = false;
     const handlers = {
-      status: () => ({ pid: 7, version: '0.11.0' }),
+      status: () => ({ pid: 7, version: '0.11.0', fingerprint: 'ab'.repeat(32) }),
       stop_daemon: () => {
         isStopped = true;
         return {};
@@ -43,7 +43,7 @@ test('mt refuses a daemon that is older than itself, and still stops it', async 
 
     const { code, command } = await ControlClient.open(socket, WAIT).catch((error) => error);
     assert.equal({ code, command }, { code: 'DAEMON_VERSION', command: 'mt daemon stop' });
-    assert.equal(await findDaemon(socket, WAIT), { pid: 7, version: '0.11.0' });
+    assert.equal(await findDaemon(socket, WAIT), { pid: 7, version: '0.11.0', fingerprint: 'ab'.repeat(32) });
     await stopDaemon(socket, WAIT);
     assert.ok(isStopped);
   }

@@ -59,10 +59,11 @@ run('an upgrade is noticed, systemd keeps the server, and backups go only to the
   world.bins = unpackRelease('0.5.0', world.dir);
   await server.ok('server', 'start', '--backup', disk);
   const first = await until('there is a backup', () => backups()[0]);
-  await server.ok('server', 'start', '--at-login');
   world.bins = BINS;
   assert.match(await server.fails('DAEMON_VERSION', 'server', 'status'), 'mt server stop');
 
+  await server.ok('server', 'stop');
+  await server.ok('server', 'start', '--at-login');
   await server.ok('server', 'stop');
   assert.match(await server.fails('INVALID_ARGUMENT', 'server', 'start', '--spool', 'much'), '--spool');
   assert.match(readFileSync(server.path('systemctl.log'), 'utf8'), /is-active\nstop\n$/);
