@@ -24,6 +24,8 @@ const itemCandidateSchema = v.strictObject({
   inner: v.string(),
   is_current: v.boolean(),
   is_online: v.boolean(),
+  /** Another path that has this content, and so keeps it readable. */
+  twin: v.optional(v.strictObject({ used_by: v.string(), current: v.boolean() })),
   /** A snapshot that has this content. */
   snapshot: v.nullable(idSchema),
   /** Only an earlier name of a purged file leads to it, and the purge makes the trackers forget that name. */

@@ -8,6 +8,7 @@ import type { File } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { AvailabilityOf } from './availability.ts';
+import { findContentOutside } from './purge-plan.ts';
 
 /** The most earlier paths of one path that are examined. Each rename of a directory above it adds one. */
 const FORMER_PATHS_MAX = 100;
@@ -25,6 +26,7 @@ export function itemCandidatesOf(
       // The present bundle contains only what is at the present path.
       for (const file of bundlesAt(state, group, above).filter(({ retired }) => retired !== 0 || former === path)) {
         const { manifestHash } = file.content;
+        const twin = findContentOutside(state, group, manifestHash, above);
         candidates.push({
           path: above,
           hash: fromHex(manifestHash),
@@ -33,6 +35,7 @@ export function itemCandidatesOf(
           is_current: file.retired === 0,
           is_online: availabilityOf(file) === 'online',
           snapshot: snapshotWith(state, group, manifestHash),
+          ...(twin && { twin: { used_by: twin.path, current: twin.retired === 0 } }),
         });
       }
     }

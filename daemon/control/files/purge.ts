@@ -106,7 +106,7 @@ async function preview({ client, reads }: PurgeDeps, { group_id, path, with_item
   const result: PurgeResult = {
     files: steps.reduce((count, { files }) => count + files, 0),
     versions: steps.reduce((count, { versions }) => count + versions, taken.length),
-    kept: steps.flatMap(({ kept }) => kept),
+    kept: [...steps.flatMap(({ kept }) => kept), ...taken.flatMap(({ twin }) => (twin ? { path, ...twin } : []))],
     bundles: [...new Set(staying.map((item) => item.path))],
     item_versions: items.map((item) => {
       const { version, obstacle, needed_by } = item;

@@ -1,6 +1,6 @@
 // A purge reaches the earlier versions of items and the copies that the store has left, or says that it has not.
 import '../../harness/cheap-scrypt.cjs';
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -133,6 +133,15 @@ test('a file that a new version of its item lacks is purged, though the trackers
   await bob.call('upload_file', { group_id, path: bob.path(at('second/photos')), replace: true });
   assert.ok((await purge('photos/a')).is_complete);
   safety.not(await isReadable());
+});
+
+test("a purge names another path that has the item's content", async () => {
+  await sharePhotos();
+  cpSync(bob.path(at('photos')), bob.path(at('copy')), { recursive: true });
+  await bob.call('upload_file', { group_id, path: bob.path(at('copy')) });
+  rmSync(ann.path(at('photos/a')));
+  await untilListed('copy', 'photos/b', 'photos/sub/c');
+  safety.equal((await purge('photos/a')).kept, [{ path: 'photos/a', used_by: 'copy', current: true }]);
 });
 
 test('a purge is incomplete until the store has deleted the copies that it left', async () => {

@@ -76,7 +76,12 @@ export const HISTORY_STEPS: StepKinds = {
     async run(world, _, { name }) {
       await world.losses.onPurge(name);
       world.counts.release((share) => isWithin(share.name, name));
-      await world.run(world.eve, 'purge', { ...IN_GROUP, path: name });
+      const items = name.includes('/') ? await world.group.versionsOf(name.split('/')[0]!) : [];
+      const purged = await world.run(world.eve, 'purge', { ...IN_GROUP, path: name });
+      for (const { path, version } of purged?.item_versions.filter(({ stays }) => !stays) ?? []) {
+        const sha1 = items.find((item) => item.version === version)?.sha1;
+        world.counts.release((share) => share.name === path && share.hash === (sha1 ?? share.hash));
+      }
     },
   }),
 
