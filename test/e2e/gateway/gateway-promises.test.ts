@@ -464,8 +464,8 @@ runSideBySide('the promises of the gateway', [
       const ofAll = await linkTo(c, '/');
       safety.is(await visitor.status(link.bytes), 200);
       await until('it is cached', () => gateway.filesIn('cache').includes(1_000));
-      for (const name of ['cached.bin', 'spooled.txt']) await c.ok('remove_file', name);
       safety.is(await visitor.status(`${ofAll.bytes}/spooled.txt`), 200);
+      for (const name of ['cached.bin', 'spooled.txt']) await c.ok('remove_file', name);
       for (const name of ['cached.bin', 'spooled.txt']) await c.ok('purge', name, '--yes');
       const isEmpty = () => gateway.filesIn('cache').length + gateway.filesIn('spool').length === 0;
       await until('both are empty', isEmpty);
