@@ -15,6 +15,7 @@ import type { Receiver, Wanted } from '../network/flow/folder-ports.ts';
 import type { DownloadCallOptions, DownloadRequest } from '../network/flow/ports.ts';
 import { setPermissions } from '../storage/disk/permissions.ts';
 import { encodeTreeIndex, readTreeIndex } from '../storage/disk/tree/tree-index.ts';
+import { findSharedBundle } from '../transfers/download/placement.ts';
 import { flush } from './base/flush.ts';
 import { type HashedCopy, hashCopy, ignoredAs, signatureOf, signaturesOf, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
@@ -111,7 +112,7 @@ async function plan(run: Run, earlier?: BundlePlan): Promise<BundlePlan> {
   const plan = await planFor(wanted);
   if (!isExplained && !isLocal) destination.unverified = await findUnverified(wanted, run);
   const unstaged = isLocal ? local : null;
-  const oldBundle = !isLocal && local && pathsOf(local).length > 0 ? local : null;
+  const oldBundle = local && oldBundleOf(local, run);
   const warning = leftOutWarning(run.source, refusals);
   return { entries, wanted, plan, warning, oldBundle, bundle, unstaged, refusals, installed: [] };
 }
@@ -176,6 +177,15 @@ function readLocal(run: Run): Promise<HashedCopy | null> {
 
 function pathsOf({ tree }: HashedCopy): string[] {
   return readTreeIndex(tree!).files.map(({ path }) => path.normalize());
+}
+
+/** Describes the directory as the group knows it. @returns null if it is empty, or the wanted bundle. */
+function oldBundleOf(local: HashedCopy, { groupId, request, file, shares }: Run): HashedCopy | null {
+  const wanted = hexOf(file.manifest_hash);
+  if (local.hash === wanted || pathsOf(local).length === 0) return null;
+  const share = findSharedBundle(local, { groupId, fileName: request.file_name }, shares);
+  const old = share ? { ...local, ...share, hash: hexOf(share.manifestHash) } : local;
+  return old.hash === wanted ? null : old;
 }
 
 /** Records the files of a version that a download could replace as a whole. @returns whether it is one. */

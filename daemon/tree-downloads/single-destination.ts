@@ -23,12 +23,13 @@ import type {
 import type { ServableShare } from '../storage/database/share-table.ts';
 import { hasDatabaseLog } from '../storage/disk/sqlite-logs.ts';
 import { editedCopyError, lastNameOf } from '../transfers/download/destination.ts';
+import { findSharedBundle } from '../transfers/download/placement.ts';
 import { stepsAt } from '../transfers/download/results.ts';
 import { previewResult, upToDateResult } from '../transfers/download/up-to-date.ts';
 import { type HashedCopy, inspect, statOrNull } from './base/inspect.ts';
 import type { DownloadPorts } from './base/ports.ts';
 import { downloadBundleInto } from './download-bundle.ts';
-import { candidateOf, EvictionGate } from './install/eviction-gate.ts';
+import { EvictionGate } from './install/eviction-gate.ts';
 import { runningDownloads } from './plan/choose-root.ts';
 import { excluding, holdsNothing } from './plan/compare-snapshot.ts';
 import { Destination } from './plan/destination.ts';
@@ -73,7 +74,9 @@ export class SingleDestination {
   async previewLastCopy(result: DownloadResult): Promise<DownloadResult> {
     const path = result.destination;
     if (result.steps?.[0]?.action !== 'replace' || result.steps[0].path !== path) return result;
-    const old = candidateOf(await inspect(path, this.#call));
+    const { content } = await inspect(path, this.#call);
+    const share = content && findSharedBundle(content, this.#file, this.#call.shares);
+    const old = share ? { ...share, hash: hexOf(share.manifestHash) } : content;
     using gate = new EvictionGate(this.#call, { isDryRun: true });
     const isRenewed = old?.hash === hexOf((await this.#locate()).manifest_hash);
     if (!old || isRenewed || !(await gate.refusalOf(old))) return result;

@@ -4,13 +4,14 @@
 import { lstatSync } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 import type { FileRef } from '../../../codec/ids.ts';
+import { sameFile } from '../../base/system/file-identity.ts';
 import { diskAnswers } from '../../base/system/network-disks.ts';
 import type { DataPlanePorts, SharePort } from '../../network/flow/ports.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
 import { newModesIn, setBundlePermissions, setPermissionsOfOpen } from '../../storage/disk/permissions.ts';
 import { hasDatabaseLog } from '../../storage/disk/sqlite-logs.ts';
-import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import type { BasisFile } from '../fetch/delta/basis.ts';
 import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { withDownloadDirectory } from '../fetch/directory.ts';
@@ -42,7 +43,25 @@ export async function findReplaceable(record: DownloadRecord, ports: DataPlanePo
   if (!placement.replaces?.length || !(await lstat(destination).catch(() => null))) return null;
   const copy = await ports.hashCopy?.(destination, placement.replaces);
   if (!copy || !placement.replaces.includes(copy.hash)) return null;
-  return { ...copy, groupId, fileName, manifestHash: Buffer.from(copy.hash, 'hex') };
+  const shared = findSharedBundle(copy, record, ports.shares);
+  return shared ?? { ...copy, groupId, fileName, manifestHash: Buffer.from(copy.hash, 'hex') };
+}
+
+/**
+ * Returns the share that serves the very files of a bundle that was just read. Only it has the hash that the group
+ * knows, if the disk has lost executable bits.
+ */
+export function findSharedBundle(
+  { path, tree }: Pick<ServableShare, 'path' | 'tree'>,
+  file: FileRef,
+  shares: Pick<SharePort, 'copiesAt'>,
+): ServableShare | undefined {
+  if (!tree) return undefined;
+  const { files } = readTreeIndex(tree);
+  return shares.copiesAt(file, path).find((share) => {
+    const shared = share.tree && readTreeIndex(share.tree).files;
+    return shared?.length === files.length && shared.every((entry, index) => sameFile(entry, files[index]!));
+  });
 }
 
 /** Reports whether that copy is still unchanged. It is read again only if a stat leaves a doubt. */

@@ -1,5 +1,5 @@
 // What downloads may delete or replace, with a real tracker and whole daemons. Bob and Cat mirror Ann's `set/`.
-import { existsSync, mkdirSync, rmSync, utimesSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, rmSync, utimesSync } from 'node:fs';
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,6 +8,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { reportDeletedCopies } from '../../../daemon/transfers/shares/bulk-shares.ts';
 import { Installer } from '../../../daemon/tree-downloads/install/installer.ts';
+import { Destination } from '../../../daemon/tree-downloads/plan/destination.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import { type LocalMember, LocalTeam } from '../local-team.ts';
@@ -292,6 +293,44 @@ for (const [place, old] of [
     assert.is(await readFirst('item/sub/edited'), 'first');
   });
 }
+
+/** Ann shares an item with an executable file. */
+async function publishTool(name: string, text: string): Promise<void> {
+  chmodSync(ann.write(`${name}/run`, text.repeat(300_000)), 0o755);
+  await ann.upload(name, { replace: true });
+}
+
+test("an update keeps a snapshot's last copy of a filled item whose executable bits the disk has lost", async () => {
+  const options = { destination: bob.path('item'), no_target_directory: true, update: true };
+  mkdirSync(options.destination);
+  await publishTool('item', 'first');
+  await bob.download('item', options);
+  chmodSync(bob.path('item/run'), 0o644);
+  await group.snapshot('first');
+  await publishTool('item', 'second');
+
+  await bob.download('item', options);
+  safety.ok(kept('item.old/item/run')?.startsWith('first'));
+  assert.ok((await readFirst('item/run')).startsWith('first'));
+});
+
+test("an update keeps a snapshot's last copy of an item in a subdirectory, on a disk without modes", async () => {
+  const { noteBundle } = Destination.prototype;
+  const features = mock.method(Destination.prototype, 'features', () => ({ hasModes: false, hasSymlinks: true }));
+  const notes = mock.method(Destination.prototype, 'noteBundle', function (this: Destination, ...args) {
+    if (args[0].kind === 'bundle') chmodSync(`${args[1]}/run`, 0o644);
+    return noteBundle.apply(this, args);
+  } as typeof noteBundle);
+  using _restore = { [Symbol.dispose]: () => [features, notes].forEach((method) => void method.mock.restore()) };
+  await publishTool(fileNameOfPath('set/item'), 'first');
+  await mirror(team, bob);
+  await group.snapshot('first');
+  await publishTool(fileNameOfPath('set/item'), 'second');
+
+  await mirror(team, bob);
+  safety.ok(kept('out.old/item/run')?.startsWith('first'));
+  assert.ok((await readFirst('set/item/run')).startsWith('first'));
+});
 
 const updateTo = (name: string) =>
   bob.call('download_snapshot', { group_id: team.groupId, directory: bob.path('snapshot'), update: true, name });
