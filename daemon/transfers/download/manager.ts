@@ -210,18 +210,15 @@ export class DownloadManager {
     return [...this.#downloads.values()].filter(({ record }) => record.userId === this.#userId);
   }
 
-  /** Returns the downloads that commands see. Before the first login, any user's count. */
   #listed(): Download[] {
-    const userId = this.listedUserId;
-    return [...this.#downloads.values()].filter(({ record }) => userId === null || record.userId === userId);
+    return [...this.#downloads.values()].filter(({ record }) => record.userId === this.listedUserId);
   }
 
   /** Returns the download of this file, and those in a directory of this name. */
   #named(file: FileRef): Download[] {
-    const found = this.#listed().filter(
+    return this.#listed().filter(
       ({ record }) => record.groupId === file.groupId && isNameWithin(record.fileName, file.fileName),
     );
-    return found.filter(({ record }) => record.userId === found[0]!.record.userId);
   }
 
   #require(file: FileRef): Download[] {

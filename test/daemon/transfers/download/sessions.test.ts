@@ -59,4 +59,17 @@ test("during a slow logout, the list has none of another account's downloads", a
   safety.equal({ loggedIn, loggedOut }, { loggedIn: [], loggedOut: [] });
 });
 
+test("a daemon that starts without a login lists and cancels no account's downloads", async () => {
+  await ann.publish('private', 'one');
+  await bob.download('private');
+  await bob.call('logout', {});
+  const restarted = await team.copyDataOf(bob)();
+  await bob.login();
+  const { downloads } = await restarted.call('show_downloads', {});
+  const file = { group_id: team.groupId, file_name: 'private' };
+  const cancelled = await restarted.call('cancel_download', file).catch(({ code }) => code);
+  await restarted.daemon.close();
+  safety.equal({ downloads, cancelled }, { downloads: [], cancelled: 'NO_SUCH_DOWNLOAD' });
+});
+
 test.run();
