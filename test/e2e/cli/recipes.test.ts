@@ -2,10 +2,10 @@
 // readme-lines.test.ts runs that page's `sh` blocks.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { runSideBySide, type Scene, settle } from '../../harness/folders.ts';
+import { contentOf, Folder, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
 import { runTool, whyNo } from '../../harness/gateway.ts';
 import { until } from '../../harness/until.ts';
 import type { Daemon } from '../../harness/world.ts';
@@ -53,6 +53,34 @@ runSideBySide('the recipes', [
       } finally {
         process.kill(-script.pid!, 'SIGKILL');
         await once(script, 'close');
+      }
+    },
+  },
+  {
+    name: 'nightly updates ask nothing, and set nothing aside while a keeper has the old versions',
+    async run(scene) {
+      const [a, job] = await scene.join();
+      const carol = await scene.member('carol');
+      await scene.admit(scene.ann, carol);
+      const keeper = new Folder(carol, scene.group);
+      await keeper.ok('keep', keeper.root);
+      a.write({ 'images/stays': 'stays' });
+      await a.sync();
+      job.write({ notes: '' });
+
+      for (const night of [1, 2, 3]) {
+        const large = String(night).repeat(2_000_000);
+        a.write({ labels: `labels ${night}`, 'images/large': large, [`images/${night}`]: `image ${night}` });
+        if (night > 1) a.remove(`images/${night - 1}`);
+        await a.ok('wait', '--everyone', '--timeout', '60');
+        await a.ok('snapshot', `run-${night}`);
+        await job.ok('download_snapshot', `run-${night}`, job.path('data'), '--update');
+        await job.ok('download_file', 'labels', job.root, '--update');
+        await job.ok('download_file', 'images/', job.path('images'), '-T', '--update', '--delete');
+
+        assert.equal(readdirSync(job.root).sort(), ['data', 'images', 'labels', 'notes']);
+        assert.ok(job.read('labels') === a.read('labels') && job.read('data/images/large') === large);
+        assert.equal(Object.keys(contentOf(job.path('images'))).sort(), [String(night), 'large', 'stays']);
       }
     },
   },

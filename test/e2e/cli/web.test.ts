@@ -1,5 +1,5 @@
 // The page as people use it, in a real browser, beside real daemons.
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -147,6 +147,26 @@ testOrSkip(
     } finally {
       await dora.mt('daemon', 'stop'); // the page started it in the background
     }
+  }),
+);
+
+testOrSkip(
+  test,
+  "a download is refused if the directory for downloads is another group's folder",
+  reason,
+  inLab(['ann', 'bob'], async ({ ann, bob }, world) => {
+    await bob.ok('upload_file', bob.file('salaries.csv', 100).path, 'lab');
+    const downloads = join(world.dir, 'home', 'Downloads');
+    mkdirSync(downloads, { recursive: true });
+    await ann.ok('create_group', 'sales');
+    await ann.ok('sync', 'sales', downloads);
+
+    await visit(world, ann, async ({ page }) => {
+      await page.getByRole('link', { name: 'lab' }).first().click();
+      await downloadEntry(page, 'salaries.csv');
+      await page.getByText(/would write into a folder of sales/).waitFor();
+      safety.equal(readdirSync(downloads), ['.mt-kept']);
+    });
   }),
 );
 

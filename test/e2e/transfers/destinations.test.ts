@@ -609,7 +609,8 @@ runSideBySide('destinations', [
       const snapshot = beside(copy, '-snapshot');
       a.write({ 'set/small': 'one', 'set/large': large('one'), 'set/latest': 'monday', single: 'one' });
       relink(a, 'set/link', 'small');
-      await publish(a, 'one');
+      await (await a.sync()).ok('wait');
+      await a.ok('snapshot', 'one');
       await get(copy);
       await getSnapshot(snapshot, 'one');
       await copy.ok('download_file', 'single');
