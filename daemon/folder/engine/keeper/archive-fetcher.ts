@@ -139,7 +139,7 @@ export class ArchiveFetcher {
     }
   }
 
-  /** Moves a whole file whose flush is in doubt to the archive. After a failure, the next call of `set` does. */
+  /** Moves a whole file whose flush may have failed to the archive. After a failure, the next call of `set` does. */
   #recover(hash: string): void {
     orNull(() => this.#archive.recoverDownload(join(this.#directory, hash), hash, { hasFailed: true }));
   }

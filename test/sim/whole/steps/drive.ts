@@ -1,4 +1,4 @@
-// Reading through the drive: the right bytes, or an error that has a cause, also from a handle that was opened many steps ago.
+// Reading through the drive: the right bytes or an error with a cause, also from a handle that was opened long ago.
 import { hash as digest } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CallError } from '../../../../cli/drive/file-system.ts';
