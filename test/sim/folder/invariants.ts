@@ -70,7 +70,9 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
     if (readOnly) throw new Violation(`${computer.name}'s ${readOnly[0]} stays read-only without a lock`);
     if (problems > 0 || computer.record.mode === 'send') continue;
     const own = pictureOf(computer, new Set(tree.map(({ path }) => path)));
-    const known = own.filter((line) => group.includes(line) || !isUnknownDirectory(sim, computer, line));
+    const known = own.filter(
+      (line) => group.includes(line) || !isUnknownDirectory(sim, computer, line.split(' directory ')[0]!),
+    );
     requireSame(`${computer.name} and the group`, known, group);
     for (const { path, hash } of tree) {
       const isCounted =
@@ -126,6 +128,9 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
     const names = [...(computer.fs.find(path)?.children.keys() ?? [])];
     if (problem?.cause === 'edited_at_keeper' && remote?.kind === 'bundle' && names.join() === IGNORED_NAME)
       return false;
+    // The operator decides about the entries of such a directory.
+    if (problem?.cause === 'edited_at_keeper' && names.length > 0 && isUnknownDirectory(sim, computer, path))
+      return false;
     // One user destroyed the only copy while another renamed the entry.
     if (lost.includes(path)) return sim.scenario.isAlone || existing.has(remote!.content);
     if (
@@ -161,8 +166,8 @@ function shareableOn({ ledger }: Sim, computer: Computer): string[] {
 }
 
 /** A store that has lost its database leaves a directory alone that the restored trackers have never had. */
-function isUnknownDirectory({ trackers, ledger }: Sim, { name }: Computer, line: string): boolean {
-  return trackers.restoreCount > 0 && ledger.restored.has(`${name} /${line.split(' directory ')[0]}`);
+function isUnknownDirectory({ trackers, ledger }: Sim, { name }: Computer, path: string): boolean {
+  return trackers.restoreCount > 0 && ledger.restored.has(`${name} /${path}`);
 }
 
 function isUnknownBackup({ trackers, ledger }: Sim, { name }: Computer, path: string, hash: string): boolean {
