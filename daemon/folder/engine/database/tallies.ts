@@ -25,14 +25,18 @@ export interface TallySource {
   sharedCount(): number;
   outdatedPaths(): string[];
   ignoredPaths(): string[];
+  stoppedPaths(): string[];
   count(state: RowState): StateCount;
 }
 
 /** A folder's counts of shared, outdated, ignored and incoming entries, updated incrementally as rows change. */
 export class Tallies {
+  /** Rises whenever `stopped` may have changed. */
+  stoppedChangeCount = 0;
   readonly #source: TallySource;
   #shared: { count: number; readonly outdated: Set<string> } | null = null;
   #ignored: Outermost | null = null;
+  #stopped: Set<string> | null = null;
   readonly #byState = new Map<RowState, StateCount>();
 
   constructor(source: TallySource) {
@@ -51,6 +55,12 @@ export class Tallies {
     return this.#ignored.count;
   }
 
+  /** The paths of the entries that `mt stop_share` has withdrawn, under their present names. */
+  get stopped(): ReadonlySet<string> {
+    this.#stopped ??= new Set(this.#source.stoppedPaths());
+    return this.#stopped;
+  }
+
   count(state: RowState): Readonly<StateCount> {
     return getOrInsert(this.#byState, state, () => this.#source.count(state));
   }
@@ -60,10 +70,17 @@ export class Tallies {
     if (before) this.#addToState(before, -1);
     this.#addToState(row, 1);
     this.#ignored?.set(row.path, row.state === 'ignored');
+    if (isStopped(row) !== (before !== null && isStopped(before))) this.#onStopChanged(row);
     if (this.#shared === null) return;
     this.#shared.count += Number(isShared(row)) - Number(before !== null && isShared(before));
     if (isShared(row) && !isIdentical(row.remote, row.base!.remote)) this.#shared.outdated.add(row.path);
     else this.#shared.outdated.delete(row.path);
+  }
+
+  #onStopChanged(row: Row): void {
+    this.stoppedChangeCount++;
+    if (isStopped(row)) this.#stopped?.add(row.path);
+    else this.#stopped?.delete(row.path);
   }
 
   #addToState(row: Row, sign: 1 | -1): void {
@@ -85,6 +102,8 @@ export class Tallies {
 
   forget(): void {
     this.#shared = null;
+    this.#stopped = null;
+    this.stoppedChangeCount++;
     this.#byState.clear();
     this.forgetIgnored();
   }
@@ -111,6 +130,10 @@ class Outermost {
     if (siblingCount === 0) this.#childCounts.delete(parent);
     else this.#childCounts.set(parent, siblingCount);
   }
+}
+
+function isStopped({ marks }: Row): boolean {
+  return (marks.stopped ?? marks.withheld) !== undefined;
 }
 
 function isShared({ base, remote, marks }: Row): boolean {

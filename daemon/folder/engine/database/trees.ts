@@ -105,6 +105,7 @@ export class Trees implements TreeView {
     sharedCount: () => this.#countOf(IS_SHARED),
     outdatedPaths: () => this.#pathsOf(`${IS_SHARED} AND remote <> '='`),
     ignoredPaths: () => this.#pathsOf(`state = 'ignored' AND state <> 'synced'`),
+    stoppedPaths: () => this.#pathsOf(`coalesce(marks ->> 'stopped', marks ->> 'withheld') IS NOT NULL`),
     count: (state) => this.#countIn(state),
   });
   /** Caches that no row has a problem, which every report and every round checks. */
@@ -580,6 +581,11 @@ export class Trees implements TreeView {
   /** Returns how many of the group's files have a base here. */
   sharedCount(): number {
     return this.#tallies.shared.count + (this.has('dirty') ? this.#countOf(IS_STILL_HELD) : 0);
+  }
+
+  /** The entries that `mt stop_share` has withdrawn. */
+  get withdrawals(): Readonly<Pick<Tallies, 'stopped' | 'stoppedChangeCount'>> {
+    return this.#tallies;
   }
 
   /** Counts the ignored entries, without those in an ignored directory. */

@@ -19,14 +19,11 @@ import {
   readPrivateRecord,
 } from '../../rules/private-record.ts';
 import type { FolderContext } from '../base/folder-context.ts';
-import { PathRecords } from '../database/path-records.ts';
 import { type Cover, coverAt, mergeCovers, SEEN, UNREAD } from './mark.ts';
 import type { MarkTable } from './mark-table.ts';
 import type { WaitingEntries } from './waiting-entries.ts';
 
 export class Recorder {
-  /** The paths that `mt stop_share` has withdrawn. One counts while its row has the mark `stopped`. */
-  readonly stopped: PathRecords<true>;
   readonly #workspace: FolderContext;
   readonly #table: MarkTable;
   readonly #waiting: WaitingEntries;
@@ -38,7 +35,6 @@ export class Recorder {
   #isForeign = false;
 
   constructor(workspace: FolderContext, table: MarkTable, waiting: WaitingEntries) {
-    this.stopped = new PathRecords(workspace.db, 'stopped');
     this.#workspace = workspace;
     this.#table = table;
     this.#waiting = waiting;
@@ -46,7 +42,6 @@ export class Recorder {
 
   /** Has the record read again, as after a rollback. */
   reload(): void {
-    this.stopped.reload();
     this.#stamp = undefined;
   }
 
@@ -119,8 +114,8 @@ export class Recorder {
 
   /** Returns a text that changes whenever the record's content may. */
   #version(): string {
-    const counts = [this.#table, this.#waiting, this.stopped].map(({ changeCount }) => changeCount);
-    return JSON.stringify([counts, this.#ownRules()]);
+    const { stoppedChangeCount } = this.#workspace.trees.withdrawals;
+    return JSON.stringify([this.#table.changeCount, this.#waiting.changeCount, stoppedChangeCount, this.#ownRules()]);
   }
 
   /** The rules that only this daemon knows. They cover the files that are created after its last scan. */
@@ -143,9 +138,8 @@ export class Recorder {
     }
 
     const { trees } = this.#workspace;
-    const stopped = [...this.stopped.all.keys()].filter((path) => trees.get(path).marks.stopped);
     const waiting = new Map<string, RecordedDirectory>();
-    for (const path of [...this.#waiting.paths(), ...stopped]) {
+    for (const path of [...this.#waiting.paths(), ...trees.withdrawals.stopped]) {
       const isDirectory = ['directory', 'bundle'].includes(trees.get(path).local?.kind ?? '');
       const { names } = getOrInsert(waiting, parentOf(path), () => ({ ...atRoot([]), path: parentOf(path) }));
       names.push(isDirectory ? `${leafName(path)}/` : leafName(path));
