@@ -122,7 +122,7 @@ function takesFiles({ mode, path }: Placement): boolean {
 }
 
 /** Returns the directories above an absolute path, the nearest first. */
-function ancestorsOf(path: string): string[] {
+export function ancestorsOf(path: string): string[] {
   return dirname(path) === path ? [] : [dirname(path), ...ancestorsOf(dirname(path))];
 }
 

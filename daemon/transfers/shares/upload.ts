@@ -5,6 +5,7 @@ import { basename } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import { closing } from '../../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../codec/content/manifest.ts';
+import { decodeTree, type TreeEntry } from '../../../codec/content/tree.ts';
 import { MtError, notLoggedIn, nullOn, withCommand } from '../../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../../codec/ids.ts';
 import { PIECE_SIZE_MIN } from '../../../codec/limits.ts';
@@ -19,7 +20,7 @@ import type { FileHasher } from '../../storage/disk/hash.ts';
 import { isOsMetadata } from '../../storage/disk/tree/metadata.ts';
 import type { Skips } from '../../storage/disk/tree/scan.ts';
 import { SET_ASIDE_DIRECTORY } from '../../storage/disk/tree/system-files.ts';
-import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { findHiddenEdit } from './hidden-edits.ts';
 import { RECORD_MS_MAX, type Shares } from './registry.ts';
 import { openUpload, skipsLike, type UploadSource } from './upload-source.ts';
@@ -34,6 +35,8 @@ export interface UploadRequest {
   readonly mode: 'add' | 'replace' | 'force';
   /** The version that a folder has under that name. */
   readonly inFolder?: LocalVersion | undefined;
+  /** Throws if a directory must not be published. It is not called for a content that the group lists already. */
+  readonly checkEntries?: (directory: string, entries: readonly TreeEntry[]) => void;
   /** Succeed if the file is already shared from here. */
   readonly orKnown?: boolean;
   /** Applies to the tracker calls only, not to hashing. */
@@ -162,6 +165,8 @@ export class Uploads {
     const encoded = encodeManifest(manifest);
     const hash = manifestHash(encoded);
     if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
+    const isNewContent = !listed || !sameBytes(listed.manifest_hash, hash);
+    if (tree && isNewContent) request.checkEntries?.(path, decodeTree(readTreeIndex(tree).document).entries);
     const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
 
     // Another user may have logged in meanwhile, and must not get this share.

@@ -1,12 +1,13 @@
 // What is private in a directory stays so after a reinstall, a suspension, and an attempt to share the directory with
 // another group.
-import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MtError } from '../../../../codec/errors.ts';
-import { pathOfFileName } from '../../../../codec/group-path.ts';
+import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
+import { KEY_BACKUP_ID } from '../../../../codec/system/files/key-backups.ts';
 import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
 import { safety } from '../../../harness/safety.ts';
 import { type LocalMember, LocalTeam } from '../../local-team.ts';
@@ -184,6 +185,46 @@ test('a file that stop_share has withdrawn is not published again by a reinstall
   await sync(bob, lab, bob.path());
   safety.equal(await listed(lab), []);
   safety.is(bob.read('mistake'), 'secret');
+});
+
+test('a withdrawn file that was renamed, or whose directory was, is not published by a reinstall', async () => {
+  const first = await install();
+  for (const path of ['mistake', 'old/mistake', 'old/plan']) bob.write(path, `${path} of ${lab}`);
+  await sync(first, lab, bob.path());
+  for (const path of ['mistake', 'old/mistake'])
+    await first.call('stop_share', { group_id: lab, file_name: fileNameOfPath(path) });
+  await settle(first, lab);
+  renameSync(bob.path('mistake'), bob.path('renamed'));
+  renameSync(bob.path('old'), bob.path('new'));
+  await settle(first, lab);
+  safety.equal(await listed(lab), ['new/plan']);
+  await installations.pop()!.daemon.close();
+  await sync(bob, lab, bob.path());
+  safety.equal(await listed(lab), ['new/plan']);
+});
+
+test("a directory is not shared as one item with a folder's private files, its archive or keys", async () => {
+  for (const path of ['site/index', 'site/config', 'docs/plan', 'docs/plan.tmp', 'build/output']) bob.write(path, path);
+  await bob.call('sync', { group_id: lab, path: bob.path(), paused: true });
+  await ignoreLocally(bob, 'site/config', 'build');
+  await bob.call('sync', { group_id: lab, path: null, paused: false });
+  await settle(bob, lab);
+  const copy = `${bob.path()}-copy`;
+  cpSync(bob.path(), join(copy, 'Team'), { recursive: true });
+  const backups = `${bob.path()}-backups`;
+  const backup = Buffer.alloc(4_096);
+  backup.write('SQLite format 3\0');
+  backup.writeUInt32BE(KEY_BACKUP_ID, 68);
+  mkdirSync(backups);
+  writeFileSync(join(backups, 'monday'), backup);
+
+  const upload = (path: string): Promise<string> => codeOf(bob.call('upload_file', { group_id: sales, path }));
+  for (const path of [bob.path('site'), bob.path(), copy, join(copy, 'Team/site'), backups])
+    safety.is(await upload(path), 'INVALID_ARGUMENT', path);
+  for (const path of ['docs', 'build']) assert.is(await upload(bob.path(path)), 'ok', path);
+  await bob.call('unsync', { group_id: lab });
+  safety.is(await upload(bob.path('site')), 'INVALID_ARGUMENT', 'a rule outlasts its folder');
+  safety.equal(await listed(sales), ['build', 'docs']);
 });
 
 test('a backup that is copied into a running folder brings the record along', async () => {
