@@ -24,7 +24,7 @@ import { requireNotHomeOrRoot } from '../input/arguments.ts';
 import { readGroupPath } from '../input/group-paths.ts';
 import { askLine } from '../input/passwords.ts';
 import { type FolderChange, type GuardAction, readSyncAction, type TypedSelection } from '../input/sync-action.ts';
-import { archiveLimitWarnings } from '../render/archive-limit.ts';
+import { previewArchiveLimit } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import {
   comparisonJson,
@@ -311,7 +311,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const bytes = isUnlimited || /^default$/i.test(typed.trim()) ? null : parseSize('--archive-limit', typed);
     if (!isUnlimited && !isConfirmed) {
       const archive = await this.rpc('preview_archive', { group_id });
-      await this.confirm(archiveLimitWarnings(group_id, { typed, bytes }, archive), 'Set this limit?');
+      const { warnings, isDeleting } = previewArchiveLimit(group_id, { typed, bytes }, archive);
+      if (isDeleting && !this.canAsk) throw new MtError('NEEDS_ATTENTION', warnings.join(' '), 'Add --yes to do it.');
+      await this.confirm(warnings, 'Set this limit?');
     }
     await this.rpc('limit_archive', { group_id, bytes: isUnlimited ? Number.MAX_SAFE_INTEGER : bytes });
     const limit = isUnlimited

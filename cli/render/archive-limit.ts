@@ -10,17 +10,18 @@ import { formatSize, plural } from './numbers.ts';
 const USEFUL_BYTES_MIN = 2 ** 20;
 
 /**
- * Returns the warnings for a new limit; none if it deletes nothing.
+ * Returns the warnings for a new limit, and whether it deletes something at once.
  * @param limit `bytes` null is the default limit.
  */
-export function archiveLimitWarnings(
+export function previewArchiveLimit(
   groupId: string,
   limit: { readonly typed: string; readonly bytes: number | null },
   archive: Result<ControlApi, 'preview_archive'>,
-): string[] {
+): { warnings: string[]; isDeleting: boolean } {
   const bytes = limit.bytes ?? archive.default_limit ?? Number.POSITIVE_INFINITY;
   const warnings: string[] = [];
-  if (archive.size > bytes) {
+  const isDeleting = archive.size > bytes;
+  if (isDeleting) {
     const has = `${plural(archive.files, 'earlier version or deleted file', 'earlier versions and deleted files')} (${formatSize(archive.size)})`;
     const lost = bytes === 0 ? 'them all' : `at least ${formatSize(archive.size - bytes)} of them`;
     warnings.push(
@@ -34,5 +35,5 @@ export function archiveLimitWarnings(
       : 'For no limit, write: none';
     warnings.push(`From now on, earlier versions beyond ${formatSize(bytes)} are deleted at once. ${advice}`);
   }
-  return warnings;
+  return { warnings, isDeleting };
 }

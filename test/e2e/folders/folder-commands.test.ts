@@ -162,10 +162,10 @@ runSideBySide('folder commands', [
       assert.is((await mt.done).exit, 130);
       for (const limit of ['none', '5G', 'default'])
         assert.is((await typed(b, 'sync', '--archive-limit', limit)).stderr, '');
-      assert.match(
-        (await typed(b, 'sync', '--archive-limit', '0')).stderr,
-        /^Warning: .*\(42 B\).* deletes them all .* none\n/,
-      );
+      const refused = await typed(b, 'sync', '--archive-limit', '0');
+      assert.is(refused.exit, 9);
+      assert.match(refused.stderr, /\(42 B\).* deletes them all [\s\S]*--yes/);
+      await b.ok('sync', '--archive-limit', '0', '--yes');
       await until('undo reaches less far', async () => (await b.status()).undo_limited, { everyMs: 200 });
       assert.ok((await b.status()).undo_since! > undo_since!);
     },

@@ -181,7 +181,7 @@ runSideBySide('rewind and snapshots', [
       const middle = await revisionOf(a);
       a.write({ pinned: 'new', free: 'newer' });
       await revisionOf(a);
-      await b.ok('sync', '--archive-limit', '0');
+      await b.ok('sync', '--archive-limit', '0', '--yes');
       const archived = () => readdirSync(join(b.root, ARCHIVE, b.group)).filter((name) => /^[0-9a-f]{64}-/.test(name));
       await until('one file is left in the archive', () => archived().length === 1);
       await settle(b);

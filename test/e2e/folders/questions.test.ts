@@ -52,7 +52,7 @@ runSideBySide('questions with --json', [
       await a.ok('wait');
       safety.is(await questionOf(scene, a, ['purge', group, 'draft', '--json']), 'Purge it?');
       safety.is(await questionOf(scene, a, ['rewind', group, '--to', 'before', '--json']), 'Rewind for every member?');
-      await isLeftOut('Set this limit?', a, 'sync', group, '--archive-limit', '0');
+      assert.is(await questionOf(scene, a, ['sync', group, '--archive-limit', '0']), 'Set this limit?');
 
       await b.ok('unsync', '--yes');
       a.write({ only: 'only here' });

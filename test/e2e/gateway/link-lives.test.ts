@@ -119,7 +119,7 @@ runSideBySide('the life of a link', [
     name: 'a file without a copy is named, and its link is listed as gone after an edit',
     async run(scene) {
       const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'a.txt': 'first' })]);
-      await a.ok('sync', '--archive-limit', '0');
+      await a.ok('sync', '--archive-limit', '0', '--yes');
       const { stdout, stderr } = await a.member.mt('link', a.group, 'a.txt', '--timeout', '60');
       assert.match(stderr, /No copy was kept .*: a\.txt\./s);
       a.write({ 'a.txt': 'second' });
