@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { EXIT_OF, isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Answer } from '../answers/answer-types.ts';
@@ -111,6 +111,7 @@ The publisher of the file, the owner and admins can do this, while a computer th
         `${plural(refused.count, 'file')} did not come back. The first reason: ${refused.first_reason}${names}`,
       );
     }
+    if (answer.unconfirmed) this.exitNumber = EXIT_OF.NO_SEEDERS;
     const what = links.includes(path)
       ? `the link ${escapeForTerminal(path)} in ${group_id}`
       : `${new Intl.ListFormat('en-GB').format(counts)} of ${placeOf(group_id, path)}`;

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { hasCause } from '../../codec/causes/causes.ts';
 import type { RewindResult } from '../../codec/control/rewind-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { EXIT_OF, isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Moment } from '../../codec/tracker/rewind-rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -25,7 +25,7 @@ export default class Rewind extends BaseCommand<'rewind'> {
   static override description =
     `Returns a group's files, or one directory, to an earlier moment. It undoes edits, deletions, renames and new files, for every member.
 
-It shows what it will do and asks first. It adds new versions and erases no history, so you can undo it. A file stays as it is if no computer that is online has its earlier content. If it is interrupted, run it again.`;
+It shows what it will do and asks first. It adds new versions and erases no history, so you can undo it. A file stays as it is if no computer that is online has its earlier content, and the exit code is 7 if one that is offline has it. If it is interrupted, run it again.`;
   static override examples = [
     { description: 'See what would change:', command: 'mt rewind lab --to 2h --dry-run' },
     { description: 'Return one directory to a snapshot:', command: 'mt rewind lab data --to submitted' },
@@ -52,6 +52,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     'NO_SUCH_FILE',
     'NO_SUCH_MEMBER',
     'NO_SUCH_SNAPSHOT',
+    'NO_SEEDERS',
     'NOT_MEMBER',
     'FORBIDDEN',
     'LOCKED',
@@ -108,6 +109,10 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     const isIncomplete = result.unavailable.length + result.skipped.length > 0;
     if (isIncomplete) this.printResult(json, () => text);
     else this.done(json, text);
+
+    if (!result.unconfirmed) return;
+    this.warning('The rewind is incomplete. Repeat it when the computers that have those files are online.');
+    this.exitNumber = EXIT_OF.NO_SEEDERS;
   }
 }
 

@@ -409,6 +409,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'action, dry_run': '',
   'examples.from': 'Its present path, if it moves back; otherwise null',
   'rewind.unavailable': 'The paths that stay, because no computer that is online has the earlier content',
+  'rewind.unconfirmed': 'How many of those a computer that is offline or paused has. A rewind then exits with 7',
   skipped: 'The paths that stay, because they were changed later',
   thinned: 'The paths that get an older version, because the exact one is no longer kept',
 

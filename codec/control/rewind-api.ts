@@ -41,6 +41,8 @@ const rewoundSchema = v.strictObject({
   ),
   /** No computer has confirmed a copy of the earlier content, so the present file stays. */
   unavailable: pathsSchema,
+  /** How many of those have a holder that may confirm its copy later. Absent if none. */
+  unconfirmed: v.optional(countSchema),
   /** Left alone because of a later change. */
   skipped: pathsSchema,
   /** Restored to an older version than the exact one, which was thinned out. */
@@ -80,6 +82,8 @@ export const rewindApi = {
       /** Nothing came back, because what was deleted at `path` has moved with its directory to this path. */
       moved_to: v.optional(v.string()),
       refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string(), paths: pathsSchema })),
+      /** How many of those have a holder that may confirm its copy later. Absent if none. */
+      unconfirmed: v.optional(countSchema),
     }),
   ),
   /** Sets the archive's size limit. null restores the default. */

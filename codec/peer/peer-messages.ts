@@ -171,7 +171,8 @@ const payloads = {
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
   /**
-   * Each copy has the low 32 bits of the inode numbers that are to be deleted. The flag marks a download's request.
+   * Each copy has the low 32 bits of the inode numbers that are to be deleted. The first flag marks a download's
+   * request, and the second one a request on which nothing is deleted.
    */
   confirm: v.tuple([
     piece,
@@ -182,6 +183,7 @@ const payloads = {
         v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRM_INODES_MAX))),
       ]),
     ),
+    v.optional(v.boolean()),
     v.optional(v.boolean()),
   ]),
   confirmed: v.tuple([piece, v.array(v.boolean())]),

@@ -38,6 +38,18 @@ testOrSkip(test, 'a keeper on bindfs counts, but confirms only once it is listed
   });
 });
 
+testOrSkip(test, 'a keeper on bindfs secures a snapshot, and its copy can be restored', whyNoBindfs, async () => {
+  const group_id = team.groupId;
+  await withBindfs(bob.path(), [], async () => {
+    await bob.call('keep', { group_id, path: bob.path() });
+    await ann.publish('notes', 'first');
+    await ann.call('snapshot', { group_id, name: 's' });
+    await ann.publish('notes', 'second');
+    await bob.call('wait_for_folder', { group_id });
+    assert.is((await ann.call('restore_file', { group_id, file_name: 'notes', version: 1 })).version, 3);
+  });
+});
+
 testOrSkip(test, 'an update on a remote mount keeps a needed content despite a confirmer', whyNoBindfs, async () => {
   const group_id = team.groupId;
   // bindfs names its mount after this path, so that it looks like one of sshfs.

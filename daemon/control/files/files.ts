@@ -2,7 +2,7 @@
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type FilesPage, fromFilesPage } from '../../../codec/control/control-versions.ts';
-import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import { type ErrorCode, MtError, nullOn, toMtError, withCommand } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { HISTORY_LATEST_EVENTS, listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Columns, packColumns, type Row } from '../../../codec/wire/columns.ts';
@@ -11,6 +11,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
 import { uploadFile } from '../../folder/service/upload.ts';
 import { columnsIn } from '../../network/trackers/listing.ts';
+import { unreportedStopError } from '../../transfers/shares/errors.ts';
 import { cloneErrorOf } from '../base/clone.ts';
 import { type ControlContext, callOptions, fileRefOf } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
@@ -100,26 +101,36 @@ export function fileHandlers({
 
     stop_share: async (params) => {
       const file = fileRefOf(params);
-      if (!params.yes) await requireSnapshotsIntact(client, params);
-      await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
-      return {};
+      const unanswered = params.yes ? null : await requireSnapshotsIntact(client, params);
+      const stopped = shares.stop(file, unanswered ? 0 : params.timeout_ms, await folders.files.stop(file));
+      if (!unanswered) return stopped.then(() => ({}));
+
+      // The timeout is used up, and an unchecked stop is no success even if the trackers have just returned.
+      await stopped.catch(nullOn(...UNANSWERED));
+      const { code, reason } = unreportedStopError(unanswered);
+      const advice =
+        'The daemon will tell them. They could not check the snapshots: if one needs the file, share it again.';
+      throw new MtError(code, reason, advice);
     },
   };
 }
 
+const UNANSWERED: ErrorCode[] = ['TRACKER_UNREACHABLE', 'NO_QUORUM', 'OUTCOME_UNKNOWN', 'TIMEOUT', 'OVERLOADED'];
+
 /**
  * Refuses a `stop_share` that takes a file from a snapshot. A share can end without the trackers, so only their answer
  * refuses it.
+ * @returns why the trackers gave no answer; null if they did.
  * @throws MtError NEEDS_ATTENTION
  */
 async function requireSnapshotsIntact(
   client: ControlContext['client'],
   params: { group_id: string; file_name: string; timeout_ms?: number | undefined },
-): Promise<void> {
-  if (!client.tracker && client.connectionError) return;
+): Promise<MtError | null> {
   const { group_id, file_name } = params;
-  const plan = await client.read('plan_stop_share', { group_id, file_name }, callOptions(params)).catch(nullOn());
-  if (!plan?.snapshots.length) return;
+  const plan = await client.read('plan_stop_share', { group_id, file_name }, callOptions(params)).catch(toMtError);
+  if (plan instanceof MtError) return UNANSWERED.includes(plan.code) ? plan : null;
+  if (plan.snapshots.length === 0) return null;
   const snapshots = `snapshot${plan.snapshots.length > 1 ? 's' : ''} ${plan.snapshots.join(', ')}`;
   throw new MtError(
     'NEEDS_ATTENTION',

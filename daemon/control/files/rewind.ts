@@ -48,7 +48,9 @@ export function rewindHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const pathsOf = (kind: Deleted['kind']) => restored.flatMap((entry) => (entry.kind === kind ? entry.path : []));
       const refused = first ? { count: refusals.length, first_reason: first.message, paths: refusedPaths } : null;
       const moved = movedTo !== undefined && { moved_to: movedTo };
-      return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused, ...moved };
+      const unconfirmed = refusals.filter(({ code }) => code === 'NO_SEEDERS').length;
+      const back = { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory') };
+      return { ...back, refused, ...moved, ...(unconfirmed > 0 && { unconfirmed }) };
     },
     limit_archive: async ({ group_id, bytes }) => {
       await folders.active();

@@ -25,6 +25,8 @@ export interface RewindRequest {
 
 type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; by_entry: true };
 
+type ProvenPlan = RewindPlan & { differences: Difference[]; unconfirmed: number };
+
 /** The tracker calls of a rewind, for one group. All calls throw MtError. */
 export interface RewindTrackers extends Reverter {
   /** Returns the reverts that `revert` would refuse for lack of fresh proof. It changes nothing. */
@@ -54,20 +56,22 @@ export async function rewind(trackers: RewindTrackers, request: RewindRequest): 
   }
 
   const { unavailable, skipped } = leftBy(plan);
+  let { unconfirmed } = plan;
   const undone = new Set(plan.differences.map(keyOf));
   for (const { difference } of plan.reverts) undone.delete(keyOf(difference));
   for await (const { item, reason } of sendReverts(trackers, plan.reverts, revertOf)) {
     const { path, now, before } = item.difference;
     if (!['stale', 'unavailable', 'unconfirmed'].includes(reason)) throw refusedBy(reason, path, current);
     undone.add(keyOf(item.difference));
+    if (reason === 'unconfirmed') unconfirmed++;
     const isUsedDirectory = before === null && now!.kind === 'directory';
     if (!isUsedDirectory) (reason === 'stale' ? skipped : unavailable).push(path);
   }
   const done = preview.reverts.filter(({ difference }) => !undone.has(keyOf(difference)));
-  return { ...about, ...summaryOf(done), unavailable, skipped };
+  return { ...about, ...summaryOf(done), ...leftBy({ unavailable, skipped, unconfirmed }) };
 }
 
-async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPlan & { differences: Difference[] }> {
+async function planOf(trackers: RewindTrackers, scope: Scope): Promise<ProvenPlan> {
   const differences: Difference[] = [];
   for await (const page of pagesOf((after) => trackers.differences({ ...scope, after })))
     differences.push(...page.differences);
@@ -78,14 +82,14 @@ async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPla
   const unproven = new Set<Difference>();
   for await (const { item } of sendReverts({ revert: trackers.prove }, restores, revertOf))
     unproven.add(item.difference);
-  if (unproven.size === 0) return { ...plan, differences };
+  if (unproven.size === 0) return { ...plan, differences, unconfirmed: 0 };
 
   for (const difference of unproven) difference.verdict = 'unavailable';
-  return { ...planRewind(differences), differences };
+  return { ...planRewind(differences), differences, unconfirmed: unproven.size };
 }
 
-function leftBy({ unavailable, skipped }: RewindPlan) {
-  return { unavailable: [...unavailable], skipped: [...skipped] };
+function leftBy({ unavailable, skipped, unconfirmed }: Pick<ProvenPlan, 'unavailable' | 'skipped' | 'unconfirmed'>) {
+  return { unavailable: [...unavailable], skipped: [...skipped], ...(unconfirmed > 0 && { unconfirmed }) };
 }
 
 /**

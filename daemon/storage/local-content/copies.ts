@@ -139,8 +139,7 @@ export class LocalCopies {
 
     for (const holder of this.#holders) {
       const rest = open.filter((claim) => claim.isForDownload && !confirmed.has(claim));
-      const hashes = rest.map(({ hash }) => hash);
-      const verified = hashes.length > 0 ? await holder.verify?.(groupId, hashes) : [];
+      const verified = rest.length > 0 ? await holder.verify?.(groupId, rest) : [];
       for (const [index, claim] of rest.entries()) if (verified?.[index]) confirmed.add(claim);
     }
     return claims.map((claim) => confirmed.has(claim));

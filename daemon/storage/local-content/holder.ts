@@ -77,6 +77,8 @@ export interface CopyClaim {
   readonly path: string | null;
   /** The requester deletes a download, so a watch, a single share or another download counts too. */
   readonly isForDownload?: boolean | undefined;
+  /** The requester deletes nothing, so a copy on a mount that may write back counts too. */
+  readonly isForReading?: boolean | undefined;
   /** The files that the requester deletes, by `shortInodeOf`. Two daemons may share a directory. */
   readonly inodes?: readonly number[] | undefined;
 }
@@ -107,5 +109,5 @@ export interface Holder {
   /** As `confirm`, for the copies without a path. */
   confirmRemote?(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]>;
   /** As `confirm`, for a holder without that undertaking. Only another daemon's download relies on it. */
-  verify?(groupId: string, hashes: readonly string[]): Promise<boolean[]>;
+  verify?(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]>;
 }

@@ -15,10 +15,10 @@ const HASHED_BYTES_MAX = 64 * 1024 * 1024;
 export function withVerification(holder: Holder): Holder {
   return {
     ...holder,
-    async verify(groupId, hashes) {
-      const check = new CopyCheck();
+    async verify(groupId, claims) {
+      const check = new CopyCheck(claims.every(({ isForReading }) => isForReading) ? [] : readMounts());
       const answers: boolean[] = [];
-      for (const hash of hashes) {
+      for (const { hash } of claims) {
         const copies = holder.find({ groupId, manifestHash: Buffer.from(hash, 'hex') }, 'peer');
         answers.push(await check.isAnySound([...copies]));
       }
@@ -29,8 +29,13 @@ export function withVerification(holder: Holder): Holder {
 
 /** Checks the copies of one call. */
 class CopyCheck {
-  readonly #mounts: readonly Mount[] = readMounts();
+  readonly #mounts: readonly Mount[];
   #bytesLeft = HASHED_BYTES_MAX;
+
+  /** @param mounts a copy on one of these that may write back is refused. */
+  constructor(mounts: readonly Mount[]) {
+    this.#mounts = mounts;
+  }
 
   async isAnySound(copies: readonly LocalCopy[]): Promise<boolean> {
     // A copy that cannot be read proves nothing.

@@ -67,7 +67,8 @@ export class CopyFinder {
     let hasOnlineHolder = false;
     const confirm: ProofPorts['confirm'] = (holder, claims) => {
       hasOnlineHolder = true;
-      return ports.confirm(holder, isAnyCopy ? claims.map(({ hash }) => ({ hash, path: null })) : claims);
+      const forReading = claims.map(({ hash, path }) => ({ hash, path: isAnyCopy ? null : path, isForReading: true }));
+      return ports.confirm(holder, forReading);
     };
 
     const confirmed = new Set<string>();

@@ -95,6 +95,7 @@ class ProofSession implements ConnectionOwner {
       piece: 0,
       copies: copies.map(({ hash, path, inodes = [] }) => [Buffer.from(hash, 'hex'), path, [...inodes]]),
       isForDownload: copies.every(({ isForDownload }) => isForDownload),
+      isForReading: copies.every(({ isForReading }) => isForReading),
     });
     const confirmed = await answer;
     if (confirmed.length !== copies.length)

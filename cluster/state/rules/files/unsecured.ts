@@ -12,15 +12,18 @@ import { requireSyncedGroup } from '../../queries/tree-queries.ts';
 import { receiversOf } from '../../tree/confirmers.ts';
 import { listSnapshotEntries } from './tree-snapshots.ts';
 
-/** Returns one page of a snapshot's files of which no keeper, store or archive is known to have a copy. */
+/** Returns one page of a snapshot's files that no online keeper, store or archive is known to have. */
 export function listUnsecured(
   state: State,
   actor: Actor,
   params: GroupParams & { readonly name: string; readonly after: string | null },
 ): { files: UnsecuredFile[]; next: string | null } {
   const group = requireSyncedGroup(state, actor, params.group_id);
-  const secures = (holder: Daemon, isCurrent: boolean): boolean =>
+  const isKept = (holder: Daemon, isCurrent: boolean): boolean =>
     isCounted(holder, group) && !isOneEditFromLoss([holder], group, isCurrent);
+  // An offline keeper may have lost its copy since its last report.
+  const secures = (holder: Daemon, isCurrent: boolean): boolean =>
+    holder.session?.online === true && isKept(holder, isCurrent);
 
   // The tallies answer for an unchanged tree that keepers have completely, whatever its size.
   const isAllKept =
@@ -44,6 +47,9 @@ export function listUnsecured(
     // A keeper's own upload is a file outside its folder, which may have left that path out.
     const isUploader = ({ user }: Daemon): boolean => !user.isStore && twins.some(({ by }) => by === user.id);
     if ([...holders].some((holder) => secures(holder, isCurrent) && !isUploader(holder))) return [];
+
+    // A file that only keepers have is beyond the reach of an edit, and of the maker too.
+    if (holders.size > 0 && [...holders].every((holder) => isKept(holder, isCurrent) && !isUploader(holder))) return [];
 
     if ([...holders].filter((holder) => isCounted(holder, group)).length > 1)
       return [{ path, hash, copies: 'several' }];

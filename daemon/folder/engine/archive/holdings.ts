@@ -146,7 +146,9 @@ export class Holdings {
       return [];
     }
     return copies.map(
-      ({ hash, path }) => !evicting.has(hash) && this.#witnesses(hash, path).some((witness) => this.#isSound(witness)),
+      (claim) =>
+        !evicting.has(claim.hash) &&
+        this.#witnesses(claim.hash, claim.path).some((witness) => this.#isSound(witness, claim)),
     );
   }
 
@@ -169,10 +171,10 @@ export class Holdings {
     ];
   }
 
-  #isSound({ diskPath, local }: Pick<Holding, 'diskPath' | 'local'>): boolean {
+  #isSound({ diskPath, local }: Pick<Holding, 'diskPath' | 'local'>, { isForReading }: CopyClaim): boolean {
     try {
       // Such a mount reads a file from its cache, whether or not the upload will ever succeed.
-      if (this.#workspace.disk.isWriteBack(diskPath)) return false;
+      if (!isForReading && this.#workspace.disk.isWriteBack(diskPath)) return false;
       if (local.kind === 'file') this.#workspace.disk.readHead(diskPath, 1);
       return this.isUnchanged(diskPath, local);
     } catch {

@@ -259,7 +259,8 @@ export class PeerConnection {
     const { type, piece } = detail;
     if (type === 'describe') this.#sendFrame(type, [piece]);
     else if (type === 'outline') this.#sendFrame(type, [piece, detail.bytes]);
-    else if (type === 'confirm') this.#sendFrame(type, [piece, detail.copies, detail.isForDownload ?? false]);
+    else if (type === 'confirm')
+      this.#sendFrame(type, [piece, detail.copies, detail.isForDownload ?? false, detail.isForReading ?? false]);
     else if (type === 'confirmed') this.#sendFrame(type, [piece, detail.answers]);
     else if (type === 'batch')
       this.#sendFrame(type, [piece, detail.ticket, detail.hashes, detail.wanted, detail.follows ?? false]);

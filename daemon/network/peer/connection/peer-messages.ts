@@ -12,6 +12,7 @@ export type ExtensionMessage =
       readonly piece: number;
       readonly copies: [hash: Uint8Array, path: string | null, inodes: number[] | undefined][];
       readonly isForDownload?: boolean | undefined;
+      readonly isForReading?: boolean | undefined;
     }
   | { readonly type: 'confirmed'; readonly piece: number; readonly answers: boolean[] }
   | { readonly type: 'describe'; readonly piece: number }
@@ -91,8 +92,8 @@ export function toExtensionMessage(type: ExtensionMessage['type'], payload: Buff
   }
   // Copied, because the payload is valid only during this call.
   if (type === 'confirm') {
-    const [piece, copies, isForDownload] = decodePeerFrame(type, Buffer.from(payload));
-    return { type, piece, copies, isForDownload };
+    const [piece, copies, isForDownload, isForReading] = decodePeerFrame(type, Buffer.from(payload));
+    return { type, piece, copies, isForDownload, isForReading };
   }
   if (type === 'batch') {
     const [piece, ticket, hashes, wanted, follows] = decodePeerFrame(type, Buffer.from(payload));

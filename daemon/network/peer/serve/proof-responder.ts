@@ -28,13 +28,13 @@ export class ProofResponder {
   respond(
     connection: PeerConnection,
     groupId: string,
-    { piece, copies, isForDownload }: Extract<ExtensionMessage, { type: 'confirm' }>,
+    { piece, copies, isForDownload, isForReading }: Extract<ExtensionMessage, { type: 'confirm' }>,
   ): void {
     if (this.#busy.has(connection)) return connection.fail(new MtError('PROTOCOL', 'confirm: expected one at a time'));
     this.#busy.add(connection);
     this.#check(
       groupId,
-      copies.map(([hash, path, inodes]) => ({ hash: hexOf(hash), path, isForDownload, inodes })),
+      copies.map(([hash, path, inodes]) => ({ hash: hexOf(hash), path, isForDownload, isForReading, inodes })),
     ).then(
       (answers) => {
         this.#busy.delete(connection);

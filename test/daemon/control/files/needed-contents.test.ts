@@ -75,6 +75,16 @@ test('a snapshot copies a file only if no second computer confirms it', async ()
   });
 });
 
+test('a snapshot copies a file whose keeper is offline', async () => {
+  ann.write('a', 'first');
+  await Promise.all([sync(ann), bob.call('keep', { ...group(), path: bob.path() })]);
+  await untilCopies(1, 2);
+  await withoutBob(async () => {
+    await ann.call('snapshot', { ...group(), name: 's' });
+    safety.equal(archivedOn(ann), ['first']);
+  });
+});
+
 test('a snapshot that the archive has no room for is taken, and fails without yes', async () => {
   ann.write('a', 'first');
   await sync(ann);
@@ -132,7 +142,8 @@ test('no restore, undo or rewind brings back a version whose only holder is offl
     const deletion = { ...group(), path: 'gone', since: 0, at: Date.now() + 60_000 };
     safety.is(await codeOf(ann.call('restore_deleted', deletion)), 'NO_SEEDERS');
     for (const dry_run of [true, false]) {
-      const { unavailable, restored, removed } = await ann.call('rewind', { ...rewind, dry_run });
+      const { unavailable, restored, removed, unconfirmed } = await ann.call('rewind', { ...rewind, dry_run });
+      safety.is(unconfirmed, 2);
       safety.equal({ unavailable, restored, removed }, { unavailable: ['a', 'gone'], restored: 0, removed: 1 });
     }
   });
@@ -141,6 +152,18 @@ test('no restore, undo or rewind brings back a version whose only holder is offl
     return (await ann.call('rewind', { ...rewind, dry_run: true })).restored === 2;
   });
   assert.is((await ann.call('rewind', { ...rewind, dry_run: false })).restored, 2);
+});
+
+test('a directory restore counts the files that it leaves out for lack of proof', async () => {
+  for (const name of ['a', 'gone']) await ann.publish(name, name);
+  await bob.download('gone');
+  await untilCopies(1, 2, 'gone');
+  for (const name of ['a', 'gone']) await ann.call('remove_file', file(name));
+  rmSync(ann.path('gone'));
+  await withoutBob(async () => {
+    const { files, unconfirmed } = await ann.call('restore_directory', { ...group(), path: '' });
+    safety.equal({ files, unconfirmed }, { files: ['a'], unconfirmed: 1 });
+  });
 });
 
 test("a restore relies on this computer's own copy, and a rewind moves a file back without any", async () => {
@@ -170,6 +193,15 @@ test('a repeated keep changes only the given options, and the earlier versions o
   await bob.call('unkeep', group());
   safety.equal(await keep({}), { room: null, copies: null, versions: 5 });
   assert.equal(await keep({ versions: 0 }), { room: null, copies: null, versions: 0 });
+});
+
+test('stop_share without the trackers stops sharing, and fails for the unchecked snapshots', async () => {
+  await ann.publish('a', 'first');
+  await team.cluster.stopOne(1);
+  const error = await ann.call('stop_share', { ...file(), timeout_ms: 200 }).catch((caught: MtError) => caught);
+  safety.match(String((error as MtError).suggestion), 'could not check the snapshots');
+  assert.is(ann.daemon.context.shares.find({ groupId: team.groupId, fileName: 'a' }), null);
+  await team.cluster.startOne(1);
 });
 
 test.run();
