@@ -253,7 +253,7 @@ export function fallBackFromWithdrawn(tx: Transaction, file: File, holder: Daemo
 
 /**
  * Publishes `held` as the fallback for a lost or withdrawn version. A folder that turns out to have a lost version
- * publishes it again.
+ * publishes it again. If a guest may not read `held`, the file stays listed without a copy until a member restores it.
  */
 function publishAgain(
   tx: Transaction,
@@ -262,6 +262,7 @@ function publishAgain(
   cause: Pick<User, 'id'>,
   outcome: 'lost' | 'withdrawn',
 ): void {
+  if (predatesGuest(tx.state, held)) return;
   const next = publishNextVersion(tx, file, held.content, { id: held.by }, file.publisher, held);
   // A version that was retired before rules 3 has no `began`.
   const fallbackTo = held.fallbackTo || held.began || 1;
@@ -271,6 +272,12 @@ function publishAgain(
   const content = { version: next.version, size, manifest_hash: fromHex(manifestHash) };
   tx.emit({ type: 'file_restored', ...eventFileFields(next), user_id: cause.id, ...content });
   enforceVersionLimit(tx.state, next);
+}
+
+/** Reports whether a version that no snapshot has was retired before one of the group's guests joined. */
+function predatesGuest({ version, spans }: State, { group, retired, content }: File): boolean {
+  if (version < RULES_SINCE.guestHistory || spans.isPinned(group, content.manifestHash)) return false;
+  return [...group.members.values()].some(({ user, joined }) => user.isGuest && retired <= joined);
 }
 
 /**

@@ -1,6 +1,7 @@
 // The gate at a tracker that lags behind the log, and what the simulator of guests does not observe.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { commandHandlers } from '../../../../cluster/node/server/commands.ts';
 import type { ServerContext } from '../../../../cluster/node/server/context.ts';
 import { withGuestGate } from '../../../../cluster/node/server/guest-gate.ts';
 import { countCopies, overview } from '../../../../cluster/state/queries/copy-queries.ts';
@@ -44,6 +45,32 @@ test('a tracker that has missed an addition does not refuse the guest', async ()
   setGuest(world);
   const add = () => ok(world.runCluster('grant_membership', { group_id: 'other', user_id: 'abe', role: 'member' }));
   assert.is(await readBehind(world, add, 'list_members', 'other'), 'OK');
+});
+
+test("under rules 11, a guest's restore or rewind is refused before it reaches the log", async () => {
+  const world = StateWorld.ofToday(11).people('abe', 'ann').group('g', 'ann', 'abe');
+  ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
+  const ann = new TestFolder(world, 'ann');
+  ann.commit([ann.put('plan', 'secret')]);
+  ann.commit([ann.put('plan', 'public')], { hold: ['secret'] });
+  setGuest(world);
+  const engine = { readBarrier: async () => {}, propose: async () => ({ ok: true, result: {} }) };
+  const context = { state: () => world.state, engine, leases: {} } as unknown as ServerContext;
+  const outcomesOf = (user: string) => {
+    const params = { ...G, request: {}, session: world.session(user), file_name: 'plan', version: 1, reverts: [] };
+    const call = [context, { fingerprint: fingerprintOf(user) }, params, {}] as [never, never, never, never];
+    const sent = [commandHandlers.restore_file(...call), commandHandlers.revert(...call)];
+    return Promise.all(
+      sent.map((outcome) =>
+        Promise.resolve(outcome).then(
+          () => 'logged',
+          ({ code }: MtError) => code,
+        ),
+      ),
+    );
+  };
+  safety.equal(await outcomesOf('abe'), ['PROTOCOL_VERSION', 'PROTOCOL_VERSION']);
+  assert.equal(await outcomesOf('ann'), ['logged', 'logged']);
 });
 
 test("a guest's spool, which has no session, cannot tell which groups exist", () => {

@@ -1,6 +1,7 @@
 // A guest's history begins when it joins. guest-view.test.ts checks the same in random histories.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { toHex } from '../../../../cluster/state/base/bytes.ts';
 import { locateFile } from '../../../../cluster/state/queries/locating.ts';
 import { resolveMoment } from '../../../../cluster/state/queries/timeline-queries.ts';
 import { checkPast } from '../../../../cluster/state/queries/tree-queries.ts';
@@ -9,7 +10,7 @@ import { stateOfPath } from '../../../../cluster/state/tree/path-history.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import type { Moment } from '../../../../codec/tracker/rewind-rpc.ts';
 import { safety } from '../../../harness/safety.ts';
-import { hashOf } from '../folder.ts';
+import { hashOf, TestFolder } from '../folder.ts';
 import { ok, refused } from '../world.ts';
 import { Project } from './guest-project.ts';
 import { readEverything } from './guest-reads.ts';
@@ -116,6 +117,28 @@ test('a guest cannot restore an old content for which thinning lets a later revi
   const revert = { path: 'plan', expect: ann.at('plan')!.revision, revision, from: null };
   const { reply } = world.run('gus', 'revert', { ...G, reverts: [revert] });
   safety.equal(reply, { ok: true, result: { refused: [{ index: 0, reason: 'unavailable' }] } });
+});
+
+test('no fallback makes a version from before a guest joined current, and the file stays listed', () => {
+  for (const [rules, expected] of [
+    [undefined, 'latest'],
+    [11, 'secret'],
+  ] as const) {
+    const project = new Project(rules);
+    const { world, ann } = project;
+    ann.commit([ann.put('plan', 'secret')]);
+    ann.commit([ann.put('plan', 'public')], { hold: ['secret'] });
+    project.admitGuest('gus');
+    const gus = new TestFolder(world, 'gus');
+    gus.commit([gus.put('plan', 'latest')]);
+    ann.commit([], { release: ['public'] });
+
+    gus.commit([], { release: ['latest'] });
+    safety.is(
+      world.state.entries.file(world.state.groups.get('g')!, 'plan')!.content.manifestHash,
+      toHex(hashOf(expected)),
+    );
+  }
 });
 
 test('under rules 11, a guest restores a file from before it joined, as in release 0.11.0', () => {
