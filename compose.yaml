@@ -73,7 +73,7 @@ services:
     <<: *program
     command: [mt-peerd, "0.0.0.0:18000", /config/trackers.txt, --announce, "keeper:18000"]
     volumes: [keeper:/data, "config:/config:ro"]
-  # The page for browsers, at https://localhost:8443 with a self-signed certificate. It gets no cluster key, so for links, record it once, with the key from its log:
+  # The page for browsers, at https://localhost:8443 with a self-signed certificate. It gets no cluster key, so for links and uploads, record it once, with the key from its log:
   #   docker compose exec tracker-1 mt-trackerd limits --gateway-url https://localhost:8443 --gateway-key FINGERPRINT --tracker-info /config/trackers.txt --cluster-key /key/cluster.key
   gateway:
     <<: *program
