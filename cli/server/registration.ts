@@ -9,10 +9,10 @@ import type { NameSubject } from '../../codec/tracker/people-api.ts';
 import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
-/** Reports whether the next start founds a cluster. A script or a volume may have made the empty directory. */
+/** Reports whether the next start founds a cluster. A script may have made the directory, or mounted a disk there. */
 export function isFounding(): boolean {
   const directory = ownTrackerDir(process.env);
-  return !existsSync(directory) || orNull(() => readdirSync(directory).length) === 0;
+  return !existsSync(directory) || orNull(() => readdirSync(directory).every((name) => name === 'lost+found')) === true;
 }
 
 /**

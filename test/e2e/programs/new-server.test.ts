@@ -13,7 +13,7 @@ test(
     const laptop = add('laptop');
     const { host, options } = onLoopback(server, world);
     laptop.env.MT_PEERD_ADDRESS = `${host}:18001`;
-    mkdirSync(server.state('own-tracker'), { recursive: true, mode: 0o700 });
+    mkdirSync(server.state('own-tracker', 'lost+found'), { recursive: true, mode: 0o700 });
     await server.ok('server', 'start', ...options);
 
     for (const command of ['create_user', 'login']) await server.ok(command, 'ann', 'pw-ann');
