@@ -40,6 +40,8 @@ const pathRowSchema = v.strictObject({
   omits_hidden: v.optional(v.literal(true)),
   /** Likewise: the bundle was unpacked since, so the gateway must look up each name, which may have been deleted. */
   is_unpacked: v.optional(v.literal(true)),
+  /** Likewise: the hash of the bundle's present version. The gateway must leave out the files that it lacks. */
+  successor: v.optional(bytesSchema(32)),
 });
 export type PathRow = v.InferOutput<typeof pathRowSchema>;
 

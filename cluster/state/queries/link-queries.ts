@@ -8,8 +8,9 @@ import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import { isHiddenBelow, LINK_ID_LENGTH } from '../../../codec/tracker/link-api.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { toHex } from '../base/bytes.ts';
+import { fromHex, toHex } from '../base/bytes.ts';
 import { isPastDate } from '../model/clock.ts';
+import type { Entry } from '../model/entry.ts';
 import type { Link, LinkTerms } from '../model/gateway-records.ts';
 import type { Group } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
@@ -195,11 +196,26 @@ function isUnpacked(state: State, { terms: { group, mode }, isSnapshot }: LinkSc
   return mode === 'fixed' && !isSnapshot && state.entries.at(group, path)?.kind === 'directory';
 }
 
+/**
+ * Returns the bundle that has replaced the one that a fixed link shows at this path. The gateway reads its index, and
+ * no visitor may, so there is none until the cluster records its gateways.
+ */
+function successorOf(state: State, { terms, isSnapshot }: LinkScope, path: string): Entry | undefined {
+  const { group, mode, revision } = terms;
+  if (mode !== 'fixed' || isSnapshot || state.gateway.keys === null) return undefined;
+  const shown = stateOfPath(state, group, path, revision);
+  if (shown?.kind !== 'file') return undefined;
+  const now = state.entries.withId(group, shown.id) ?? state.entries.at(group, path);
+  return now?.kind === 'file' && now.treeSize !== null && now.content.manifestHash !== shown.content ? now : undefined;
+}
+
 /** Reports whether only a gateway can keep a part of this file from visitors, since a ticket grants a whole bundle. */
 export function needsScreening(state: State, link: LinkScope, fileName: string, hash: Uint8Array): boolean {
   const [file] = filesWith(state, link.terms.group, toHex(hash));
   const isBundle = (file?.treeSize ?? null) !== null;
-  return isBundle && (!link.terms.showsHidden || isUnpacked(state, link, pathOfFileName(fileName)));
+  if (!isBundle) return false;
+  const path = pathOfFileName(fileName);
+  return !link.terms.showsHidden || isUnpacked(state, link, path) || successorOf(state, link, path) !== undefined;
 }
 
 /**
@@ -234,6 +250,10 @@ export function linkContent(state: State, link: LinkScope, fileName: string, has
   const { group, mode, revision } = link.terms;
   const path = pathOfFileName(fileName);
   requireShown(state, link, path, null);
+  const successor = isHidden(link, path) ? undefined : successorOf(state, link, path);
+  if (successor?.content.manifestHash === toHex(hash))
+    return { group_id: group.id, file_name: successor.name, manifest_hash: hash };
+
   const records = recordsAt(state, wholeTree(state, group), path, since(revision));
   const shown = mode === 'fixed' ? [stateAt(records, revision)] : [records.now, ...records.spans];
   const held = shown.find((candidate) => candidate?.kind === 'file' && candidate.content === toHex(hash));
@@ -286,6 +306,8 @@ function forVisitors(state: State, link: LinkScope, full: PathRow): PathRow {
   const { source: _source, copies: _copies, totals: _totals, ...row } = full;
   if (row.kind === 'bundle' && !link.terms.showsHidden) row.omits_hidden = true;
   if (row.kind === 'bundle' && isUnpacked(state, link, row.path)) row.is_unpacked = true;
+  const successor = row.kind === 'bundle' && successorOf(state, link, row.path);
+  if (successor) row.successor = fromHex(successor.content.manifestHash);
   return row;
 }
 

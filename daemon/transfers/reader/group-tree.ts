@@ -180,6 +180,7 @@ export class GroupTree implements FileTree {
     const children = index.children.get(inner) ?? [];
     const reasonToOmit = async (child: BundleEntry): Promise<keyof LeftOut | null> => {
       if (row.omits_hidden && posix.basename(child.path).startsWith('.')) return 'hidden';
+      if (await this.#isGoneFromSuccessor(row, child, walk.wait)) return 'deleted';
       const at = { groupId, path: join(row.path, child.path), revision: walk.revision };
       return row.is_unpacked && (await access.paths.findEntry(at, walk.wait)).entry === null ? 'deleted' : null;
     };
@@ -277,7 +278,14 @@ export class GroupTree implements FileTree {
     // The trackers may no longer know that a content that is gone was a bundle.
     if (row.kind !== 'bundle' && row.availability !== 'gone') return null;
     const entry = (await this.#indexOf(row, wait)).entries.get(inner);
-    return entry ? this.#node(row, path, entry) : null;
+    return entry && !(await this.#isGoneFromSuccessor(row, entry, wait)) ? this.#node(row, path, entry) : null;
+  }
+
+  /** Reports whether a link withholds a file of a bundle, because the bundle's present version lacks its path. */
+  async #isGoneFromSuccessor({ path, successor }: PathRow, entry: BundleEntry, wait: ReadOptions): Promise<boolean> {
+    if (!successor || entry.kind === 'directory') return false;
+    const { entries } = await this.#indexOf({ path, hash: successor, kind: 'bundle', size: 0, changed_at: 0 }, wait);
+    return !entries.has(entry.path);
   }
 
   async #indexOf(bundle: PathRow, wait: ReadOptions): Promise<BundleIndex> {

@@ -45,16 +45,16 @@ const untilGroupLacks = (path: string) =>
     return files.every(({ file_name }) => file_name !== path.replaceAll('/', '\u2215'));
   });
 
-/** Makes a group whose folder has SITE in `site`, as one item or as single files. */
+/** Makes a group that has SITE in `site`: in a folder, as one item or as single files, or as a shared item. */
 async function publishSite(form: string): Promise<void> {
   group_id = `lab-${++groupCount}`;
   await ann.call('create_group', { group_id, team: true });
   for (const [path, text] of Object.entries(SITE)) ann.write(at(`site/${path}`), text);
-  if (form === 'an item') await ann.call('upload_file', { group_id, path: ann.path(at('site')) });
+  if (form !== 'a directory') await ann.call('upload_file', { group_id, path: ann.path(at('site')) });
   else symlinkSync('.env', ann.path(at('site/settings')));
-  await ann.call('sync', { group_id, path: ann.path(at()) });
+  if (form !== 'a shared item') await ann.call('sync', { group_id, path: ann.path(at()) });
   await until('it is published', async () => (await ann.call('list_files', { group_id })).files.length > 0);
-  if (form !== 'an item') return;
+  if (form === 'a directory') return;
 
   // Ann's edits leave no whole copy of the item in her folder.
   await bob.call('join_group', { group_id });
@@ -122,6 +122,28 @@ for (const form of ['a directory', 'an item']) {
     await until('it is shown again', async () => String(await gateway.read(version)) === 'SECRET');
   });
 }
+
+test("a plain link to an item withholds a file that the item's next version lacks, and shows nothing newer", async () => {
+  await publishSite('a shared item');
+  const { url, download_url } = await link('site', { hidden: true });
+  rmSync(ann.path(at('site/.env')));
+  for (const path of ['index.html', 'new.html']) ann.write(at(`site/${path}`), 'LATER');
+  await ann.call('upload_file', { group_id, path: ann.path(at('site')), replace: true });
+
+  const { files } = await gateway.visit(url);
+  safety.equal([...files.keys()].sort(), ['index.html', 'js/.ssh/config', 'js/app.js']);
+  safety.is(String(files.get('index.html')), 'public');
+  for (const path of ['.env', 'new.html']) safety.is((await gateway.request(`${download_url}/${path}`)).status, 404);
+  const zip = String(await gateway.read(download_url));
+  safety.not.match(zip, /\.env|LATER/);
+  assert.ok(zip.endsWith('1 deleted entry is left out.'));
+
+  const { client } = bob.daemon.context;
+  const { entry } = await client.read('find_entry', { group_id, path: 'site', revision: null });
+  const next = { pass: { secret: secretInAddress(url)!, proof: null }, file_name: 'site', manifest_hash: entry!.hash! };
+  for (const method of ['link_locate_file', 'link_get_manifest'] as const)
+    safety.is(await client.read(method, next).catch(({ code }) => code), 'FORBIDDEN');
+});
 
 test('a link to a hidden file shows it, and withholds it once it is deleted', async () => {
   await publishSite('a directory');
