@@ -113,7 +113,7 @@ export const FOLDER_CAUSES = {
   stray_sidecar: problem<'ending'>(null, ({ ending }) => `An earlier database has left its ${ending} file here, which would corrupt this one. Put that file beside its own database, or delete it`),
   document_open: problem<'file'>(null, ({ file }) => `The group has changed this document while it is open here. It is updated when you close it, and what you save becomes a conflict copy. If it is not open, delete ${file}`),
   last_copy: problem(null, 'It stays on this computer until another one has a copy'),
-  other_marker: problem(null, (_, select) => `It stays on this computer, because another one may use the same directory. If none does, ${select('run mt sync or mt keep with the directory again', 'free its space again')}`),
+  other_marker: problem(null, (_, select) => `It stays on this computer, because another one may use the same folder. If none does, ${select('run mt sync or mt keep with the directory again', 'free its space again')}`),
   unconfirmed: problem(null, 'It stays on this computer until another one that syncs or keeps the group is online and confirms its copy'),
   snapshot: problem<'snapshot'>(null, ({ snapshot }, select) => `It stays on this computer, because the snapshot ${snapshot} has this version, and a copy in a synced folder may be edited. It leaves once a keeper${select(' (mt keep)')} confirms its copy, or the snapshot is removed`),
   whole_ignored: problem<'file'>(null, ({ file }) => `${WHOLE} its ${file} is ignored here and has changed or is missing. Put that file back as it was, or remove the rule`),

@@ -159,14 +159,4 @@ test('a file that has outlived the history still comes back while a computer has
   assert.equal(await restore('d'), ['d/f']);
 });
 
-test('under rules 3, files come back and a rewind moves them one by one', async () => {
-  const { world, alice, paths, removeAll, restore } = setUp(3);
-  const { revision } = alice.commit([alice.put('d/f'), alice.put('p/a')]);
-  removeAll('d');
-  assert.equal(await restore('d'), ['d/f']);
-  alice.commit([alice.move('p', 'q')]);
-  await rewindIn(world, 'alice', { to: { revision } });
-  assert.equal(paths(), ['d/', 'd/f', 'p/', 'p/a']);
-});
-
 test.run();

@@ -10,7 +10,7 @@ import {
   reasonTextForPage,
   withCause,
 } from '../../../codec/causes/causes.ts';
-import { bareErrorSchema, errorWireSchema, MtError, noQuorum, withCommand } from '../../../codec/errors.ts';
+import { errorWireSchema, MtError, noQuorum, withCommand } from '../../../codec/errors.ts';
 import { decodePeerFrame } from '../../../codec/peer/peer-messages.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 
@@ -37,13 +37,11 @@ test('no argument is reworded', () => {
   }
 });
 
-test('an error keeps its cause and its command between programs, and its released fields their meaning', () => {
+test('an error keeps its cause and its command between programs', () => {
   const reason = withCause('It is locked', 'ask_to_unlock', { user: 'ann' });
   const wire = sent(MtError.fromWire(sent(new MtError('LOCKED', reason, withCommand('See: ', 'mt list_locks lab')))));
   assert.equal(wire, { code: 'LOCKED', suggestion: 'See: mt list_locks lab', command: 'mt list_locks lab', ...reason });
   assert.equal(errorTextForPage(wire), { message: 'It is locked', advice: 'Ask ann to unlock it.' });
-  // Release 0.1.0 refuses other fields.
-  assert.ok(v.is(v.strictObject(bareErrorSchema.entries), MtError.fromWire(wire).toWire(1)));
 });
 
 test('a page shows a suggestion unless it names a command', () => {

@@ -12,8 +12,8 @@ export const MUTANTS: readonly Mutant[] = [
     replace: "if (local!.kind === 'file') return true;",
     also: {
       file: `${FOLDER}/engine/archive/archive.ts`,
-      find: 'if (!local) this.#returnToFolder(file);',
-      replace: 'if (!local) archived.delete(file);',
+      find: 'else this.#returnToFolder(file);',
+      replace: 'else archived.delete(file);',
     },
   },
   {
@@ -124,8 +124,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a write to an archived file stays hidden',
     start: 675,
     file: `${FOLDER}/engine/archive/archive.ts`,
-    find: 'if (!local) this.#returnToFolder(file);',
-    replace: 'if (!local) archived.delete(file);',
+    find: 'else this.#returnToFolder(file);',
+    replace: 'else archived.delete(file);',
   },
   {
     name: 'a listed holder counts as proof',

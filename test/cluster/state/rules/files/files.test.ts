@@ -100,8 +100,8 @@ test('a downloader is a partial source and then a seeder, and each step is idemp
   assert.equal(namesIn(world), ['f 1'], 'a part is no seeder');
   const seeders = () => listSeeders(world.state, world.actor('alice'), { ...F, ...ALL }, () => 7).seeders;
   assert.equal(seeders(), [
-    { user_id: 'bob', pieces: 1, complete: true },
-    { user_id: 'carol', pieces: 7, complete: false },
+    { user_id: 'bob', pieces: 1, complete: true, open: null },
+    { user_id: 'carol', pieces: 7, complete: false, open: null },
   ]);
   assert.equal(told(ok(world.recordShare('carol', 'g', 'f'))), ['share_completed g f carol']);
   assert.equal(told(ok(world.recordShare('carol', 'g', 'f'))), []);

@@ -177,7 +177,7 @@ test('a reader is refused every command that names the group, except those about
       .map(({ type }) => type)
       .sort()
       .join(' '),
-    'begin_download create_group drop_copy evict_downloads give_up_copy join_group keep_group leave_group record_share record_shares report_copies stop_share unkeep_group',
+    'begin_download create_group drop_copy evict_downloads give_up_copy join_group keep_group leave_group record_share record_shares report_copies report_leftover stop_share unkeep_group',
   );
 });
 
