@@ -162,8 +162,8 @@ runSideBySide('folder commands', [
       assert.is((await mt.done).exit, 130);
       for (const limit of ['none', '5G', 'default'])
         assert.is((await typed(b, 'sync', '--archive-limit', limit)).stderr, '');
-      const refused = await typed(b, 'sync', '--archive-limit', '0');
-      assert.is(refused.exit, 9);
+      const refused = await b.member.mt('sync', b.group, '--archive-limit', '0');
+      safety.is(refused.code, 9);
       assert.match(refused.stderr, /\(42 B\).* deletes them all [\s\S]*--yes/);
       await b.ok('sync', '--archive-limit', '0', '--yes');
       await until('undo reaches less far', async () => (await b.status()).undo_limited, { everyMs: 200 });
