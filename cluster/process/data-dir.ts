@@ -1,9 +1,11 @@
 // Opens and locks a tracker's data directory. If another tracker uses it, the error explains how to start a second one.
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { lockPrivateDir } from '../../codec/service/private-dir.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
+import { requireOutsideFolders } from '../../codec/system/files/key-backups.ts';
 import { DATABASE_FILE } from '../persistence/tracker-database.ts';
 import type { TrackerArguments } from './arguments.ts';
 
@@ -16,10 +18,14 @@ const LOCK_FILE = 'lock.sqlite';
  * Makes the directory (0700) if need be and takes its lock.
  * @param trackerCount of the tracker file, to name another tracker's command.
  * @returns a function that releases the lock.
- * @throws MtError DATA_DIR_LOCKED with the command that starts another tracker, PERMISSION, DISK_FULL.
+ * @throws MtError DATA_DIR_LOCKED with the command that starts another tracker, PERMISSION, DISK_FULL,
+ * INVALID_ARGUMENT.
  */
 export function lockDataDir(args: DataDirOwner, trackerCount: number): () => void {
   const { dataDir } = args;
+  // A folder leaves out only the server's own tracker. An existing tracker must still start.
+  if (!args.isOwn && !existsSync(join(dataDir, DATABASE_FILE))) requireOutsideFolders(dataDir, [], "A tracker's data");
+
   let release: (() => void) | null;
   try {
     release = lockPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });

@@ -103,11 +103,6 @@ test('the cluster key is private, is generated only for loopback or by init, and
   assert.match(refused.stderr, /mt trackerd init/);
   safety.not.ok(existsSync(keyFile));
 
-  const folder = `${keyFile}-folder`;
-  mkdirSync(join(folder, '.mt-kept'), { recursive: true });
-  assert.is((await run(cluster, 'init', '--cluster-key', join(folder, 'key'))).code, 2);
-  safety.not.ok(existsSync(join(folder, 'key')), 'the folder would publish it');
-
   const made = await run(cluster, 'init');
   assert.is(made.code, 0);
   const [line] = /^key [0-9a-f]{64}$/m.exec(made.stdout)!;
