@@ -678,6 +678,25 @@ test('mt relocate reads the first of two words as a share of the implied group, 
   }
 });
 
+test('in a script, an archive limit that deletes versions needs --yes', async () => {
+  const limits: unknown[] = [];
+  const asked = await ControlServer.start({
+    preview_archive: () => ({ files: 1, size: 42, default_limit: null }),
+    limit_archive: ({ bytes }) => {
+      limits.push(bytes);
+      return {};
+    },
+  });
+  const exitOf = async (...words: string[]) =>
+    (await mtHere(['sync', 'lab', '--archive-limit', ...words], { socket: asked.socketPath })).exit;
+  try {
+    assert.equal([await exitOf('20'), await exitOf('30', '--yes'), await exitOf('50')], [9, 0, 0]);
+    assert.equal(limits, [30, 50]);
+  } finally {
+    await asked.stop();
+  }
+});
+
 test('mt status', async () => {
   assert.match((await mt(['status'], { socket: server.socketPath })).stdout, /leader +tracker 2/);
   const { stdout } = await mtHere(['status', '--json'], { socket: server.socketPath });
