@@ -429,7 +429,7 @@ const CASES: Case[] = [
   },
   {
     words: ['keep', 'lab', 'srv', '--room', '500G', '--copies', '2'],
-    params: { group_id: 'lab', path: '/tmp/srv', room: 500 * 2 ** 30, copies: 2 },
+    params: { group_id: 'lab', path: '/tmp/srv', room: 500 * 2 ** 30, copies: 2, yes: false },
     json: { group_id: 'lab', directory: '/tmp/srv', room: 500 * 2 ** 30, copies: 2, versions: 0, new_keep: true },
     shows: /^Keeping lab in \/tmp\/srv, in at most 500\.0 GB\. .*mt show_kept\n$/,
   },
