@@ -129,7 +129,9 @@ export class BucketStore implements Holder {
   }
 
   async confirmRemote(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]> {
-    const confirmed = await this.keeper.group(groupId)?.confirm(claims.map(({ hash }) => hash));
+    const hashes = claims.map(({ hash }) => hash);
+    const isForReading = claims.every((claim) => claim.isForReading);
+    const confirmed = await this.keeper.group(groupId)?.confirm(hashes, { isForReading });
     return claims.map(({ hash }) => confirmed?.has(hash) === true);
   }
 

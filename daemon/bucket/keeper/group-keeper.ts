@@ -72,12 +72,16 @@ export class GroupKeeper {
     if (markAwayIfLoss(this.context, content, error)) this.#loop.wake();
   }
 
-  /** Gives fresh proof. @returns the hashes of the contents that the bucket has now, and that the store will keep. */
-  async confirm(hashes: readonly string[]): Promise<Set<string>> {
+  /**
+   * Gives fresh proof. Only the bucket's settled owner justifies a deletion, but any store can show what it serves.
+   * @returns the hashes of the contents that the bucket has now, and that the store will keep.
+   */
+  async confirm(hashes: readonly string[], { isForReading = false } = {}): Promise<Set<string>> {
     const { owner, objects, signal } = this.context;
     const isKept = (hash: string): boolean => this.find(hash)?.state === 'stored';
     const mayConfirm = async (): Promise<boolean> =>
-      owner.settlesAtMs === null && (await owner.check().catch(() => false)) && owner.settlesAtMs === null;
+      isForReading ||
+      (owner.settlesAtMs === null && (await owner.check().catch(() => false)) && owner.settlesAtMs === null);
     const asked = [...new Set(hashes)].flatMap((hash) => (isKept(hash) ? this.find(hash)! : []));
     if (asked.length === 0 || !(await mayConfirm())) return new Set();
 
