@@ -164,9 +164,9 @@ export class Modes {
       const former = known?.record.keep ?? settingsOfNewReceiver(before?.record ?? DEFAULT_SETTINGS).keep;
       const fromDays = former.undoDays ?? UNDO_DAYS_MIN;
       const { roomBytes = former.roomBytes, copies = former.copies, versions = former.versions } = options;
-      const toDays = options.undoDays ?? fromDays;
-      if (!isConfirmed) requireNotShorter({ fromDays, toDays });
-      const keep = { roomBytes, copies, versions, ...(toDays > UNDO_DAYS_MIN && { undoDays: toDays }) };
+      const undoDays = options.undoDays ?? former.undoDays;
+      if (!isConfirmed) requireNotShorter({ fromDays, toDays: undoDays ?? fromDays });
+      const keep = { roomBytes, copies, versions, ...(undoDays && { undoDays }) };
 
       // Keeping does not end the publishing of a folder that is synced or watched.
       const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
