@@ -101,16 +101,10 @@ export function fileHandlers({
 
     stop_share: async (params) => {
       const file = fileRefOf(params);
-      const unanswered = params.yes ? null : await requireSnapshotsIntact(client, params);
-      const stopped = shares.stop(file, unanswered ? 0 : params.timeout_ms, await folders.files.stop(file));
-      if (!unanswered) return stopped.then(() => ({}));
-
-      // The timeout is used up, and an unchecked stop is no success even if the trackers have just returned.
-      await stopped.catch(nullOn(...UNANSWERED));
-      const { code, reason } = unreportedStopError(unanswered);
-      const advice =
-        'The daemon will tell them. They could not check the snapshots: if one needs the file, share it again.';
-      throw new MtError(code, reason, advice);
+      const stop = async (timeoutMs?: number) => shares.stop(file, timeoutMs, await folders.files.stop(file));
+      if (!params.yes) await requireSnapshotsIntact(client, params, () => stop(0));
+      await stop(params.timeout_ms);
+      return {};
     },
   };
 }
@@ -120,17 +114,27 @@ const UNANSWERED: ErrorCode[] = ['TRACKER_UNREACHABLE', 'NO_QUORUM', 'OUTCOME_UN
 /**
  * Refuses a `stop_share` that takes a file from a snapshot. A share can end without the trackers, so only their answer
  * refuses it.
- * @returns why the trackers gave no answer; null if they did.
- * @throws MtError NEEDS_ATTENTION
+ * @param stopNow ends the share if they give none. That is no success, even if they have just returned.
+ * @throws MtError NEEDS_ATTENTION, or why the trackers did not answer
  */
 async function requireSnapshotsIntact(
   client: ControlContext['client'],
   params: { group_id: string; file_name: string; timeout_ms?: number | undefined },
-): Promise<MtError | null> {
+  stopNow: () => Promise<void>,
+): Promise<void> {
   const { group_id, file_name } = params;
   const plan = await client.read('plan_stop_share', { group_id, file_name }, callOptions(params)).catch(toMtError);
-  if (plan instanceof MtError) return UNANSWERED.includes(plan.code) ? plan : null;
-  if (plan.snapshots.length === 0) return null;
+  if (plan instanceof MtError) {
+    if (!UNANSWERED.includes(plan.code)) return;
+    await stopNow().catch(nullOn(...UNANSWERED));
+    throw new MtError(
+      plan.code,
+      unreportedStopError(plan).reason,
+      'The daemon will tell them. They could not check the snapshots: if one needs the file, share it again.',
+    );
+  }
+
+  if (plan.snapshots.length === 0) return;
   const snapshots = `snapshot${plan.snapshots.length > 1 ? 's' : ''} ${plan.snapshots.join(', ')}`;
   throw new MtError(
     'NEEDS_ATTENTION',
