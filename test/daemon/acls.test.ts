@@ -1,11 +1,12 @@
 // An update or a move gives nobody new access to a file, in a folder or a download.
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import { findTool } from '../../codec/system/base/tools.ts';
 import { loadLibc } from '../../codec/system/process/libc.ts';
 import { speedUpSchedules } from '../../daemon/base/system/ticks.ts';
+import { mountRefusal, withMount } from '../harness/mount.ts';
 import { safety } from '../harness/safety.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
@@ -106,6 +107,44 @@ testOrSkip(test, 'a downloaded file, bundle or subdirectory keeps its ACLs', why
   await publishAndDownload('22');
   for (const path of paths.slice(0, 3)) safety.match(readFileSync(path, 'utf8'), '22');
   safety.is(aclsOf(...paths), before);
+});
+
+const whyNoMount = whyNoAcls ?? mountRefusal();
+
+testOrSkip(test, 'a file on another disk than the staging area keeps its ACL in an update', whyNoMount, async () => {
+  const group_id = team.groupId;
+  ann.write('disk/file', 'disk 1');
+  await ann.call('sync', { group_id, path: ann.path() });
+  await withMount(bob.path('disk'), 'size=1m', async () => {
+    await syncBob();
+    await ann.call('wait_for_folder', { group_id, everyone: true });
+    const before = restrict(bob.path('disk/file'));
+
+    ann.write('disk/file', 'disk 22');
+    await untilText(bob.path('disk/file'), 'disk 22');
+    safety.is(aclsOf(bob.path('disk/file')), before);
+    safety.equal(readdirSync(bob.path('disk')), ['file']);
+    await bob.call('unsync', { group_id });
+  });
+});
+
+testOrSkip(test, 'a keeper that moves to another disk keeps its ACLs', whyNoMount, async () => {
+  const group_id = team.groupId;
+  ann.write('directory/file', 'moves');
+  await ann.call('sync', { group_id, path: ann.path() });
+  const keep = { group_id, room: null, copies: null, versions: 0 };
+  await bob.call('keep', { ...keep, path: bob.path() });
+  await ann.call('wait_for_folder', { group_id, everyone: true });
+  const names = ['directory', 'directory/file'];
+  const before = restrict(...names.map((name) => bob.path(name)));
+
+  const disk = join(team.dir, 'disk');
+  await withMount(disk, 'size=200m', async () => {
+    await bob.call('keep', { ...keep, path: disk });
+    await bob.call('wait_for_folder', { group_id });
+    safety.is(aclsOf(...names.map((name) => join(disk, name))), before);
+    await bob.call('unkeep', { group_id });
+  });
 });
 
 test.run();

@@ -15,6 +15,7 @@ import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
 import { modeOfNewFileIn } from '../../../codec/system/files/default-acl.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/files/disks.ts';
@@ -794,6 +795,18 @@ function reflink(source: string, target: string): boolean {
   }
 }
 
+/**
+ * Copies to a new file that only its owner can open. copyfile would give it the source's mode from the start, without
+ * the group and the ACL that this mode is meant for.
+ */
+function copyPrivately(source: string, target: string): void {
+  using input = openDescriptor(source, O_RDONLY | SAFELY);
+  using output = openDescriptor(target, O_WRONLY | O_CREAT | O_EXCL | SAFELY, 0o600);
+  const chunk = Buffer.allocUnsafe(Math.min(CLONE_CHUNK_BYTES, fs.fstatSync(input.fd).size + 1));
+  for (let size = fs.readSync(input.fd, chunk); size > 0; size = fs.readSync(input.fd, chunk))
+    fs.writeFileSync(output.fd, chunk.subarray(0, size));
+}
+
 function statOf(stats: fs.BigIntStats): Stat {
   const mode = Number(stats.mode);
   const kind = KINDS[mode & fs.constants.S_IFMT] ?? 'other';
@@ -864,7 +877,9 @@ function copyDurably(source: string, target: string): void {
   const targetBefore = changedAt();
 
   try {
-    fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE);
+    if (!HAS_MODES) fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL);
+    else if (reflink(source, temporary)) ifSupported(() => fs.chmodSync(temporary, 0o600));
+    else copyPrivately(source, temporary);
     ifSupported(() =>
       fs.utimesSync(temporary, Date.now() / 1000, timeArgument((Number(before.mtimeNs / 1000n) + 0.5) / 1e6)),
     );

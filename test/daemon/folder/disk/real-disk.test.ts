@@ -14,6 +14,7 @@ import { listWriters } from '../../../../codec/system/process/writers.ts';
 import { fileError } from '../../../../daemon/base/system/disk-error.ts';
 import { isOnLocalFileSystem } from '../../../../daemon/base/system/local-disks.ts';
 import type { Disk } from '../../../../daemon/folder/ports/disk.ts';
+import { safety } from '../../../harness/safety.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 
@@ -351,6 +352,26 @@ testOrSkip(
     assert.not(isProbed());
     Object.assign(disk, { hasMounts: true });
     assert.ok(isProbed());
+  }),
+);
+
+test(
+  "a copy is private until it gets its original's access",
+  onDisk(async (disk, at) => {
+    const content = Buffer.alloc(2 ** 20 + 1, 'abc');
+    fs.writeFileSync(at('d/f'), content);
+    fs.chmodSync(at('d/f'), 0o660);
+    const modes: number[] = [];
+    const spy = mock.method(fs, 'utimesSync', (path: string) => modes.push(fs.statSync(path).mode & 0o777));
+    syncBuiltinESMExports();
+    try {
+      disk.copy('d/f', 'copy');
+    } finally {
+      spy.mock.restore();
+      syncBuiltinESMExports();
+    }
+    safety.equal([...modes, fs.statSync(at('copy')).mode & 0o777], [0o600, 0o660]);
+    safety.ok(content.equals(fs.readFileSync(at('copy'))));
   }),
 );
 
