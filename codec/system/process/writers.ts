@@ -79,6 +79,11 @@ export async function filesWithWriters(root: string): Promise<Set<string>> {
   return filesBelow(root, SYSTEM === 'macos' ? ((await writtenPathsByLsof()) ?? []) : writtenPathsByProc());
 }
 
+/** Reports whether `filesWithWriters` has found the file at a relative path, or one below it. */
+export function isWrittenAt(written: ReadonlySet<string>, path: string): boolean {
+  return written.values().some((file) => `${file}/`.startsWith(`${path.normalize()}/`));
+}
+
 /**
  * Returns a test of whether a program may write to a file below `root`; null on Linux. On macOS it reflects this
  * moment, and on Windows any open handle counts. What cannot be found out counts as a writer.

@@ -8,6 +8,7 @@ import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
 import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import { bootId } from '../../../codec/system/process/boot.ts';
+import { filesWithWriters, isWrittenAt } from '../../../codec/system/process/writers.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { exists } from '../../base/system/exists.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -63,7 +64,9 @@ export async function finishWhole(
     const verified =
       found === 'untouched' ? (replaceable ?? (await findOldContent(state.record, ports.shares, isCancelled))) : null;
     const isHiddenEdit = found === 'untouched' && !verified;
-    if (isHiddenEdit) found = 'differing';
+    // The next write to a replaced file would be lost.
+    const isOpen = verified !== null && (await hasWriter(state.record.destination));
+    if (isHiddenEdit || isOpen) found = 'differing';
 
     using replaced = found === 'differing' ? null : await guardDestination(state.record, verified, ports);
     const mayDestroy = async (): Promise<boolean> => (await replaced?.mayDestroy()) ?? true;
@@ -98,7 +101,7 @@ export async function finishWhole(
       old = null;
     }
     const keptAs = await giveFinalName(state.record, old, { isHardLinked, ctimeNs });
-    if (keptAs !== null) state.noteOldCopy(keptAs, { isHiddenEdit });
+    if (keptAs !== null) state.noteOldCopy(keptAs, { isHiddenEdit, isOpen });
 
     return { index: unpacked?.index ?? null };
   } catch (error) {
@@ -134,6 +137,10 @@ async function examineDestination(
     return placement.replaces && !force ? null : await earlierVersionStateOf(state.record, ports);
   };
   return { ctimeNs, replaceable, checkEarlier };
+}
+
+async function hasWriter(path: string): Promise<boolean> {
+  return isWrittenAt(await filesWithWriters(dirname(path)), basename(path));
 }
 
 /** Returns the version that was recorded at the destination, if that still has its content. */

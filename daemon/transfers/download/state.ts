@@ -98,10 +98,11 @@ export class DownloadState {
   }
 
   /** Records the path at which the replaced copy was kept, because it differed from its version. */
-  noteOldCopy(path: string, { isHiddenEdit }: { isHiddenEdit: boolean }): void {
+  noteOldCopy(path: string, { isHiddenEdit, isOpen }: { isHiddenEdit: boolean; isOpen: boolean }): void {
     const { groupId, fileName, destination } = this.#record;
     const how = isHiddenEdit ? ' without a new modification time' : '';
-    this.#oldCopyWarning = `"${destination}" had been changed${how}. It is kept as "${path}".`;
+    const why = isOpen ? 'was open for writing' : `had been changed${how}`;
+    this.#oldCopyWarning = `"${destination}" ${why}. It is kept as "${path}".`;
     this.#log.warn({ group: groupId, file: fileName, kept: path }, 'the replaced copy differed from its version');
   }
 

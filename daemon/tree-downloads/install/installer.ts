@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
+import { filesWithWriters, isWrittenAt } from '../../../codec/system/process/writers.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { type DirectoryHandle, PathResolver } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -46,6 +47,8 @@ export class Installer implements Disposable {
   readonly #target: PathResolver;
   readonly #staged: PathResolver;
   #byFolded: Map<string, string[]> | null = null;
+  /** Listed once, at the first removal, since that takes a process on macOS. */
+  #written: Promise<Set<string>> | null = null;
 
   constructor(run: Installation) {
     this.#run = run;
@@ -134,7 +137,8 @@ export class Installer implements Disposable {
       copy !== null && !isRenewed && (await this.#run.gate.refusalOf(copy)) !== null;
     // A stat shows no edit inside a bundle, so the wait for proof precedes the read. That proof may expire during it.
     const isUnproven = await mustKeep();
-    const isAsPlanned = !isChanged && (await this.#isAsScanned(entry, before.isDirectory()));
+    const isAsPlanned =
+      !isChanged && !(await this.#hasWriter(entry)) && (await this.#isAsScanned(entry, before.isDirectory()));
     const isKept = isAsPlanned && (isUnproven || (await mustKeep()));
 
     // Nothing is awaited between these checks and the step that they allow.
@@ -152,6 +156,13 @@ export class Installer implements Disposable {
       return 'replaced';
     } else unlinkSync(this.at(diskPath));
     return 'removed';
+  }
+
+  /** A file that is open for writing counts as changed, because the next write would be lost with it. */
+  async #hasWriter({ diskPath, content }: Found): Promise<boolean> {
+    if (!content) return false;
+    this.#written ??= filesWithWriters(this.#run.directory.path);
+    return isWrittenAt(await this.#written, diskPath);
   }
 
   async #isAsScanned({ diskPath, signature, content, ignored }: Found, isDirectory: boolean): Promise<boolean> {
