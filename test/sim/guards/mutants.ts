@@ -32,6 +32,56 @@ export const MUTANTS: readonly GuardMutant[] = [
     replace: "'ended'",
     test: ['codec/system/process/directory-claim', 'does not admit a second computer'],
   },
+  // Copies and their access.
+  {
+    name: 'copies: a copy on an unknown FUSE mount confirms',
+    file: 'codec/system/files/mounts.ts',
+    find: ' || unknownMountAt(path, mounts) !== null',
+    replace: '',
+    test: ['daemon/unknown-mounts', 'confirms only once it is listed'],
+  },
+  {
+    name: "copies: a bucket's listing is enough",
+    file: 'daemon/bucket/objects/bucket.ts',
+    find: 'forEachConcurrently(toRead,',
+    replace: 'forEachConcurrently(toRead.slice(1),',
+    test: ['daemon/bucket/store', 'listed but refused object'],
+  },
+  {
+    name: "copies: another daemon's marker stays",
+    file: 'daemon/folder/service/shared-directory.ts',
+    find: 'for (const marker of markers) rmSync(marker, { force: true });',
+    replace: '',
+    test: ['daemon/folder/service/shared-directory', 'a daemon that is off'],
+  },
+  {
+    name: 'copies: an update drops the ACL',
+    file: 'daemon/storage/disk/permissions.ts',
+    find: "acl === 'unsupported' || writeAcl(fd, 'access', acl)",
+    replace: 'true',
+    test: ['daemon/acls', 'a downloaded file'],
+  },
+  {
+    name: 'copies: a copy has its mode before its ACL',
+    file: 'daemon/folder/disk/real-disk.ts',
+    find: 'else copyPrivately(source, temporary);',
+    replace: 'else fs.copyFileSync(source, temporary);',
+    test: ['daemon/folder/disk/real-disk', 'a copy is private'],
+  },
+  {
+    name: 'copies: a mirror deletes a file that has a writer',
+    file: 'daemon/tree-downloads/install/installer.ts',
+    find: '!(await this.#hasWriter(entry))',
+    replace: 'true',
+    test: ['daemon/tree-downloads/writers', 'a mirror deletes'],
+  },
+  {
+    name: 'copies: an update replaces a file that has a writer',
+    file: 'daemon/transfers/download/finish.ts',
+    find: 'isHiddenEdit || isOpen',
+    replace: 'isHiddenEdit',
+    test: ['daemon/tree-downloads/writers', 'keeps the file'],
+  },
   // Links and purges.
   {
     name: 'links: hidden names are shown',
