@@ -81,7 +81,7 @@ export async function filesWithWriters(root: string): Promise<Set<string>> {
 
 /** Reports whether `filesWithWriters` has found the file at a relative path, or one below it. */
 export function isWrittenAt(written: ReadonlySet<string>, path: string): boolean {
-  return written.values().some((file) => `${file}/`.startsWith(`${path.normalize()}/`));
+  return [...written].some((file) => `${file}/`.startsWith(`${path.normalize()}/`));
 }
 
 /**
