@@ -1,7 +1,8 @@
 // The versions of bundles that a purge may have to take. The trackers know no names inside a bundle, so a daemon reads
 // the candidates' indexes, and names those that contain the purged path.
 import { MtError } from '../../../codec/errors.ts';
-import { isBelow, leafName, parentOf } from '../../../codec/group-path.ts';
+import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
 import type { ItemCandidate, PurgedItem } from '../../../codec/tracker/purge-rpc.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
 import type { File } from '../model/entry.ts';
@@ -41,6 +42,29 @@ export function itemCandidatesOf(
     }
   }
   return candidates;
+}
+
+/**
+ * Returns the bundles that files below a purged directory came from, before a directory at or below it moved.
+ * @param candidatesOf as `itemCandidatesOf`. It runs once for each directory.
+ */
+export function candidatesBelow(
+  root: string,
+  files: readonly string[],
+  candidatesOf: (path: string) => ItemCandidate[],
+): ItemCandidate[] {
+  const aboveRoot = new Set(candidatesOf(root).map(({ path }) => path));
+  const isElsewhere = ({ path, is_current }: ItemCandidate): boolean =>
+    !is_current && !aboveRoot.has(path) && path !== root && !isBelow(path, root);
+  const byDirectory = new Map<string, string[]>();
+  for (const path of files) if (isBelow(path, root)) getOrInsert(byDirectory, parentOf(path), () => []).push(path);
+  return [...byDirectory.values()].flatMap((siblings) =>
+    candidatesOf(siblings[0]!)
+      .filter(isElsewhere)
+      .flatMap((item) =>
+        siblings.map((path) => ({ ...item, inner: join(parentOf(item.inner), leafName(path)), is_earlier_name: true })),
+      ),
+  );
 }
 
 /** Returns the earlier versions that a purge names. @throws MtError SNAPSHOT_EXISTS */

@@ -127,6 +127,17 @@ test('a purge finds the item that a renamed directory or a moved file came from'
   }
 });
 
+test('a purge of a whole directory finds the item that it was before a rename', async () => {
+  const isReadable = await sharePhotos();
+  ann.write(at('photos/new'), 'new');
+  await untilListed('photos/a', 'photos/b', 'photos/sub/c', 'photos/new');
+  renameSync(ann.path(at('photos')), ann.path(at('pics')));
+  await untilListed('pics/a', 'pics/b', 'pics/sub/c', 'pics/new');
+  await ann.call('remove_directory', { group_id, path: 'pics' });
+  assert.ok((await purge('pics')).is_complete);
+  safety.not(await isReadable());
+});
+
 test('a file that a new version of its item lacks is purged, though the trackers never knew it', async () => {
   const isReadable = await sharePhotos();
   for (const name of ['b', 'sub/c']) bob.write(at(`second/photos/${name}`), `text of ${name}`);

@@ -11,7 +11,7 @@ import { isHiddenName } from '../../model/entry.ts';
 import type { State } from '../../model/state.ts';
 import { changeTree } from '../../model/tree-records.ts';
 import { makeAvailabilityOf } from '../../queries/availability.ts';
-import { earlierNamesOf, itemCandidatesOf, requirePurgeableItems } from '../../queries/purge-items.ts';
+import { candidatesBelow, earlierNamesOf, itemCandidatesOf, requirePurgeableItems } from '../../queries/purge-items.ts';
 import { findContentOutside, planPurge } from '../../queries/purge-plan.ts';
 import { allPiecesServable, requireGroupAsMember } from '../../queries/queries.ts';
 import { hasLeftover } from '../../queries/store-queries.ts';
@@ -79,6 +79,8 @@ export function previewPurge(
     items.push(
       ...candidatesOf(name).flatMap((item) => (item.is_current ? [] : { ...item, is_earlier_name: true as const })),
     );
+  const filePaths = places.filter(({ isFile }) => isFile).map(({ path }) => path);
+  for (const item of candidatesBelow(params.path, filePaths, candidatesOf)) items.push(item);
 
   const kept = places.flatMap(({ path, contents }): KeptContent[] => {
     const hashes = new Set(contents.flatMap(({ hash }) => (hash === pastPrefixOf(hash) ? [] : hash)));
