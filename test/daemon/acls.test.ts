@@ -137,7 +137,6 @@ testOrSkip(test, 'a keeper that moves to another disk keeps its ACLs', whyNoMoun
   await ann.call('wait_for_folder', { group_id, everyone: true });
   const names = ['directory', 'directory/file'];
   const before = restrict(...names.map((name) => bob.path(name)));
-  await bob.call('wait_for_folder', { group_id });
 
   const disk = join(team.dir, 'disk');
   await withMount(disk, 'size=200m', async () => {

@@ -200,7 +200,9 @@ export class Relocation {
     const workspace = this.#workspace;
     for (const row of workspace.trees.below('')) {
       const diskPath = workspace.diskPath(row.path);
-      const stat = row.base && isSame(row.local, row.base.local) ? this.#source.stat(diskPath) : null;
+      // A change of its access also unsettles a file, and a fetched replacement would lack that change.
+      const mayBeSynced = row.base && (isSame(row.local, row.base.local) || row.local?.kind === 'unsettled');
+      const stat = mayBeSynced ? this.#source.stat(diskPath) : null;
       if (!stat || !this.#isGroups(row.base!.local, diskPath, stat)) continue;
       const hasParent = this.#target.stat(parentOf(diskPath))?.kind === 'directory';
       const isFree = hasParent && !(await this.#mover.isInTheWay(diskPath));
