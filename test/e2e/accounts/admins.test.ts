@@ -30,7 +30,7 @@ runSideBySide('admins', [
     },
   },
   {
-    name: 'a removed or demoted member does not return with the ten-use code, which the answer lists',
+    name: 'a removed or demoted member does not return with the ten-use code, and the answer lists the others',
     async run({ ann, bob, group }) {
       await ann.ok('create_group', group, '--team');
       const first = await ann.ok<Invitation>('invite', group, '--uses', '9');
@@ -52,7 +52,7 @@ runSideBySide('admins', [
       );
       safety.equal(
         open_invitations.map((row) => row.invitation_id),
-        [first.invitation_id, second.invitation_id].sort(),
+        [first.invitation_id],
       );
       await bob.ok('leave_group', group);
       await bob.fails('INVALID_INVITATION', 'join', second.code);

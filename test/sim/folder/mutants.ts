@@ -131,8 +131,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a listed holder counts as proof',
     start: 868,
     file: `${FOLDER}/engine/archive/holdings.ts`,
-    find: 'return copies.map(\n      ({ hash, path }) => !evicting',
-    replace: 'return copies.map(\n      ({ hash, path }) => true || !evicting',
+    find: '!evicting.has(claim.hash) &&',
+    replace: 'true || !evicting.has(claim.hash) &&',
   },
   {
     name: 'a file is evicted under its writer',

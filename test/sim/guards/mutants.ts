@@ -80,7 +80,7 @@ export const MUTANTS: readonly GuardMutant[] = [
     file: 'daemon/transfers/download/finish.ts',
     find: 'isHiddenEdit || isOpen',
     replace: 'isHiddenEdit',
-    test: ['daemon/tree-downloads/writers', 'keeps the file'],
+    test: ['daemon/tree-downloads/writers', 'open for writing beside'],
   },
   // Links and purges.
   {
@@ -95,7 +95,7 @@ export const MUTANTS: readonly GuardMutant[] = [
     file: 'daemon/transfers/reader/group-tree.ts',
     find: 'row.omits_hidden &&',
     replace: 'false &&',
-    test: [LINKS, 'to an item leaves out'],
+    test: [LINKS, 'leaves out hidden names'],
   },
   {
     name: 'links: a deleted file is served',
@@ -324,7 +324,7 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'keeper: an outage of the bucket marks contents away',
     file: 'daemon/bucket/keeper/review.ts',
-    find: '!isLoss(error) || signal.aborted',
+    find: "!(isLoss(error) || isBucketError(error, 'unreadable')) || signal.aborted",
     replace: 'signal.aborted',
     test: [BUCKET, 'an outage releases nothing'],
   },
