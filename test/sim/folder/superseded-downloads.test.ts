@@ -89,6 +89,37 @@ test(
   }),
 );
 
+const KEEPER_INTERRUPTIONS = {
+  'a failed flush': () => true,
+  'a kill': ({ computer }) => Boolean(computer.kill()),
+};
+
+for (const [name, interrupt] of Object.entries(KEEPER_INTERRUPTIONS)) {
+  test(
+    `a keeper's download of an earlier version survives ${name} and the loss of its source`,
+    scripted({}, async ({ sim, ann, bob }) => {
+      for (const notes of ['one', 'two']) {
+        bob.write({ notes });
+        await sim.rest();
+      }
+      assert.equal(hiddenCopies(bob, 'one'), []);
+
+      bob.computer.fails = (call) => {
+        if (call !== 'flush' || !hiddenCopies(bob, 'one').includes('staged')) return false;
+        bob.computer.fails = null;
+        ann.computer.kill();
+        return interrupt(bob);
+      };
+      await bob.configure({ mode: 'receive', keep: { roomBytes: null, copies: null, versions: 1 } });
+      await sim.pass(120_000);
+      assert.not(ann.computer.running);
+      if (!bob.computer.running) bob.computer.start();
+      await sim.pass(120_000);
+      safety.equal(hiddenCopies(bob, 'one'), ['archived']);
+    }),
+  );
+}
+
 play('a staged version that its author deletes moves to the archive', async ({ sim, ann, bob }) => {
   sh(ann, 'rm plan.dwg');
   await sim.rest();
