@@ -32,7 +32,8 @@ export async function secureSnapshot(
 
   const secure = async (files: readonly UnsecuredFile[]): Promise<UnsecuredFile[]> => {
     const doubled = await finder.onTwoComputers(hashesOf(files.filter(({ copies }) => copies === 'several')));
-    const single = without(files, doubled);
+    const kept = engine?.record.mode === 'receive' ? await finder.inOwnFolder(hashesOf(files)) : undefined;
+    const single = without(without(files, doubled), kept);
     const uncopied = without(single, await copier?.keep(hashesOf(single)));
     // The trackers do not know which current files are in an archive too.
     return without(uncopied, await finder.archivedOrKept(hashesOf(uncopied)));

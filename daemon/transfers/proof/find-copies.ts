@@ -60,6 +60,13 @@ export class CopyFinder {
     return (await this.#elsewhere(needsOf(hashes), false)).confirmed;
   }
 
+  /** Returns the contents that this computer's receiving folder confirms. */
+  async inOwnFolder(hashes: readonly string[]): Promise<Set<string>> {
+    const claims = hashes.map((hash) => ({ hash, path: null }));
+    const answers = await this.#context.copies?.confirm(this.#groupId, claims);
+    return new Set(hashes.filter((_, index) => answers?.[index]));
+  }
+
   /** @param isAnyCopy downloads count too, and so do files that their users may edit. */
   async #elsewhere(needs: readonly ProofRequirement[], isAnyCopy: boolean) {
     const { client, dataPlane } = this.#context;

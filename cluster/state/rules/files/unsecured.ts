@@ -44,12 +44,15 @@ export function listUnsecured(
     const twins = [...samplesWith(state, group, toHex(hash))];
     const isCurrent = twins.some(({ retired }) => retired === 0);
     const holders = new Set(twins.flatMap(({ sharers }) => completeHolders(sharers)));
-    // A keeper's own upload is a file outside its folder, which may have left that path out.
-    const isUploader = ({ user }: Daemon): boolean => !user.isStore && twins.some(({ by }) => by === user.id);
-    if ([...holders].some((holder) => secures(holder, isCurrent) && !isUploader(holder))) return [];
+    // A keeper's upload or download is a file outside its folder, which may have left that path out. Only the keeper
+    // can tell, so it has to confirm an only copy if it is online.
+    const mayBeOutside = ({ user, session }: Daemon): boolean =>
+      !user.isStore && (twins.some(({ by }) => by === user.id) || (holders.size === 1 && session?.online === true));
+    if ([...holders].some((holder) => secures(holder, isCurrent) && !mayBeOutside(holder))) return [];
 
     // A file that only keepers have is beyond the reach of an edit, and of the maker too.
-    if (holders.size > 0 && [...holders].every((holder) => isKept(holder, isCurrent) && !isUploader(holder))) return [];
+    if (holders.size > 0 && [...holders].every((holder) => isKept(holder, isCurrent) && !mayBeOutside(holder)))
+      return [];
 
     if ([...holders].filter((holder) => isCounted(holder, group)).length > 1)
       return [{ path, hash, copies: 'several' }];

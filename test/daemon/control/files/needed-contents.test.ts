@@ -112,6 +112,25 @@ test("a keeper's own upload does not secure a snapshot if the keeper leaves it o
   safety.is(await codeOf(bob.call('snapshot', { ...group(), name: 's' })), 'NEEDS_ATTENTION');
 });
 
+test("a keeper's only copy secures a snapshot in its folder, and not as a download outside it", async () => {
+  const path = bob.path('kept');
+  mkdirSync(path);
+  await ann.publish('small', 'small');
+  await ann.publish('a', 'x'.repeat(100_000));
+  await bob.call('keep', { ...group(), path, room: 20_000, copies: null, versions: 0 });
+  await bob.download('a');
+  for (const name of ['a', 'small']) {
+    await untilCopies(1, 2, name);
+    await ann.call('stop_share', file(name));
+    await untilCopies(1, 1, name);
+  }
+
+  for (const [name, maker] of Object.entries({ ann, bob }))
+    safety.equal((await maker.call('snapshot', { ...group(), name, yes: true })).unsecured, ['a']);
+  const archived = readdirSync(join(path, '.mt-kept', team.groupId)).filter((name) => !name.startsWith('.'));
+  assert.equal(archived, []);
+});
+
 test('stop_share needs yes only for the last copy of a file in a snapshot', async () => {
   for (const name of ['a', 'shared']) await ann.publish(name, name);
   await bob.download('shared');
