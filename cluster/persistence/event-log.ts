@@ -199,19 +199,15 @@ export class EventLog implements LogReader {
     }
   }
 
-  /**
-   * Appends entries after the last one, in the caller's transaction.
-   * @param asReleased stores manifests where releases 0.1.0 to 0.3.0 find them.
-   */
-  append(entries: readonly Entry[], asReleased = false): void {
+  /** Appends entries after the last one, in the caller's transaction. */
+  append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       assert.equal(entry.index, this.#last + 1, 'a log has no gaps');
       // An entry's size includes its attached manifests.
       const attachment = entry.sizeBytes > entry.data.length ? attachmentOf(entry.data) : null;
       if (entry.sizeBytes > entry.data.length)
         assert(attachment, `the manifest of entry ${entry.index} is not at hand`);
-      if (attachment && asReleased) this.#manifests.put(attachment);
-      else if (attachment) this.#attach.run(entry.index, attachment.bytes);
+      if (attachment) this.#attach.run(entry.index, attachment.bytes);
 
       const content: RowContent = {
         index: entry.index,

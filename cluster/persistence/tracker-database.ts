@@ -34,8 +34,6 @@ const COMMIT_NOTED_EVERY = 500;
 /** The Raft writes to persist in one durable transaction. */
 export interface Batch {
   readonly writes: readonly Write[];
-  /** The log still follows rules 1 to 3, so a release of those must be able to open this database. */
-  readonly asReleased?: boolean;
   /** Returns the received Raft snapshot at this index, which one of the writes installs. */
   readonly received: (index: Index) => RaftSnapshot | null;
 }
@@ -345,7 +343,7 @@ export class TrackerDatabase {
     }
   }
 
-  #write(write: Write, { received, asReleased }: Batch): void {
+  #write(write: Write, { received }: Batch): void {
     if (write.hardState) this.#writeHardState(write.hardState, this.#hardState.commit);
     // Before the Raft snapshot: what it cuts off is not committed history either.
     if (write.truncateFrom !== null) this.log.truncateFrom(write.truncateFrom);
@@ -355,7 +353,7 @@ export class TrackerDatabase {
       this.snapshots.complete(snapshot);
       this.log.startAfter(write.snapshot.index, write.snapshot.term, snapshot.chain);
     }
-    this.log.append(write.append, asReleased);
+    this.log.append(write.append);
   }
 
   /**

@@ -27,7 +27,6 @@ import type {
   Write,
 } from '../../raft/types.ts';
 import { advance } from '../../state/apply.ts';
-import { hasOldRules } from '../../state/base/limits.ts';
 import type { Applied } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from '../base/settings.ts';
@@ -307,8 +306,7 @@ export class Driver {
     if (this.#writes.length > 0) {
       this.#host.flush();
       const received = (index: Index) => this.#received.get(index)?.snapshot ?? null;
-      const asReleased = this.#file !== null && hasOldRules(this.#file.state);
-      if (!this.#database.commit({ writes: this.#writes, received, asReleased })) {
+      if (!this.#database.commit({ writes: this.#writes, received })) {
         this.#diskFull = true;
         inputs.push({ type: 'disk', state: 'full' });
         return;
