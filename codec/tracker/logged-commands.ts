@@ -264,16 +264,6 @@ const daemonCommands = {
   stop_share: command(fileFields),
   /** Removes this daemon's share of one content of a file, and keeps its other versions. */
   drop_copy: command(contentFields, { since: RULES_SINCE.fileVersions }),
-  /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
-  remove_version: command(contentFields, { since: RULES_SINCE.fileVersions }),
-  /** Makes this daemon a keeper of the group, until it unregisters or its user leaves the group. */
-  keep_group: command(groupFields, { since: RULES_SINCE.keepers }),
-  unkeep_group: command(groupFields, { since: RULES_SINCE.keepers }),
-  /**
-   * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
-   * is refused. Since rules 5, only daemons that sync or keep the group count.
-   */
-  give_up_copy: command({ ...contentFields, others: countSchema }, { since: RULES_SINCE.keepers }),
   /** Orders the deletion of downloaded files (proof.ts). `kept` has the indexes in `evict` that were refused. */
   evict_downloads: command(downloadEvictionEntries, {
     since: RULES_SINCE.downloadEvictions,
@@ -327,6 +317,20 @@ const operatorCommands = {
 
 /** The declarations of the commands that enter the trackers' log exactly as the client sent them. */
 export const loggedCommands = { ...userCommands, ...daemonCommands, ...operatorCommands };
+
+/** The commands that only stored logs have. Trackers replay them, and accept no request for them. */
+export const formerCommands = {
+  /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
+  remove_version: command(contentFields, { since: RULES_SINCE.fileVersions }),
+  /** Makes this daemon a keeper of the group, until it unregisters or its user leaves the group. */
+  keep_group: command(groupFields, { since: RULES_SINCE.keepers }),
+  unkeep_group: command(groupFields, { since: RULES_SINCE.keepers }),
+  /**
+   * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
+   * is refused. Since rules 5, only daemons that sync or keep the group count.
+   */
+  give_up_copy: command({ ...contentFields, others: countSchema }, { since: RULES_SINCE.keepers }),
+};
 
 type Commands = Readonly<Record<string, LoggedCommand>>;
 type EntriesOf<C> = C extends LoggedCommand<infer E> ? E : never;

@@ -4,21 +4,16 @@
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
-import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { packManifests } from '../../persistence/manifest-pack.ts';
-import { toHex } from '../../state/base/bytes.ts';
 import { payloadOfCommit } from '../../state/log/commit-payload.ts';
 import type { Actor } from '../../state/log/types.ts';
-import { samplesWith } from '../../state/model/state.ts';
 import { listPast } from '../../state/queries/past-listing.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
-import { remainingPiecesOf } from '../../state/queries/queries.ts';
 import { sendersOf } from '../../state/queries/senders.ts';
 import { lastRestore } from '../../state/queries/store-queries.ts';
 import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
-import { needsCopy } from '../../state/tree/holding.ts';
 import { proposeAs, requireMember } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { watchTree } from './watch-tree.ts';
@@ -34,12 +29,14 @@ const commit: Handler<'commit'> = async (context, caller, { request, session, ep
     );
   }
 
-  if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
+  // The log rules would count the other holders as recorded, including those whose copy is damaged.
+  if (params.evict.length > 0 && !params.proof) throw new MtError('INVALID_ARGUMENT', 'An eviction needs a proof');
+
   // Older rules cannot log it, and the commit must not wait for them. This tracker may only be behind with the upgrade.
   const canLogMerged = (): boolean => context.state().version >= RULES_SINCE.linkScreening;
   if (params.merged && !canLogMerged()) await context.engine.readBarrier(timeoutMs);
   const merged = canLogMerged() ? params.merged : undefined;
-  const payload = payloadOfCommit({ ...params, merged, evict: withoutDamaged(context, caller, params) });
+  const payload = payloadOfCommit({ ...params, merged });
 
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
@@ -51,29 +48,6 @@ const commit: Handler<'commit'> = async (context, caller, { request, session, ep
   }
   return result;
 };
-
-/**
- * Requires one more holder for each damaged copy (leases.ts) in evictions without proof, since the state counts those
- * as complete.
- */
-function withoutDamaged(
-  { state, leases }: ServerContext,
-  { fingerprint }: Caller,
-  { group_id, evict, proof }: Pick<Commit, 'group_id' | 'evict' | 'proof'>,
-): Commit['evict'] {
-  const group = state().groups.get(group_id);
-  if (proof || leases.areSharesWhole || group === undefined) return evict;
-  return evict.map(({ hash, others }) => {
-    const files = [...samplesWith(state(), group, toHex(hash))];
-    const shares = files.flatMap((file) =>
-      file.sharers.values().filter((share) => remainingPiecesOf(file, share, leases.servablePiecesOf) !== null),
-    );
-    const damaged = new Set(shares.map(({ daemon }) => daemon.fingerprint));
-    damaged.delete(fingerprint);
-    const needed = Math.max(others, needsCopy(state(), files) ? 1 : 0);
-    return { hash, others: needed === 0 ? 0 : Math.min(needed + damaged.size, Number.MAX_SAFE_INTEGER) };
-  });
-}
 
 /** Wraps a query of a group's tree as an RPC handler that first waits for a read barrier. */
 export function treeQueryHandler<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {

@@ -28,7 +28,7 @@ import {
   visitorSchema,
 } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries, visitorNameSchema } from '../../../codec/tracker/link-api.ts';
-import { fileFields, loggedCommands, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { fileFields, formerCommands, loggedCommands, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { addingEntries, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
@@ -198,6 +198,7 @@ export const payloads = {
   ),
   second_factor_off: since(RULES_SINCE.secondFactor, v.strictObject({ password_version: countSchema, ...withCode })),
   ...payloadsOf(loggedCommands),
+  ...payloadsOf(formerCommands),
   /** From an operator's session: codec/tracker/operator-rpc.ts. */
   operator_confirm: since(RULES_SINCE.operators, v.strictObject(withCode)),
   operator_reset_password: since(

@@ -160,7 +160,7 @@ test('a member cannot manage the group', async () => {
 
 test("outside a team group, a member cannot change another member's file", async () => {
   const { member, group_id } = await makeGroup({ team: false });
-  const methods: Method[] = ['replace_file', 'remove_file', 'restore_file', 'remove_version', 'change_publisher'];
+  const methods: Method[] = ['replace_file', 'remove_file', 'restore_file', 'change_publisher'];
   safety.equal(await unrefused(member, methods, { group_id, user_id: member.name }, /FORBIDDEN|NOT_OWNER/), []);
   await failsWith(
     'FILE_EXISTS',
@@ -172,8 +172,7 @@ test('a reader may send only the commands about its own copies and membership', 
   const { owner, member, group_id, target } = await makeGroup();
   await owner.command('change_role', { group_id, user_id: member.name, role: 'reader' });
   // `commit` does both, and state/rules/files/locks.test.ts checks its steps.
-  const own =
-    /^(commit|leave_group|begin_download|record_shares?|report_copies|stop_share|evict_downloads|(drop|give_up)_copy|(un)?keep_group)$/;
+  const own = /^(commit|leave_group|begin_download|record_shares?|report_copies|stop_share|evict_downloads|drop_copy)$/;
   const commands = GROUP_METHODS.filter((method) => takes(method, 'request') && !own.test(method));
   safety.equal(await unrefused(member, commands, target, /FORBIDDEN|NOT_OWNER/), []);
   await member.command('record_share', { group_id, ...PLAN });

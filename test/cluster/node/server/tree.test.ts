@@ -97,6 +97,14 @@ test('another epoch and a malformed manifest change nothing', async () => {
   assert.equal(await feed(client, group_id), []);
 });
 
+test('an eviction without a proof is refused, and the copy stays recorded', async () => {
+  const { client, group_id, paramsOf, commit } = await folderOn(1, 'evi');
+  await commit([put('a')]);
+  const evict = [{ hash: hashOf('a'), others: 0 }];
+  safety.is(await codeOf(client.command('commit', { ...paramsOf([]), evict })), 'INVALID_ARGUMENT');
+  safety.is((await client.read('list_files', { group_id, after: null, limit: 1 })).files[0]!.copies, 1);
+});
+
 test('watch_tree reports revisions and sources, and ends with the membership', async () => {
   const { client, group_id, commit } = await folderOn(1, 'cat');
   const { events, over } = watch(await at(2, client), 'watch_tree', { group_id });
