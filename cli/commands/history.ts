@@ -61,7 +61,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
       for (let cursor = after; ; ) {
         const page = await this.rpc('history', { group_id, file_name, after: cursor, ...optional });
         hasUnnamed ||= page.events.some(({ files }) => files !== undefined);
-        // The trackers select one file's events. For a large directory, or if they are older, they send all.
+        // The trackers select one file's events. For a large directory, they send all.
         const isAll = path === '' || file_name !== null;
         pages.push(isAll ? page.events : page.events.filter((event) => isAtOrBelow(withPath(event).path ?? '', path)));
         if (!page.more) return { ...page, events: pages.flat() };
@@ -88,7 +88,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
         `Some fetches of large batches were counted without their names. They show in: mt history ${group_id} --fetches`,
       );
     if (flags.fetches)
-      this.note('Downloads through a link, or of the whole group as one archive, are only in the audit trail. ');
+      this.note('Downloads through a link, or of the whole group as one archive, are only in the audit trail.');
     if (!flags.follow)
       return this.printResult({ events: first.map(jsonRowOf), history_since }, () => linesOf(first).join('\n'));
 

@@ -273,7 +273,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   PROTOCOL_VERSION: {
     means: 'One of the two programs is too old for the other, or a new feature waits for a tracker.',
-    why: 'One of them is much older than the other.',
+    why: 'A daemon was upgraded before its trackers, a program is older than 0.11.0, or a tracker is not upgraded yet.',
     todo: 'Update the older one: first the trackers, then the daemons.',
   },
   TOO_LARGE: {

@@ -14,10 +14,7 @@ export const isArchivedSchema = v.optional(v.literal(true));
 const computerSchema = v.strictObject({
   user_id: idSchema,
   name: v.string(),
-  /**
-   * After archiving, `offline` or `unpublished`: it may have changes that the group now refuses. After reopening,
-   * `older`: its release publishes the edits that were made meanwhile.
-   */
+  /** Why it may have changes that the archived group now refuses. */
   reason: v.picklist(['offline', 'unpublished']),
 });
 /** A computer that whoever archives or reopens a group should know about. */

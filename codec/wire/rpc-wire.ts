@@ -62,7 +62,7 @@ export function rpcPayloadMax(type: string, helloSeen: boolean, serves: boolean,
   }
 }
 
-/** Encodes the payload of an `error` frame for a reader of this protocol version. */
+/** Encodes the payload of an `error` frame. */
 export function encodeRpcError(id: number, error: MtError): Uint8Array {
   const { code, message, suggestion, command, cause, args } = error.toWire();
   const texts = {

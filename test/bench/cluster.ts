@@ -4,7 +4,7 @@
 //
 //   npm run bench -- cluster [--etcd] [--only writes,commits,shares,reads,failover,restart,memory] [--callers 1,64,256]
 //                            [--seconds 5] [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000]
-//                            [--warm-up 10000] [--release 0.8.0] [--profile DIR]
+//                            [--warm-up 10000] [--release 0.11.0] [--profile DIR]
 //
 // Each side first does --warm-up operations of a kind, because a tracker's first writes also pay for compiling. The
 // generators share the cores with the servers, so each row also has its generator's CPU.

@@ -41,7 +41,7 @@ try {
 }
 const sockets = workerData as readonly string[];
 const clients = await Promise.all(
-  sockets.map((socket) => ControlClient.open(socket, { signal, timeoutMs: CALL_MS_MAX })),
+  sockets.map((socket) => ControlClient.open(socket, { signal, timeoutMs: CALL_MS_MAX, isAnyRelease: true })),
 );
 await Promise.all(clients.map(ask));
 parentPort!.postMessage('ready');

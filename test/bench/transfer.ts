@@ -4,7 +4,7 @@
 // so many MiB before.
 //
 //   npm run bench -- transfer [--only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB]
-//                             [--warm MIB] [--peers libtorrent,libtorrent-ssl,syncthing,aria2,transmission,0.3.0]
+//                             [--warm MIB] [--peers libtorrent,libtorrent-ssl,syncthing,aria2,transmission,0.11.0]
 //                             [--loop] [--profile DIR]
 //
 // `--ways typed` times `mt download_file` from its start to its exit.

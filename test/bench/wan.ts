@@ -3,7 +3,7 @@
 // for that release. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
 //
 //   npm run bench -- wan [--only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours]
-//                        [--release 0.3.0]
+//                        [--release 0.11.0]
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { WideNetwork } from '../harness/wide-network.ts';

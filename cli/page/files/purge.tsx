@@ -153,14 +153,13 @@ function managedCopiesOf({ item_versions, has_leftover }: PurgeResult): string[]
 }
 
 function remainsOf(plan: Plan): string[] {
-  const { kept, waiting, older, rule } = plan;
+  const { kept, waiting, rule } = plan;
   const twins = kept.map(({ used_by, current }) => (current ? used_by : `an earlier or deleted version of ${used_by}`));
   const lines = [
     twins.length > 0 && `The same content under another name: ${someOf(twins)}.`,
     ...managedCopiesOf(plan),
     rule !== null && `Copies in members’ folders, because the rule ${rule} ignores them.`,
     waiting.length > 0 && `Copies on these computers, until they sync again: ${computersOf(waiting)}.`,
-    older.length > 0 && `Copies on these computers, until their program is updated: ${computersOf(older)}.`,
     'Copies that people have downloaded or saved elsewhere, and those of former members.',
     'Backups and the server’s off-site copies, until they expire.',
     'Its name, in the server’s records. Members can still look it up.',

@@ -30,7 +30,7 @@ export class ReachabilityCache {
     this.#onChange = onChange;
   }
 
-  /** Returns how a session's daemon can be reached; null if unknown . */
+  /** Returns how a session's daemon can be reached; null if unknown. */
   of(session: string): Reach | null {
     return this.#known.get(session)?.reach ?? null;
   }

@@ -1,7 +1,6 @@
 // Lists the copies that are recorded for the calling daemon, so that it can compare them with its disk.
 
-import { RULES_SINCE } from '../../../codec/versions.ts';
-import { needsNewerTrackers, requireSession } from '../access/guards.ts';
+import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
 import { type File, hasValidPath } from '../model/entry.ts';
@@ -29,7 +28,6 @@ const START: Cursor = { set: 0, dir: -1, retired: 0, leaf: '' };
  */
 export function listOwnCopies(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const group = requireGroupAsMember(state, actor, group_id);
-  if (state.version < RULES_SINCE.copyReports) throw needsNewerTrackers('A comparison of copies');
   const { daemon } = requireSession(state, actor);
   const cursor = after === null ? START : parseCursor(after);
   const sets = [...new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers))];
