@@ -102,7 +102,7 @@ export function damageWarnings(): ServerWarning[] {
  * Reports whether the file exists but is invalid. Existence is checked twice, because another process may create or
  * remove the file meanwhile.
  */
-function isDamaged(name: DocumentName): boolean {
+export function isDamaged(name: DocumentName): boolean {
   return hasDocument(name) && readDocument(name) === null && hasDocument(name);
 }
 

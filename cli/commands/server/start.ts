@@ -26,7 +26,7 @@ import { prepareBucket, requireExport, requireNamedStore } from '../../server/bu
 import { currentStatus } from '../../server/current-status.ts';
 import type { ServerOptions } from '../../server/documents.ts';
 import { requireSecondFactor } from '../../server/factor-policy.ts';
-import { hasDocument, matchesStoredOptions, storedOptions } from '../../server/files.ts';
+import { hasDocument, isDamaged, matchesStoredOptions, storedOptions } from '../../server/files.ts';
 import { launchInBackground, launchInForeground } from '../../server/launch.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
 import { leaveBucket } from '../../server/offsite/bucket-export.ts';
@@ -143,7 +143,7 @@ It returns when they are ready. The store keeps every team group. The first star
       );
 
     const isNew = isFounding();
-    const policy = registration ?? (isNew ? 'invited' : null);
+    const policy = registration ?? (isNew && !isDamaged('registration-due') ? 'invited' : null);
     if (policy && !requestRegistration(policy)) this.warning('The disk is full, so --registration was not applied.');
 
     const launch = { options, ...(flags.yes && { is_confirmed: true }) };
