@@ -16,6 +16,7 @@
 //
 // Each folder's database has a version of its own: 5 in release 0.7.0, 6 in 0.8.0, 7 in 0.9.0, and 8 since.
 // A store's bucket has format 1, and its index version 1, both since 0.11.0.
+// A segment of the log archive has version 1, since 0.12.0.
 
 /**
  * The newest log rules that this program knows. A cluster follows rules N once every member knows them

@@ -14,7 +14,7 @@ const ROOT = join(import.meta.dirname, '..');
  * A file may import from its own layer and from lower ones; imports of types count.
  */
 const LAYERS: Record<string, string> = {
-  codec: '. causes text wire content auth tracker peer cluster control http bin system service',
+  codec: '. causes text wire content auth tracker peer cluster archive control http bin system service',
   'codec/system': 'base files process network desktop packages',
   cluster: 'raft state persistence node relay process admin . bin',
   'cluster/state': 'base log storage model access tree queries rules .',

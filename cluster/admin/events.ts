@@ -1,10 +1,10 @@
 // mt-trackerd events: shows who did what and when, from the log of a data directory. It works while the tracker runs.
 // Events contain no secrets.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { KIND_NAME } from '../../codec/archive/checksum.ts';
 import { escapeBidi } from '../../codec/text/bidi.ts';
 import { sha256 } from '../node/base/digest.ts';
 import { type MemberStanding, rosterOf } from '../node/replication/roster.ts';
-import { KIND_NAME } from '../persistence/checksum.ts';
 import { DamageError } from '../persistence/database.ts';
 import type { EntryRow } from '../persistence/event-log.ts';
 import { type ReplayedEntry, replay } from '../persistence/replay.ts';

@@ -4,9 +4,17 @@
 import assert from 'node:assert';
 import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
+import {
+  CHAIN_SIZE,
+  CHAIN_START,
+  checksumRow,
+  KIND_CODE,
+  KIND_NAME,
+  type RowContent,
+  sumRow,
+} from '../../codec/archive/checksum.ts';
 import type { Entry, LogReader, SnapshotMeta } from '../raft/types.ts';
 import { attachmentOf } from './attachments.ts';
-import { CHAIN_SIZE, CHAIN_START, checksumRow, KIND_CODE, KIND_NAME, type RowContent, sumRow } from './checksum.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 import type { ManifestTable } from './manifest-table.ts';
 import type { RaftSnapshotTable } from './raft-snapshot-table.ts';

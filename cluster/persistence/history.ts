@@ -4,8 +4,8 @@
 
 import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
+import { CHAIN_START, checksumRow, type RowContent, sumRow } from '../../codec/archive/checksum.ts';
 import type { HistoryRow } from '../../codec/cluster/tracker-channel.ts';
-import { CHAIN_START, checksumRow, type RowContent, sumRow } from './checksum.ts';
 import type { Db } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
 import type { RaftSnapshot, RaftSnapshotTable } from './raft-snapshot-table.ts';

@@ -4,8 +4,9 @@
 //   ┌──────┬────────┬───────────────────────────────┐
 //   │"MTMP"│ v1 u32 │ n × (length u32, manifest)    │
 //   └──────┴────────┴───────────────────────────────┘
+
+import { sha256 } from '../../codec/archive/checksum.ts';
 import type { Attachment } from './attachments.ts';
-import { sha256 } from './checksum.ts';
 
 const HEADER = Buffer.from('MTMP\0\0\0\x01', 'latin1');
 const LENGTH_SIZE = 4;

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { Statement } from 'better-sqlite3';
+import { CHAIN_START } from '../../codec/archive/checksum.ts';
 import { membershipSchema } from '../../codec/cluster/raft-messages.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import type { Membership, SnapshotMeta } from '../raft/types.ts';
-import { CHAIN_START } from './checksum.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 
 export interface RaftSnapshot {

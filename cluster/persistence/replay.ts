@@ -1,12 +1,12 @@
 // Applies the log of a database to a state again, with every checksum and the chain verified: at a tracker's start, for
 // listing events, for verifying.
 
+import { CHAIN_START, chainRow, KIND_NAME } from '../../codec/archive/checksum.ts';
 import { advance } from '../state/apply.ts';
 import type { Applied, Command, Sha256 } from '../state/log/types.ts';
 import type { State } from '../state/model/state.ts';
 import { applyEntry } from './apply-entry.ts';
 import type { Archive } from './archive.ts';
-import { CHAIN_START, chainRow, KIND_NAME } from './checksum.ts';
 import { DamageError } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
 import { extractImage, importSnapshot, isImage, requireSaved } from './raft-snapshot-forms.ts';

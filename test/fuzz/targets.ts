@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import * as v from 'valibot';
 import { decodeRequest, encodeReply, OPCODES } from '../../cli/drive/protocol.ts';
+import { decodeSegment } from '../../codec/archive/segment.ts';
 import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { decodeInvitation, encodeInvitation, generateInvitation } from '../../codec/auth/invitation.ts';
 import { signTicket, verifyTicket } from '../../codec/auth/ticket.ts';
@@ -18,6 +19,7 @@ import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { encodeFrame, FrameParser } from '../../codec/wire/frames.ts';
 import { type Api, type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { readResumeMap } from '../../daemon/storage/disk/resume.ts';
+import { SAMPLE } from '../codec/archive/segments.ts';
 import { BUCKET_TARGETS } from './bucket-targets.ts';
 import { PEER_TARGETS } from './peer-targets.ts';
 import { type Random, sample } from './sample.ts';
@@ -266,5 +268,11 @@ export const TARGETS: readonly Target[] = [
   ...TRACKER_TARGETS,
   ...PEER_TARGETS,
   ...BUCKET_TARGETS,
+  {
+    name: 'log segment',
+    seed: () => Uint8Array.from(SAMPLE.bytes),
+    run: (bytes) => void decodeSegment(SAMPLE.name, bytes),
+    allows: isDeclared,
+  },
   ...files,
 ];

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openArchive } from '../../../cluster/persistence/archive.ts';
-import { KIND_NAME } from '../../../cluster/persistence/checksum.ts';
 import { checkForLog } from '../../../cluster/state/log/gate.ts';
+import { KIND_NAME } from '../../../codec/archive/checksum.ts';
 import { manifestHash } from '../../../codec/content/manifest.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { trackerApi } from '../../../codec/tracker/tracker-rpc.ts';

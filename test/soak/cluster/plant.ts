@@ -4,10 +4,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import { sumRow } from '../../../cluster/persistence/checksum.ts';
 import { contentOf, type EntryRow } from '../../../cluster/persistence/event-log.ts';
 import { RecordTable } from '../../../cluster/persistence/record-table.ts';
 import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
+import { sumRow } from '../../../codec/archive/checksum.ts';
 
 /**
  * The tracker must not run.

@@ -7,16 +7,15 @@
 //   └────────┴───────┴──────┴─────────────────┴───────────────┴──────┘
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import type { EntryKind } from '../raft/types.ts';
 
 /** The size in bytes of a hash in the log's hash chain. */
 export const CHAIN_SIZE = 32;
 /** The chain before the first entry. */
 export const CHAIN_START: Uint8Array = new Uint8Array(CHAIN_SIZE);
 /** The number stored for each kind of log entry. */
-export const KIND_CODE: Readonly<Record<EntryKind, number>> = { noop: 0, command: 1, config: 2 };
+export const KIND_CODE = { noop: 0, command: 1, config: 2 } as const;
 /** The kind of log entry for each stored number. */
-export const KIND_NAME: readonly EntryKind[] = ['noop', 'command', 'config'];
+export const KIND_NAME: readonly (keyof typeof KIND_CODE)[] = ['noop', 'command', 'config'];
 
 const HEADER_SIZE = 50;
 

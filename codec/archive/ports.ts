@@ -1,0 +1,65 @@
+// What the archive's writer needs: the tracker's log, a place for segments, and the backups that they continue.
+import type { EncodedSegment } from './segment.ts';
+
+/** `--backup`, or the store's bucket. */
+export type PlaceName = 'backup' | 'bucket';
+
+export interface ListedSegment {
+  /** Any file's name. The writer skips those that are no segment's. */
+  readonly name: string;
+  /** In Unix ms, by the place's clock. It may be absent for all but the last name. */
+  readonly writtenAtMs?: number;
+}
+
+/** The segments of one timeline. A method throws if the place fails, with a message for the operator. */
+export interface ArchivePlace {
+  /** Resolves once the whole segment is durable. It replaces one of the same name. */
+  put(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
+  /** Lists the names that sort after `after`, which need not exist; all of them if it is empty. */
+  list(after: string, signal: AbortSignal): Promise<ListedSegment[]>;
+  /** Returns null if the segment is absent, too large, or does not decrypt. */
+  get(name: string, signal: AbortSignal): Promise<Uint8Array | null>;
+  /** Succeeds also if the segment is absent. */
+  delete(name: string, signal: AbortSignal): Promise<void>;
+}
+
+/** A backup or an off-site copy that still exists. */
+export interface Base {
+  readonly cluster_id: string;
+  /** The last committed entry that it has. */
+  readonly index: number;
+  /** When it was made, in Unix ms. */
+  readonly at: number;
+}
+
+export interface LogHead {
+  /** The timeline. */
+  readonly cluster_id: string;
+  /** The last committed entry. */
+  readonly index: number;
+  /** The last committed entry that is no `expire`. */
+  readonly change_index: number;
+  /** `starting` until every place was listed, or for 10 s. `ahead` once any place is. Only `open` allows a write. */
+  readonly state: 'starting' | 'open' | 'ahead';
+}
+
+/** The end of the last intact segment of a place. */
+export interface ArchiveEnd {
+  readonly index: number;
+  readonly chain: Uint8Array;
+}
+
+/** The tracker's committed log. A method throws while the tracker is down. */
+export interface LogSource {
+  /** Returns the head after a read barrier. */
+  head(signal: AbortSignal): Promise<LogHead>;
+  /** Resolves once `change_index` or `state` differs from `known`. */
+  changed(known: LogHead, signal: AbortSignal): Promise<LogHead>;
+  /** Returns a segment that begins after `after` and ends at `through` or earlier; null if the log lacks its start. */
+  read(after: number, through: number, signal: AbortSignal): Promise<EncodedSegment | null>;
+  /**
+   * Reports a listing. If `end` goes beyond the log or contradicts it, the server closes.
+   * @returns whether this place is ahead.
+   */
+  listed(place: PlaceName, end: ArchiveEnd | null, signal: AbortSignal): Promise<boolean>;
+}

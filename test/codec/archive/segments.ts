@@ -1,0 +1,10 @@
+// Sample entries for tests of the log archive.
+import { CHAIN_START } from '../../../codec/archive/checksum.ts';
+import { encodeSegment, type SegmentEntry } from '../../../codec/archive/segment.ts';
+
+export const CLUSTER_ID = '000102030405060708090a0b0c0d0e0f';
+export const ENTRIES: readonly SegmentEntry[] = [
+  { index: 1, term: 1, kind: 0, data: Buffer.alloc(0), attachment: null },
+  { index: 2, term: 1, kind: 1, data: Buffer.from('data'), attachment: Buffer.from('manifest') },
+];
+export const SAMPLE = encodeSegment(CLUSTER_ID, CHAIN_START, ENTRIES);
