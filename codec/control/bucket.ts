@@ -80,13 +80,29 @@ export type BucketApi = typeof bucketApi;
 export const BUCKET_TASK_FLAG = '--bucket-task';
 export const bucketTaskSchema = v.variant('op', [
   v.object({ op: v.literal('probe'), access: bucketAccessSchema }),
-  v.object({ op: v.literal('export'), access: bucketAccessSchema, directory: v.string(), inventory_file: v.string() }),
+  v.object({
+    op: v.literal('export'),
+    access: bucketAccessSchema,
+    directory: v.string(),
+    inventory_file: v.string(),
+    is_unlisted_only: v.optional(v.boolean()),
+  }),
+  /** Unseals the timeline's segments that reach `from_index` into a directory, which it creates. null only lists. */
+  v.object({
+    op: v.literal('log'),
+    access: bucketAccessSchema,
+    cluster_id: v.string(),
+    from_index: countSchema,
+    directory: v.nullable(v.string()),
+  }),
 ]);
 export type BucketTask = v.InferOutput<typeof bucketTaskSchema>;
 export interface BucketTaskResults {
   /** `hasOwner`: a store with this key has used the bucket. */
   probe: { readonly isVersioned: boolean | null; readonly hasOwner: boolean };
   export: ExportCounts;
+  /** The names of the segments. Each damaged one is written as an empty file. */
+  log: { readonly segments: readonly string[]; readonly damaged: readonly string[] };
 }
 
 /** What an export's directory has, with what earlier runs have written. */

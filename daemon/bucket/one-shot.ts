@@ -2,12 +2,13 @@
 // writes the task to its stdin, and reads one JSON answer.
 import { json } from 'node:stream/consumers';
 import * as v from 'valibot';
-import { type BucketTaskResults, bucketTaskSchema } from '../../codec/control/bucket.ts';
+import { type BucketAccess, type BucketTaskResults, bucketTaskSchema } from '../../codec/control/bucket.ts';
 import { exitWith } from '../../codec/service/lifecycle.ts';
 import { Bucket } from './objects/bucket.ts';
 import { probe } from './objects/probe.ts';
 import { S3Client } from './objects/s3-client.ts';
 import { exportContents } from './recovery/export.ts';
+import { unsealLog } from './recovery/unseal-log.ts';
 
 export async function runBucketTask(): Promise<void> {
   try {
@@ -25,8 +26,14 @@ function perform(task: v.InferOutput<typeof bucketTaskSchema>): Promise<BucketTa
     case 'probe':
       return probe(task.access, signal);
     case 'export': {
-      const bucket = new Bucket(new S3Client(task.access), Buffer.from(task.access.key, 'hex'));
-      return exportContents(bucket, task.directory, task.inventory_file);
+      const isUnlistedOnly = task.is_unlisted_only === true;
+      return exportContents(bucketOf(task.access), task.directory, task.inventory_file, { isUnlistedOnly });
     }
+    case 'log':
+      return unsealLog(bucketOf(task.access), task);
   }
+}
+
+function bucketOf(access: BucketAccess): Bucket {
+  return new Bucket(new S3Client(access), Buffer.from(access.key, 'hex'));
 }

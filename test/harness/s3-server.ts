@@ -230,9 +230,10 @@ export class S3Server {
 
   #list(prefix: string, query: URLSearchParams): Reply {
     const token = query.get('continuation-token');
+    const after = query.get('start-after') ?? '';
     const entryOf = (key: string): string =>
       (query.get('delimiter') && key.slice(0, key.indexOf('/', prefix.length) + 1)) || key;
-    const isListed = (key: string): boolean => key.startsWith(prefix) && !this.omits(key);
+    const isListed = (key: string): boolean => key.startsWith(prefix) && key > after && !this.omits(key);
     const { entries, start } = this.#listings.get(token ?? '') ?? {
       entries: [...new Set(this.objects.keys().filter(isListed).map(entryOf))].sort(),
       start: 0,

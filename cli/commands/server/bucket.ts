@@ -7,7 +7,7 @@ import { ServerCommand } from '../../common/server-command.ts';
 import { escapeForTerminal } from '../../render/escape.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { storedOptions } from '../../server/files.ts';
-import { exportBucket, exportedText } from '../../server/offsite/bucket-export.ts';
+import { exportBucket, exportedText, unlistedText } from '../../server/offsite/bucket-export.ts';
 import { bucketAddressOf, storeSocketOf } from '../../server/store.ts';
 
 const ACTIONS = ['take', 'check', 'export', 'forget'] as const;
@@ -15,7 +15,7 @@ type Action = (typeof ACTIONS)[number];
 const USAGES: Readonly<Record<Action, string>> = {
   take: 'take',
   check: 'check [--all]',
-  export: 'export DIR',
+  export: 'export DIR [--unlisted]',
   forget: 'forget <group_id>|--unlisted [--yes]',
 };
 
@@ -40,7 +40,7 @@ take makes this server the one that may write there. check lists the bucket and 
   };
   static override flags = {
     all: Flags.boolean({ description: 'With check: read everything back' }),
-    unlisted: Flags.boolean({ description: 'With forget: the files that no group lists' }),
+    unlisted: Flags.boolean({ description: 'With export or forget: only the files that no group lists' }),
     yes: Flags.boolean({ description: 'With forget: delete what it lists' }),
   };
   static override errors = [
@@ -64,7 +64,10 @@ take makes this server the one that may write there. check lists the bucket and 
     const action = args.action as Action;
     const { target } = args;
     const needsTarget = action === 'export' || (action === 'forget' && !flags.unlisted);
-    const hasForeignFlag = (flags.all && action !== 'check') || ((flags.unlisted || flags.yes) && action !== 'forget');
+    const hasForeignFlag =
+      (flags.all && action !== 'check') ||
+      (flags.yes && action !== 'forget') ||
+      (flags.unlisted && action !== 'forget' && action !== 'export');
     if (needsTarget !== (target !== undefined) || hasForeignFlag)
       throw new MtError(
         'USAGE',
@@ -79,7 +82,7 @@ take makes this server the one that may write there. check lists the bucket and 
         'No server on this computer has its store in a bucket',
         'See: mt help manual bucket',
       );
-    if (action === 'export') return await this.#export(this.absolutePath(target!));
+    if (action === 'export') return await this.#export(this.absolutePath(target!), flags.unlisted === true);
 
     const groupId = target === undefined ? null : requireId('group', target);
     const store = await ControlClient.open(storeSocketOf(options), this.#limits).catch((error: unknown) => {
@@ -125,11 +128,12 @@ take makes this server the one that may write there. check lists the bucket and 
     this.printResult(checked, () => lines.join('\n'));
   }
 
-  async #export(directory: string): Promise<void> {
+  async #export(directory: string, isUnlistedOnly: boolean): Promise<void> {
     const roots = await this.folderPaths();
-    const exported = await exportBucket({ directory, roots, signal: this.signal, note: (text) => this.note(text) });
+    const note = (text: string): void => this.note(text);
+    const exported = await exportBucket({ directory, isUnlistedOnly, roots, signal: this.signal, note });
     if (exported.missing > 0) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    this.printResult(exported, () => exportedText(exported));
+    this.printResult(exported, () => (isUnlistedOnly ? unlistedText : exportedText)(exported));
   }
 
   async #forget(store: ControlClient, group_id: string | null, isConfirmed: boolean): Promise<void> {

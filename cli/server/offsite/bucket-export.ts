@@ -25,6 +25,7 @@ import { offsiteDir } from './record.ts';
 interface ExportRequest extends OffsiteContext {
   /** Absolute. */
   readonly directory: string;
+  readonly isUnlistedOnly?: boolean;
 }
 
 export interface ExportResult extends Omit<ExportCounts, 'groups'> {
@@ -66,7 +67,8 @@ export function exportInventory(
   const inventory_file = join(job.scratch, 'inventory.jsonl');
   job.inventory.save(inventory_file);
   job.note(`Fetching the files from ${access.address}.`);
-  return runOneShot({ op: 'export', access, directory, inventory_file }, job.signal);
+  const is_unlisted_only = job.isUnlistedOnly === true;
+  return runOneShot({ op: 'export', access, directory, inventory_file, is_unlisted_only }, job.signal);
 }
 
 export function exportedText({ path, files, size, earlier, unlisted, missing }: ExportResult): string {
@@ -78,6 +80,14 @@ export function exportedText({ path, files, size, earlier, unlisted, missing }: 
   if (missing > 0) lines.push(`${missingText(missing)}. See: mt server bucket check --all`);
   lines.push(`To make it the store, stop the server, and run: mt server start --store ${shellWord(path)}`);
   return lines.join('\n');
+}
+
+export function unlistedText({ path, size, unlisted, missing }: ExportResult): string {
+  const lines: string[] = [];
+  if (unlisted > 0)
+    lines.push(`${join(path, '+unlisted')} has ${plural(unlisted, 'unlisted content')} (${formatSize(size)}).`);
+  if (missing > 0) lines.push(`${missingText(missing)}. See: mt server bucket check --all`);
+  return lines.join('\n') || 'The bucket has no unlisted content.';
 }
 
 /**

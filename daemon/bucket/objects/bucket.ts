@@ -22,6 +22,7 @@ import {
   type Trailer,
   trailerOffsetOf,
 } from './format.ts';
+import { LogObjects } from './log-objects.ts';
 import { BucketError, isBucketError, type ObjectStorage } from './storage.ts';
 
 export const OWNER_KEY = 'owner';
@@ -62,6 +63,11 @@ export class Bucket {
   /** Opens a group that is known only by its directory. Its trailers name it. */
   groupAt(directory: string): GroupObjects {
     return new GroupObjects(this.#storage, this.#storeKey, directory);
+  }
+
+  /** Opens the timeline of the trackers' log that has this cluster id. */
+  log(clusterId: string): LogObjects {
+    return new LogObjects(this.#storage, this.#storeKey, clusterId);
   }
 
   async listGroups(signal?: AbortSignal): Promise<GroupObjects[]> {

@@ -2,6 +2,7 @@
 //
 //   owner               sealed JSON: the format, the owning store, and its token
 //   GROUP/xx/NAME.N     8 MiB of a content. NAME is its hash and size under AES key wrap, so a listing is an index
+//   log/TIMELINE/NAME   a segment of the trackers' log, sealed whole
 //
 //   object N            ┌ segment ┬ segment ┬ … ┐          the last object   ┌ segment ┬ … ┬ trailer ┐
 //   segment, trailer    nonce 12 │ AES-256-GCM of 64 KiB, or of the trailer │ tag 16
@@ -22,7 +23,7 @@ export const OBJECT_SIZE = 8 * 2 ** 20;
 export const SEGMENT_SIZE = 64 * 1024;
 const NONCE_SIZE = 12;
 const TAG_SIZE = 16;
-/** The segment number of a trailer, and of `owner`. */
+/** The segment number of a trailer, of `owner`, and of an object of the log. */
 const TRAILER = -1;
 /** RFC 3394 §2.2.3.1. */
 const WRAP_IV = Buffer.alloc(8, 0xa6);
@@ -223,6 +224,21 @@ export function openOwner(storeKey: Uint8Array, sealed: Buffer): Owner {
   return owner;
 }
 
+/** Returns `TIMELINE`. @param clusterId in hex. */
+export function timelineOf(storeKey: Uint8Array, clusterId: string): string {
+  return createHmac('sha256', deriveKey(storeKey, 'timelines')).update(clusterId).digest().toString('hex', 0, 16);
+}
+
+/** @param key the object's key, so that the object opens under no other. */
+export function sealLogObject(storeKey: Uint8Array, key: string, plain: Uint8Array): Buffer {
+  return Buffer.concat(seal(deriveKey(storeKey, key), TRAILER, plain));
+}
+
+/** Returns null for a damaged object. */
+export function openLogObject(storeKey: Uint8Array, key: string, sealed: Buffer): Buffer | null {
+  return open(deriveKey(storeKey, key), TRAILER, sealed);
+}
+
 function parseJson<Schema extends v.GenericSchema>(schema: Schema, bytes: Buffer): v.InferOutput<Schema> | null {
   return orNull(() => v.parse(schema, JSON.parse(bytes.toString())));
 }
@@ -237,7 +253,7 @@ function associatedDataOf(segment: number): Buffer {
   return bytes;
 }
 
-function seal(key: Buffer, segment: number, plain: Buffer): Buffer[] {
+function seal(key: Buffer, segment: number, plain: Uint8Array): Buffer[] {
   const nonce = randomFillSync(Buffer.allocUnsafe(NONCE_SIZE));
   const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(associatedDataOf(segment));
   return [nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()];

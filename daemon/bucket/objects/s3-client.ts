@@ -126,11 +126,14 @@ export class S3Client implements ObjectStorage {
     }
   }
 
-  async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<ListedObject, undefined> {
-    for await (const { objects } of this.#pages({ prefix: this.#prefix + prefix }, signal))
-      for (const object of objects)
-        if (object.key.startsWith(this.#prefix + prefix))
-          yield { ...object, key: object.key.slice(this.#prefix.length) };
+  async *list(prefix: string, signal?: AbortSignal, after = ''): AsyncGenerator<ListedObject, undefined> {
+    const parameters = { prefix: this.#prefix + prefix, ...(after && { 'start-after': this.#prefix + after }) };
+    for await (const { objects } of this.#pages(parameters, signal)) {
+      for (const object of objects) {
+        const key = object.key.slice(this.#prefix.length);
+        if (object.key.startsWith(parameters.prefix) && key > after) yield { ...object, key };
+      }
+    }
   }
 
   async directories(signal?: AbortSignal): Promise<string[]> {

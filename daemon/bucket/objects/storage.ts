@@ -19,8 +19,8 @@ export interface ObjectStorage {
    * can take effect later. That holds for an aborted call too.
    */
   delete(key: string, signal?: AbortSignal): Promise<void>;
-  /** Lists in the order of the keys. A listing may omit an object that exists. */
-  list(prefix: string, signal?: AbortSignal): AsyncIterable<ListedObject>;
+  /** Lists in the order of the keys, from the first that follows `after`. A listing may omit an object that exists. */
+  list(prefix: string, signal?: AbortSignal, after?: string): AsyncIterable<ListedObject>;
   /** Lists the distinct first components of the keys that have a `/`. */
   directories(signal?: AbortSignal): Promise<string[]>;
 }

@@ -49,6 +49,10 @@ export class ExportLedger implements Disposable {
     this.#statement(`INSERT OR IGNORE INTO wanted VALUES (${columns})`).run(item);
   }
 
+  dropListed(): void {
+    this.#statement("DELETE FROM wanted WHERE role != 'unlisted'").run();
+  }
+
   wantedAt(path: string): ExportItem | undefined {
     return this.#statement('SELECT * FROM wanted WHERE path = ?').get(path) as ExportItem | undefined;
   }

@@ -45,15 +45,21 @@ const NAME_ERRORS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EEXIST', 'ENOTDIR'];
 
 /**
  * @param inventoryFile has the lines of `mt trackerd inventory`.
+ * @param isUnlistedOnly writes only the unlisted contents, and leaves the rest of an earlier export as it is.
  * @throws MtError
  */
-export async function exportContents(bucket: Bucket, directory: string, inventoryFile: string): Promise<ExportCounts> {
+export async function exportContents(
+  bucket: Bucket,
+  directory: string,
+  inventoryFile: string,
+  { isUnlistedOnly = false } = {},
+): Promise<ExportCounts> {
   try {
     // With a wrong key, every content would seem to be missing.
     await bucket.readOwner();
     mkdirSync(join(directory, EXPORT_STATE, 'pool'), { recursive: true, mode: 0o700 });
     using ledger = new ExportLedger(join(directory, EXPORT_STATE, 'ledger.sqlite'));
-    return await new Export(bucket, directory, ledger).run(inventoryFile);
+    return await new Export(bucket, directory, ledger).run(inventoryFile, isUnlistedOnly);
   } catch (error) {
     throw isMtError(error) ? error : fileError(error, `${directory} cannot be written`);
   }
@@ -75,10 +81,15 @@ class Export {
     this.#pool = join(root, EXPORT_STATE, 'pool');
   }
 
-  async run(inventoryFile: string): Promise<ExportCounts> {
+  async run(inventoryFile: string, isUnlistedOnly: boolean): Promise<ExportCounts> {
     await this.#wantListed(inventoryFile);
     await this.#wantUnlisted();
-    for (const written of this.#ledger.written()) this.#clear(written);
+    if (isUnlistedOnly) {
+      this.#ledger.dropListed();
+      this.#groups.clear();
+    }
+    for (const written of this.#ledger.written())
+      if (!isUnlistedOnly || written.path.startsWith(UNLISTED_DIRECTORY)) this.#clear(written);
 
     // Other users of the computer must not read the files.
     for (const { group, directory } of this.#groups.values()) {

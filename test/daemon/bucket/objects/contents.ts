@@ -88,10 +88,10 @@ export class MemoryStorage implements ObjectStorage {
     this.objects.delete(key);
   }
 
-  async *list(prefix: string): AsyncGenerator<ListedObject> {
+  async *list(prefix: string, _signal?: AbortSignal, after = ''): AsyncGenerator<ListedObject> {
     await this.#begin('LIST', '');
     for (const key of [...this.objects.keys()].sort())
-      if (key.startsWith(prefix) && !this.omits(key))
+      if (key.startsWith(prefix) && key > after && !this.omits(key))
         yield { key, size: this.objects.get(key)!.length, writtenAtMs: 1 };
   }
 

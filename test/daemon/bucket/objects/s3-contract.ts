@@ -65,6 +65,10 @@ async function checkRequests(client: S3Client, { objectCount }: S3Traits): Promi
     (await listAll(client.list('many/'))).map(({ key, size }) => [key, size]),
     keys.map((key) => [key, key.length]),
   );
+  assert.equal(
+    (await listAll(client.list('many/', undefined, keys[1]))).map(({ key }) => key),
+    keys.slice(2),
+  );
   assert.ok((await client.directories()).includes('many'));
 }
 

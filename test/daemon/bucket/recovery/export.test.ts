@@ -49,13 +49,13 @@ class Scene implements Disposable {
     return { kind: treeSize > 0 ? 'bundle' : 'file', hash, size: fields.size };
   }
 
-  export(entries: Record<string, Partial<InventoryEntry>>): ReturnType<typeof exportContents> {
+  export(entries: Record<string, Partial<InventoryEntry>>, isUnlistedOnly = false): ReturnType<typeof exportContents> {
     const group = { kind: 'group', group_id: 'lab', number: 1, created_at: LAB.createdAtMs, has_seat: true };
     const usual = { group_id: 'lab', current: true, in_store: true, hash: '', size: 0, mtime: MTIME };
     const lines = [group, ...Object.entries(entries).map(([path, entry]) => ({ ...usual, path, ...entry }))];
     writeFileSync(join(this.dir, 'inventory'), lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     this.storage.log.length = 0;
-    return exportContents(this.bucket, this.path(), join(this.dir, 'inventory'));
+    return exportContents(this.bucket, this.path(), join(this.dir, 'inventory'), { isUnlistedOnly });
   }
 
   [Symbol.dispose](): void {
@@ -165,6 +165,21 @@ test('a repeated export keeps an unlisted file that the bucket has forgotten, an
   await scene.export({ listed });
   safety.equal(Object.values(contentOf(scene.path('+unlisted/lab'))), ['only copy']);
   safety.equal(contentOf(scene.path('lab')), { listed: 'listed' });
+});
+
+test('an export of the unlisted contents fetches no others, and leaves those of an earlier export', async () => {
+  using scene = new Scene();
+  const entries = { plan: await scene.store('listed') };
+  await scene.store('late', { path: 'late' });
+  const { files, unlisted, missing } = await scene.export(entries, true);
+  assert.equal({ files, unlisted, missing }, { files: 0, unlisted: 1, missing: 0 });
+  assert.equal(readdirSync(scene.path()).sort(), ['+unlisted', '.mt-kept']);
+
+  await scene.export(entries);
+  await scene.store('later', { path: 'later' });
+  await scene.export(entries, true);
+  safety.equal(contentOf(scene.path('lab')), { plan: 'listed' });
+  safety.equal(Object.values(contentOf(scene.path('+unlisted/lab'))).sort(), ['late', 'later']);
 });
 
 test.run();

@@ -1,0 +1,36 @@
+// Copies a timeline's segments from a bucket into a private directory, for a restore. It only reads the bucket.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { BucketTaskResults } from '../../../codec/control/bucket.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import type { Bucket } from '../objects/bucket.ts';
+
+const REQUESTS_AT_ONCE = 32;
+
+/** @throws MtError */
+export async function unsealLog(
+  bucket: Bucket,
+  { cluster_id, from_index, directory }: { cluster_id: string; from_index: number; directory: string | null },
+): Promise<BucketTaskResults['log']> {
+  // With a wrong key, the timeline would seem to be empty.
+  await bucket.readOwner();
+  const objects = bucket.log(cluster_id);
+  const lastOf = (name: string): number => Number(/^\d{16}-(\d{16})-[0-9a-f]{8}$/.exec(name)?.[1] ?? -1);
+  const segments = (await objects.list()).filter((name) => lastOf(name) >= from_index);
+  const damaged: string[] = [];
+  if (directory === null) return { segments, damaged };
+
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    await forEachConcurrently(segments, REQUESTS_AT_ONCE, async (name) => {
+      const segment = await objects.get(name);
+      if (segment === null) damaged.push(name);
+      writeFileSync(join(directory, name), segment ?? '', { mode: 0o600 });
+    });
+  } catch (error) {
+    throw isMtError(error) ? error : fileError(error, `${directory} cannot be written`);
+  }
+  return { segments, damaged: damaged.sort() };
+}
