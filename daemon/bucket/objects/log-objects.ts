@@ -1,10 +1,11 @@
 // One timeline of the trackers' log in a bucket. It keeps no state, and does not look inside a segment.
+import type { ArchivePlace, ListedSegment } from '../../../codec/archive/ports.ts';
 import { openLogObject, sealLogObject, timelineOf } from './format.ts';
 import { isBucketError, type ObjectStorage } from './storage.ts';
 
 const LOG_PREFIX = 'log/';
 
-export class LogObjects {
+export class LogObjects implements ArchivePlace {
   readonly #storage: ObjectStorage;
   readonly #storeKey: Uint8Array;
   readonly #prefix: string;
@@ -15,12 +16,11 @@ export class LogObjects {
     this.#prefix = `${LOG_PREFIX}${timelineOf(storeKey, clusterId)}/`;
   }
 
-  /** Lists the objects' names in order, from the first that follows `after`. They need not be those of segments. */
-  async list(after = '', signal?: AbortSignal): Promise<string[]> {
-    const names: string[] = [];
-    for await (const { key } of this.#storage.list(this.#prefix, signal, after && this.#prefix + after))
-      names.push(key.slice(this.#prefix.length));
-    return names;
+  async list(after: string, signal?: AbortSignal): Promise<ListedSegment[]> {
+    const listed: ListedSegment[] = [];
+    for await (const { key, writtenAtMs } of this.#storage.list(this.#prefix, signal, after && this.#prefix + after))
+      listed.push({ name: key.slice(this.#prefix.length), writtenAtMs });
+    return listed;
   }
 
   /** Returns null if an object is missing or damaged twice in a row. Once may have happened on the way. */

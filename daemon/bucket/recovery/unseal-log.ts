@@ -1,6 +1,7 @@
 // Copies a timeline's segments from a bucket into a private directory, for a restore. It only reads the bucket.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseSegmentName } from '../../../codec/archive/segment.ts';
 import type { BucketTaskResults } from '../../../codec/control/bucket.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
@@ -17,8 +18,8 @@ export async function unsealLog(
   // With a wrong key, the timeline would seem to be empty.
   await bucket.readOwner();
   const objects = bucket.log(cluster_id);
-  const lastOf = (name: string): number => Number(/^\d{16}-(\d{16})-[0-9a-f]{8}$/.exec(name)?.[1] ?? -1);
-  const segments = (await objects.list()).filter((name) => lastOf(name) >= from_index);
+  const names = (await objects.list('')).map(({ name }) => name);
+  const segments = names.filter((name) => (parseSegmentName(name)?.last ?? -1) >= from_index);
   const damaged: string[] = [];
   if (directory === null) return { segments, damaged };
 

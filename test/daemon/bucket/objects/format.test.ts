@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { decodeSegment } from '../../../../codec/archive/segment.ts';
 import { Bucket } from '../../../../daemon/bucket/objects/bucket.ts';
 import { SEGMENT_SIZE, sealedSize, sealOwner } from '../../../../daemon/bucket/objects/format.ts';
 import { BucketError } from '../../../../daemon/bucket/objects/storage.ts';
 import { fc } from '../../../harness/fast-check.ts';
 import { safety } from '../../../harness/safety.ts';
 import { completeness, failsAs, LAB, listAll, MemoryStorage, MiB, noise, type Sample, sampleOf } from './contents.ts';
-import { readPlainContents, readPlainOwner } from './plain-reader.ts';
+import { readPlainContents, readPlainLog, readPlainOwner } from './plain-reader.ts';
 
 const test = suite("the bucket's format");
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8');
@@ -55,8 +56,14 @@ test('the committed vectors are read by the product and by the plain reader, and
     VECTORS.files,
   );
 
+  const clusterId = KEY.toString('hex', 0, 16);
+  const [name, segment] = [...readPlainLog(KEY, storage.objects, clusterId)][0]!;
+  safety.equal(await bucket.log(clusterId).get(name), segment);
+  assert.is(decodeSegment(name, segment).clusterId, clusterId);
+
   const [key, object] = [...storage.objects][1]!;
-  const quoted = [plain[0]!.hash, ...key.slice(0, -2).split('/'), object.toString('hex', 0, sealedSize(6))];
+  const timeline = [...storage.objects.keys()].at(-1)!.split('/')[1]!;
+  const quoted = [timeline, plain[0]!.hash, ...key.slice(0, -2).split('/'), object.toString('hex', 0, sealedSize(6))];
   const manual = read('docs/reference/formats.md');
   for (const value of [...quoted, ...Object.keys(plain[0]!.about)]) assert.ok(manual.includes(value), value);
 });

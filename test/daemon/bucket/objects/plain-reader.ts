@@ -25,6 +25,13 @@ export function readPlainOwner(storeKey: Buffer, objects: ReadonlyMap<string, Bu
   return JSON.parse(unseal(derive(storeKey, 'owner'), -1, objects.get('owner')!).toString());
 }
 
+/** Returns a timeline's segments by name. @throws if one is damaged. */
+export function readPlainLog(storeKey: Buffer, objects: ReadonlyMap<string, Buffer>, clusterId: string) {
+  const timeline = createHmac('sha256', derive(storeKey, 'timelines')).update(clusterId).digest('hex').slice(0, 32);
+  const own = [...objects].filter(([key]) => key.startsWith(`log/${timeline}/`));
+  return new Map(own.map(([key, sealed]) => [key.split('/')[2]!, unseal(derive(storeKey, key), -1, sealed)]));
+}
+
 /** Returns the complete contents. @throws if one is damaged. */
 export function readPlainContents(storeKey: Buffer, objects: ReadonlyMap<string, Buffer>): PlainContent[] {
   return [...objects.keys()].flatMap((key) => {
