@@ -7,7 +7,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { describeItemVersion } from '../render/purges.ts';
+import { describeItemVersion, retiredCopySentence } from '../render/purges.ts';
 import { isFullOutput } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
 import { hasDocument, readDocument } from '../server/files.ts';
@@ -56,19 +56,20 @@ Content that another path still uses stays, and is named. So do copies outside t
     const target = `${escapeForTerminal(path)} from ${group_id}`;
     // A rule for directories matches only a path below a directory that no longer exists.
     const { rule: ignored_by } = await this.rpc('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
+    const about = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
+    const remainsIn = (result: PurgeResult) => remainsOf(group_id, result, ignored_by, about?.stored === 'waiting');
 
     let shown: readonly string[] = [];
     if (!flags.yes) {
       const preview = await this.rpc('preview_purge', request, { unbounded: true });
       const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
       if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
-      shown = remainsOf(group_id, preview, ignored_by);
+      shown = remainsIn(preview);
       await this.confirm([`${effect}.`, ...shown], 'Purge it?', { mayAsk: true });
     }
 
     const purged = await this.rpc('purge', request, { unbounded: true });
-    const remains = remainsOf(group_id, purged, ignored_by);
-    const about = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
+    const remains = remainsIn(purged);
     const lines = [
       `${purged.is_complete ? 'Purged' : 'Only partly purged'} ${target}: ${amountOf(purged)}.`,
       ...(remains.join() === shown.join() ? [] : remains),
@@ -103,7 +104,7 @@ function amountOf({ files, versions }: PurgeResult): string {
   return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
 }
 
-function remainsOf(groupId: string, result: PurgeResult, rule: string | null): string[] {
+function remainsOf(groupId: string, result: PurgeResult, rule: string | null, isStoreOff: boolean): string[] {
   const { kept, item_versions, has_leftover, waiting } = result;
   const { staying = [], going = [] } = Object.groupBy(item_versions, ({ stays }) => (stays ? 'staying' : 'going'));
   const names = waiting.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
@@ -126,8 +127,9 @@ function remainsOf(groupId: string, result: PurgeResult, rule: string | null): s
     ),
     ...section(
       `The server's store has left a copy of ${groupId}, which no purge reaches. mt server status names it. To delete it:`,
-      has_leftover ? [`mt store ${groupId} --delete`] : [],
+      has_leftover && !isStoreOff ? [`mt store ${groupId} --delete`] : [],
     ),
+    ...(has_leftover && isStoreOff ? [retiredCopySentence(groupId)] : []),
     ...section('These computers are offline or paused, and delete their copies when they sync again:', names),
   ];
 }

@@ -1,5 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { storeFilesSentence } from '../../codec/tracker/loss-text.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
@@ -8,6 +9,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { previewLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
 import { askLine } from '../input/passwords.ts';
+import { retiredCopySentence } from '../render/purges.ts';
 import { storedSentence } from '../render/stored.ts';
 
 export default class Store extends BaseCommand<'store'> {
@@ -56,7 +58,10 @@ No purge reaches the copy that the store leaves behind, so the command offers to
       );
 
     const lines = [storedSentence(group_id, stored, store_problem)];
-    if (was_stored && (flags.delete || (args.choice === 'off' && (await this.#offerDeletion(group_id))))) {
+    if (was_stored && stored === 'waiting') {
+      if (flags.delete) throw new MtError('NEEDS_ATTENTION', 'Nothing was deleted', retiredCopySentence(group_id));
+      lines.push(retiredCopySentence(group_id));
+    } else if (was_stored && (flags.delete || (args.choice === 'off' && (await this.#offerDeletion(group_id))))) {
       await this.rpc('delete_leftover', { group_id });
       lines.push(`The server deletes its earlier copy as soon as its store runs. To check: mt store ${group_id}`);
     } else if (was_stored) {

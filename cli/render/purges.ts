@@ -10,3 +10,8 @@ export function describeItemVersion({ path, version, obstacle, needed_by }: Item
   };
   return `version ${version} of ${path}${obstacle === null ? '' : `, ${reasons[obstacle]}`}`;
 }
+
+/** Says that a store that was turned off still has a group, and how purges reach that copy. */
+export function retiredCopySentence(groupId: string): string {
+  return `The server's store is off, and has left a copy of ${groupId}. A purge reaches it only once the server is started with that --store again. To delete the whole copy then: mt store ${groupId} off --delete`;
+}

@@ -37,7 +37,7 @@ export class StoreChoice extends StateRecord {
   isAdmitted = false;
   /** The store has left the group, and has reported that its copy is gone. */
   isCleared = false;
-  /** The directory that a bucket has replaced still has the group. */
+  /** The directory that a bucket has replaced, or that of a retired store, still has the group. */
   hasFormerCopy = false;
   /** The owner has asked the store to delete the copies that it has left. */
   isUnwanted = false;

@@ -10,6 +10,7 @@
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { countOnlyCopies, type LossPreview, losesContent } from '../../../../codec/tracker/losses.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireGroup, requireMember, requireOwner } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -64,11 +65,16 @@ export const storeRules = {
     return { session: id, epoch: tx.index };
   },
 
-  /** Retires the store's computer. Its memberships stay, so the next login resumes every group. */
+  /**
+   * Retires the store's computer. Its memberships stay, so the next login resumes every group. Until the store then
+   * reports otherwise, its copies are leftovers.
+   */
   retire_store(tx, { force }) {
     const user = tx.state.store?.user;
     if (user === undefined) return {};
     if (!force) requireOtherCopies(tx.state, user.groups);
+    if (tx.state.version >= RULES_SINCE.completePurges && user.daemons.size > 0)
+      for (const group of [...user.groups]) choiceToChange(tx.state, group).hasFormerCopy = true;
     for (const daemon of [...user.daemons.values()]) retireFromAccount(tx, daemon);
     return {};
   },

@@ -261,6 +261,16 @@ test('turning it off needs force for its last copies, which stay in the group an
   safety.equal([storedIn(world).g, ann.copies('a.txt')], ['waiting', ['v1:0']]);
 });
 
+test("a retired store's copies are leftovers, but not those of a later group", () => {
+  const { world } = withLastCopy();
+  const wasStored = (group_id: string) => listMembers(world.state, world.actor('ann'), { group_id, ...ALL }).was_stored;
+  assert.not(wasStored('g'));
+  ok(world.runCluster('retire_store', { force: true }));
+  ok(world.run('ann', 'create_group', { group_id: 'later', team: true }));
+  ok(world.runCluster('retire_store', { force: true }));
+  safety.equal([wasStored('g'), wasStored('later')], [true, undefined]);
+});
+
 test('the store and the daemon beside it count as one copy', () => {
   const { world, ann, store } = firm({ beside: 'ann' });
   ann.commit([ann.put('a.txt')]);
