@@ -63,6 +63,7 @@ export function firstSyncHandlers({
       // The sync itself creates the directory, or reports why it cannot.
       const directory = await requireDirectory(path).catch(() => null);
       if (directory === null) return { first };
+      await modes.requireSyncable(group_id, group, directory.path);
       const walk = await rulesAt(group_id, group, directory, wait);
       const onGitignore = (): void => {
         if (!walk.rules.usesGitignore)

@@ -109,17 +109,7 @@ export class Modes {
       const group = await this.#enterGroup(groupId, wait);
       const arrived = await this.#yieldingTo(groupId, typed);
       const known = arrived ? undefined : this.#folders.receiver(groupId);
-      if (known && hasFilesApartFrom(known.record.path, await realpath(typed).catch(() => typed), known.record)) {
-        throw new MtError(
-          'INVALID_ARGUMENT',
-          `The files of ${groupId} are kept in ${known.record.path} already`,
-          withCommand(
-            'Sync that one: ',
-            `mt sync ${groupId} ${shellWord(known.record.path)}`,
-            `. Or move them first: mt keep ${groupId} ${shellWord(typed)}`,
-          ),
-        );
-      }
+      if (known) await requireNoFilesElsewhere(known.record, typed);
 
       const isNew = known?.record.mode !== 'two-way';
       const directory = await requireWritableDirectory(typed);
@@ -127,6 +117,20 @@ export class Modes {
         this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, wait, known);
       return { folder: await this.#insteadOf(arrived, place), isNew, ended: arrived?.record.path };
     });
+  }
+
+  /** Makes the checks of `sync` that need no other computer, so that a preview announces nothing that is refused. */
+  async requireSyncable(groupId: string, group: GroupSettings, path: string): Promise<void> {
+    const known = this.#folders.receiver(groupId);
+    // A provisioned folder may yield to this directory.
+    if (known && !known.record.isArrived && !known.predates(group)) await requireNoFilesElsewhere(known.record, path);
+    this.requireUsable(path);
+    const there = this.#at(groupId, path)?.record;
+    requireUnpaired(
+      { groupId, path, mode: 'two-way', isDeep: true },
+      there?.isActive ? there : null,
+      this.#folders.all,
+    );
   }
 
   /** Changes a part of the selection. @throws MtError */
@@ -557,5 +561,20 @@ function notSynced(groupId: string): MtError {
     'NO_SUCH_SHARE',
     `${groupId} is not synced here`,
     withCommand('Start with: ', `mt sync ${groupId} <directory>`),
+  );
+}
+
+/** Refuses to sync a second directory while the group's folder still has its files in another. */
+async function requireNoFilesElsewhere(record: FolderRecord, typed: string): Promise<void> {
+  const { groupId, path } = record;
+  if (!hasFilesApartFrom(path, await realpath(typed).catch(() => typed), record)) return;
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `The files of ${groupId} are kept in ${path} already`,
+    withCommand(
+      'Sync that one: ',
+      `mt sync ${groupId} ${shellWord(path)}`,
+      `. Or move them first: mt keep ${groupId} ${shellWord(typed)}`,
+    ),
   );
 }

@@ -160,6 +160,16 @@ test('two groups share a directory only as two watches or two keepers', async ()
   safety.equal(allowed, ['keep keep: ok', 'watch watch: ok']);
 });
 
+test('the preview of a first sync refuses a directory that the sync would refuse', async () => {
+  await sync(bob, lab, bob.path());
+  assert.is(await codeOf(bob.call('preview_sync', { group_id: sales, path: bob.path() })), 'INVALID_ARGUMENT');
+  mkdirSync(`${bob.path()}-second`);
+  assert.is(
+    await codeOf(bob.call('preview_sync', { group_id: lab, path: `${bob.path()}-second` })),
+    'INVALID_ARGUMENT',
+  );
+});
+
 test('a pair from an earlier release goes on, without evictions and without a new publisher', async () => {
   const path = bob.path();
   await sync(bob, lab, path);
