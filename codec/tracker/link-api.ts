@@ -27,6 +27,8 @@ export const LINK_ENTRY_SUSPENSIONS = ['deleted', 'replaced'] as const;
  * a backup, or a member's own directory was `merged` into the link's. `retired` also stands for a password reset.
  */
 export const LINK_TRUST_SUSPENSIONS = ['retired', 'recovered', 'merged'] as const;
+/** Stands for a group's root, which has no entry, among the ids of a commit's `merged`. */
+export const MERGED_ROOT = 0;
 const suspensionSchema = v.picklist([...LINK_ENTRY_SUSPENSIONS, ...LINK_TRUST_SUSPENSIONS]);
 /** Why a public link is suspended. */
 export type LinkSuspension = v.InferOutput<typeof suspensionSchema>;

@@ -308,11 +308,11 @@ export class GatewayRecords {
     this.#note(this.entered, entry);
   }
 
-  noteMerged(entry: Entry): void {
+  noteMerged(entry: Pick<Entry, 'group' | 'path'>): void {
     this.#note(this.merged, entry);
   }
 
-  #note(paths: Map<Group, Set<string>>, { group, path }: Entry): void {
+  #note(paths: Map<Group, Set<string>>, { group, path }: Pick<Entry, 'group' | 'path'>): void {
     if (this.hasLinksIn(group.id)) paths.set(group, (paths.get(group) ?? new Set<string>()).add(path));
   }
 

@@ -168,15 +168,13 @@ export function isHidden({ terms }: LinkScope, path: string): boolean {
 
 /**
  * Reports whether a fixed link withholds an entry, because the group has nothing with its id and nothing at its path. A
- * directory stays, since its files may have moved out of it.
+ * directory stays, since its files may have moved out of it, and so does a bundle that has become one.
  */
-export function isDeleted(
-  { entries }: State,
-  { terms, isSnapshot }: LinkScope,
-  { kind, id, path }: PathState,
-): boolean {
-  if (terms.mode !== 'fixed' || isSnapshot || kind === 'directory') return false;
-  return entries.withId(terms.group, id) === undefined && entries.at(terms.group, path) === undefined;
+export function isDeleted(state: State, link: LinkScope, { kind, id, path, content }: PathState): boolean {
+  const { group, mode } = link.terms;
+  if (mode !== 'fixed' || link.isSnapshot || kind === 'directory') return false;
+  if (state.entries.withId(group, id) || state.entries.at(group, path)) return false;
+  return !(kind === 'file' && isBundle(state, group, content) && isUnpacked(state, link, path));
 }
 
 /** As `isDeleted`, for `path`, which is the entry at `entryPath` or is inside that bundle. */
@@ -191,9 +189,17 @@ function isDeletedAt(state: State, link: LinkScope, entryPath: string, path: str
   return !now && !spans.some(({ kind, id }) => kind !== 'removed' && state.entries.withId(group, id));
 }
 
-/** Reports whether a directory has succeeded the bundle that a fixed link shows at this path. */
-function isUnpacked(state: State, { terms: { group, mode }, isSnapshot }: LinkScope, path: string): boolean {
-  return mode === 'fixed' && !isSnapshot && state.entries.at(group, path)?.kind === 'directory';
+/** Reports whether a directory has succeeded the bundle that a fixed link shows at this path, under any later name. */
+function isUnpacked(state: State, { terms: { group, mode, revision }, isSnapshot }: LinkScope, path: string): boolean {
+  if (mode !== 'fixed' || isSnapshot) return false;
+  const { now, spans } = recordsAt(state, wholeTree(state, group), path, since(revision));
+  if (now && now.kind !== 'removed') return now.kind === 'directory';
+  return spans.some(({ kind, id }) => kind === 'directory' && state.entries.withId(group, id));
+}
+
+function isBundle(state: State, group: Group, hash: string): boolean {
+  const [file] = filesWith(state, group, hash);
+  return (file?.treeSize ?? null) !== null;
 }
 
 /**
@@ -211,9 +217,7 @@ function successorOf(state: State, { terms, isSnapshot }: LinkScope, path: strin
 
 /** Reports whether only a gateway can keep a part of this file from visitors, since a ticket grants a whole bundle. */
 export function needsScreening(state: State, link: LinkScope, fileName: string, hash: Uint8Array): boolean {
-  const [file] = filesWith(state, link.terms.group, toHex(hash));
-  const isBundle = (file?.treeSize ?? null) !== null;
-  if (!isBundle) return false;
+  if (!isBundle(state, link.terms.group, toHex(hash))) return false;
   const path = pathOfFileName(fileName);
   return !link.terms.showsHidden || isUnpacked(state, link, path) || successorOf(state, link, path) !== undefined;
 }

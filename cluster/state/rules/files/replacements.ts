@@ -2,6 +2,7 @@
 // also counts as replaced when it receives another directory's entries.
 
 import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
+import { MERGED_ROOT } from '../../../../codec/tracker/link-api.ts';
 import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { Entry } from '../../model/entry.ts';
@@ -26,6 +27,7 @@ export function noteReplaced(tx: Transaction, group: Group, replaced: readonly E
 /** Records that these directories get an unrelated directory's entries, which their links must not show. */
 export function noteMerged({ state }: Transaction, group: Group, entryIds: readonly number[]): void {
   for (const entry of entryIds.flatMap((id) => state.entries.withId(group, id) ?? [])) state.gateway.noteMerged(entry);
+  if (entryIds.includes(MERGED_ROOT)) state.gateway.noteMerged({ group, path: '' });
 }
 
 /**

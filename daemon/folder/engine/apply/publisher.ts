@@ -3,6 +3,7 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
+import { MERGED_ROOT } from '../../../../codec/tracker/link-api.ts';
 import {
   COMMIT_BYTES_MAX,
   COMMIT_STEPS_USUAL,
@@ -27,7 +28,7 @@ import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { freeConflictName } from '../archive/archive.ts';
 import type { Effect } from '../database/progress.ts';
-import { isFromUnrelated, otherDirectoriesAbove } from '../workspace/former-directories.ts';
+import { entersUnrelatedRoot, isFromUnrelated, otherDirectoriesAbove } from '../workspace/former-directories.ts';
 import { noteReplacedAbove, reportingReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
@@ -44,6 +45,8 @@ interface Queued {
   readonly otherDirectories?: readonly number[];
   /** Those directories count as merged with an unrelated one instead. */
   readonly isMerge?: boolean;
+  /** The step brings an unrelated root's file into the group's root. */
+  readonly isRootMerge?: boolean;
   /** The step is one of the two steps that put a directory in a bundle's place. */
   readonly endsBundle?: boolean;
 }
@@ -92,7 +95,8 @@ export class Publisher {
     }
     const otherDirectories = otherDirectoriesAbove(this.#workspace, row, step);
     const isMerge = otherDirectories.length > 0 && isFromUnrelated(this.#workspace, row);
-    this.#queue.push({ ...queued, otherDirectories, isMerge, endsBundle });
+    const isRootMerge = entersUnrelatedRoot(this.#workspace, row);
+    this.#queue.push({ ...queued, otherDirectories, isMerge, isRootMerge, endsBundle });
     noteReplacedAbove(this.#workspace, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     // Each step may add as many ids as its path has names.
@@ -284,7 +288,8 @@ export class Publisher {
 }
 
 function mergedBy(queue: readonly Queued[]): Set<number> {
-  return new Set(queue.flatMap(({ otherDirectories = [], isMerge }) => (isMerge ? otherDirectories : [])));
+  const ids = new Set(queue.flatMap(({ otherDirectories = [], isMerge }) => (isMerge ? otherDirectories : [])));
+  return queue.some(({ isRootMerge }) => isRootMerge) ? ids.add(MERGED_ROOT) : ids;
 }
 
 /**

@@ -106,6 +106,7 @@ export const PROGRESS_FORMAT = storedFormat<Progress>({
   isRootNew: 'isRootNew',
   firstScan: 'firstScan',
   isFirstScanPending: 'isFirstScanOwed',
+  rootOrigin: 'rootOrigin',
   isWithdrawn: 'isWithdrawn',
   epoch: 'epoch',
   joined: 'joined',

@@ -32,6 +32,11 @@ interface RootState {
   firstScan: 'new' | 'restored' | null;
   /** The first scan ran while the folder was inactive and skipped the entries without a base, so it must run again. */
   isFirstScanPending?: true;
+  /**
+   * What the root had before it saw the group (workspace/former-directories.ts): nothing so far, files of its `own`, or
+   * such files although the group had others. Absent: it had none, or shares a file with the group.
+   */
+  rootOrigin?: 'empty' | 'own' | 'unrelated' | undefined;
   /** The folder is inactive and its directory is missing, so the trackers do not count its contents. */
   isWithdrawn?: true;
 }
@@ -251,4 +256,5 @@ export const FIRST_PROGRESS: Progress = {
   applied: 0,
   reported: '',
   firstScan: 'new',
+  rootOrigin: 'empty',
 };

@@ -29,7 +29,7 @@ import { resolveNames } from '../../rules/spellings.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { hasStoredStamp } from '../database/row-codec.ts';
-import { keepMarkIfIgnored, markOfMoved, passMarkDown } from '../workspace/former-directories.ts';
+import { keepMarkIfIgnored, markOfMoved, noteRootOrigin, passMarkDown } from '../workspace/former-directories.ts';
 import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { EventCoalescer } from './bursts.ts';
@@ -443,6 +443,7 @@ export class Scanner {
 
     const isUnverified = this.#needsVerifying(row, local);
     const marks = local ? this.#marksOfFound(row, local, spelled, isUnverified) : marksOfMissing(row);
+    noteRootOrigin(workspace, { ...row, local, marks });
     const base = renumberedBase(workspace, { ...row, local });
     workspace.trees.update(row.path, {
       base,

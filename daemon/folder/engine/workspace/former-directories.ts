@@ -2,7 +2,8 @@
 // directory, the one on this disk continues as the new one, with all that is still unpublished in it. The directory
 // gets the mark `wasIn`, which covers everything below it, scanned or not. Each scan of a marked directory passes the
 // mark to its entries, and clears it once the directory has been read whole. A directory that this disk had before
-// it saw the group's gets the mark too, unless the two share a file.
+// it saw the group's gets the mark too, unless the two share a file. The root has no row, so `rootOrigin` stands for
+// its mark.
 
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, type Marks, type Row } from '../../core/entries.ts';
@@ -137,6 +138,24 @@ export function otherDirectoriesAbove({ trees }: WorkspacePart, row: Row, { op }
 /** Reports whether the row's `otherDirectoriesAbove` are merged with an unrelated directory, and not replaced. */
 export function isFromUnrelated({ trees }: WorkspacePart, row: Row): boolean {
   return nearestMark([...ancestorsOf(row.path, trees), row])?.includes(UNRELATED) ?? false;
+}
+
+/** Updates `rootOrigin` for an entry that the scanner has found. */
+export function noteRootOrigin({ db: { progress }, trees }: Pick<Workspace, 'db' | 'trees'>, row: Row): void {
+  if (!progress.rootOrigin || !row.marks.preexisting || row.base) return;
+  if (row.local?.kind === 'file' && sharesFile(trees, row)) delete progress.rootOrigin;
+  else if (progress.rootOrigin === 'empty') progress.rootOrigin = 'own';
+}
+
+/**
+ * Reports whether a step adds a file that the root had before it saw the group, with which it shares none. The first
+ * such step decides `rootOrigin`: the folder that fills an empty group makes its root.
+ */
+export function entersUnrelatedRoot({ db: { progress }, trees }: Pick<Workspace, 'db' | 'trees'>, row: Row): boolean {
+  if (!row.marks.preexisting || row.base) return false;
+  if (progress.rootOrigin === 'own')
+    progress.rootOrigin = trees.children('').some(({ remote }) => remote) ? 'unrelated' : undefined;
+  return progress.rootOrigin === 'unrelated' && row.local?.kind !== 'directory';
 }
 
 /** Returns the innermost `wasIn` mark. @param levels outermost first. */

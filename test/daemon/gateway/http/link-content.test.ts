@@ -145,6 +145,23 @@ test("a plain link to an item withholds a file that the item's next version lack
     safety.is(await client.read(method, next).catch(({ code }) => code), 'FORBIDDEN');
 });
 
+test('a plain link to an item shows its remaining files after it was unpacked and renamed', async () => {
+  await publishSite('an item');
+  const { url, download_url } = await link('site', { hidden: true });
+  rmSync(ann.path(at('site/.env')));
+  await untilGroupLacks('site');
+  await until('the others are published', async () => (await listed(url)).length === 3);
+  renameSync(ann.path(at('site')), ann.path(at('web')));
+  await untilGroupLacks('site/index.html');
+  safety.equal(await listed(url), ['index.html', 'js/.ssh/config', 'js/app.js']);
+  safety.is(await gateway.read(`${download_url}/.env`), null);
+
+  rmSync(ann.path(at('web/js')), { recursive: true });
+  await untilGroupLacks('web/js/app.js');
+  await untilGroupLacks('web/js/.ssh/config');
+  safety.equal(await listed(url), ['index.html']);
+});
+
 test('a link to a hidden file shows it, and withholds it once it is deleted', async () => {
   await publishSite('a directory');
   const { url, download_url } = await link('site/.env');
@@ -165,6 +182,35 @@ test("a member's own directory of the same name suspends a live link before its 
   await until('it is published', () => existsSync(ann.path(at('site/salaries'))));
   safety.is((await gateway.request(url)).status, 404);
   assert.is((await ann.call('list_links', { group_id })).links[0]!.suspension, 'merged');
+});
+
+for (const [what, files, suspension] of [
+  ['only files of its own', { letter: 'SECRET' }, 'merged'],
+  ['a file of the group too', { letter: 'new', 'site/index.html': SITE['index.html'] }, null],
+  ['no file', {}, null],
+] as const) {
+  test(`a first sync of a directory with ${what} ${suspension ? 'suspends a' : 'suspends no'} link to the root`, async () => {
+    await publishSite('a directory');
+    await link('', { mode: 'newest', live: true });
+    await bob.call('join_group', { group_id });
+    await ann.call('accept_request', { group_id, user_id: 'bob' });
+    for (const [path, text] of Object.entries(files)) bob.write(at(path), text);
+    await bob.call('sync', { group_id, path: bob.path(at()) });
+    await until('Bob has the group', () => existsSync(bob.path(at('site/js/app.js'))));
+    if (!('letter' in files)) bob.write(at('letter'), 'later');
+    await until('it is published', () => existsSync(ann.path(at('letter'))));
+    safety.is((await ann.call('list_links', { group_id })).links[0]!.suspension ?? null, suspension);
+  });
+}
+
+test('a first sync into an empty group suspends no link to the root', async () => {
+  group_id = `lab-${++groupCount}`;
+  await ann.call('create_group', { group_id, team: true });
+  await link('', { mode: 'newest', live: true });
+  for (const path of ['a', 'b/c']) ann.write(at(path), path);
+  await ann.call('sync', { group_id, path: ann.path(at()) });
+  await until('it is published', async () => (await ann.call('list_files', { group_id })).files.length === 2);
+  assert.not((await ann.call('list_links', { group_id })).links[0]!.suspension);
 });
 
 test('a caller that is no recorded gateway gets no ticket for an item with hidden names', async () => {
