@@ -12,7 +12,7 @@ It also withdraws a folder's copy and the file's earlier versions, which can the
   static override examples = ['mt stop_share lab node.tar'];
   static override args = { group_id: explicitGroupArg, file_name: pathArg };
   static override flags = {
-    yes: Flags.boolean({ description: 'Stop even if a snapshot loses its last copy of the file' }),
+    yes: Flags.boolean({ description: 'Stop even if a snapshot loses its last copy, or the trackers are away' }),
   };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_SHARE', 'NEEDS_ATTENTION'] as const;
   static override subject = 'FILES' as const;

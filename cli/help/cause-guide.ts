@@ -73,6 +73,7 @@ const OF_ERRORS: Record<keyof typeof ERROR_CAUSES, Entry> = {
   no_gateway: ['Links and app passwords need a gateway, and the trackers know of none', 'Run one with `mt server start` or `mt gateway`'],
   unknown_gateway: ["The trackers do not know the gateway's key, so it cannot take uploads", 'Record the key with the command that `mt gateway` prints at its start'],
   logout_pending: ['You are logged out here, but the trackers do not know it yet', REPORTED_LATER],
+  unshare_unchecked: ['The file is still shared, because the trackers could not say whether a snapshot needs this copy', 'Try again later, or add `--yes` to stop at once'],
   unshare_pending: ['This computer has stopped sharing the file, but the trackers do not know it yet', REPORTED_LATER],
 
   not_running: ['No daemon listens at the socket, or the socket cannot be opened', 'Start it with `mt daemon start`, or check `MT_SOCKET`'],

@@ -34,6 +34,7 @@ export const ERROR_CAUSES = {
   no_gateway: titled('The server offers no links or app passwords', 'Ask whoever runs it to set that up'),
   unknown_gateway: titled('The server is not set up to take uploads', 'Tell whoever runs it'),
   logout_pending: titled('You are logged out, but the server does not know it yet', LATER),
+  unshare_unchecked: titled('The server does not answer, so it is unknown whether a snapshot needs this copy', 'Try again later'),
   unshare_pending: titled('You no longer share it, but the server does not know it yet', LATER),
 
   // This computer.

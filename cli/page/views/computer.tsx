@@ -129,7 +129,8 @@ function Shares() {
         setRefused(null);
         showNotice(`${pathOf(file.file_name)} is no longer shared from here.`);
       } catch (error) {
-        if (!(error instanceof RequestError) || error.code !== 'NEEDS_ATTENTION') throw error;
+        if (!(error instanceof RequestError)) throw error;
+        if (error.code !== 'NEEDS_ATTENTION' && error.reason !== 'unshare_unchecked') throw error;
         setRefused({ file, why: error.message });
       }
     }).then(refresh);

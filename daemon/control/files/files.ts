@@ -1,8 +1,9 @@
 // Control methods about the files of groups.
 
+import { withCause } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type FilesPage, fromFilesPage } from '../../../codec/control/control-versions.ts';
-import { type ErrorCode, MtError, nullOn, toMtError, withCommand } from '../../../codec/errors.ts';
+import { type ErrorCode, MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { HISTORY_LATEST_EVENTS, listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Columns, packColumns, type Row } from '../../../codec/wire/columns.ts';
@@ -11,7 +12,6 @@ import { hexOf } from '../../base/system/hex.ts';
 import { requireAnswer } from '../../base/system/network-disks.ts';
 import { uploadFile } from '../../folder/service/upload.ts';
 import { columnsIn } from '../../network/trackers/listing.ts';
-import { unreportedStopError } from '../../transfers/shares/errors.ts';
 import { cloneErrorOf } from '../base/clone.ts';
 import { type ControlContext, callOptions, fileRefOf } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
@@ -101,9 +101,8 @@ export function fileHandlers({
 
     stop_share: async (params) => {
       const file = fileRefOf(params);
-      const stop = async (timeoutMs?: number) => shares.stop(file, timeoutMs, await folders.files.stop(file));
-      if (!params.yes) await requireSnapshotsIntact(client, params, () => stop(0));
-      await stop(params.timeout_ms);
+      if (!params.yes) await requireSnapshotsIntact(client, params);
+      await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
       return {};
     },
   };
@@ -112,25 +111,21 @@ export function fileHandlers({
 const UNANSWERED: ErrorCode[] = ['TRACKER_UNREACHABLE', 'NO_QUORUM', 'OUTCOME_UNKNOWN', 'TIMEOUT', 'OVERLOADED'];
 
 /**
- * Refuses a `stop_share` that takes a file from a snapshot. A share can end without the trackers, so only their answer
- * refuses it.
- * @param stopNow ends the share if they give none. That is no success, even if they have just returned.
+ * Refuses a `stop_share` that takes a file from a snapshot, or may do so because the trackers do not answer.
  * @throws MtError NEEDS_ATTENTION, or why the trackers did not answer
  */
 async function requireSnapshotsIntact(
   client: ControlContext['client'],
   params: { group_id: string; file_name: string; timeout_ms?: number | undefined },
-  stopNow: () => Promise<void>,
 ): Promise<void> {
   const { group_id, file_name } = params;
   const plan = await client.read('plan_stop_share', { group_id, file_name }, callOptions(params)).catch(toMtError);
   if (plan instanceof MtError) {
     if (!UNANSWERED.includes(plan.code)) return;
-    await stopNow().catch(nullOn(...UNANSWERED));
     throw new MtError(
       plan.code,
-      unreportedStopError(plan).reason,
-      'The daemon will tell them. They could not check the snapshots: if one needs the file, share it again.',
+      withCause(`It is still shared, because a snapshot may need this copy: ${plan.message}`, 'unshare_unchecked'),
+      withCommand('Try again when the trackers answer. To stop at once, add ', '--yes'),
     );
   }
 

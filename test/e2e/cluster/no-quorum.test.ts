@@ -19,7 +19,7 @@ test(
     await Promise.all([2, 3].map((number) => world.trackers.get(number)!.kill()));
     await until('nobody leads', async () => (await world.status(alice)).leader === null, { everyMs: 100 });
     // The daemon goes on telling it.
-    await alice.fails('NO_QUORUM', 'stop_share', 'lab', 'f', '--timeout', '1');
+    await alice.fails('NO_QUORUM', 'stop_share', 'lab', 'f', '--yes', '--timeout', '1');
     const refused = await Promise.all(
       ['3', '4', '5', '6'].map((seconds) => alice.mt('create_group', `g${seconds}`, '--timeout', seconds, '--json')),
     );

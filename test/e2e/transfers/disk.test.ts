@@ -169,7 +169,7 @@ testOrSkip(
       const { path } = carol.file('f', MiB);
       await carol.ok('upload_file', path, 'lab');
       relay.cut();
-      const stopping = carol.mt('stop_share', 'lab', 'f');
+      const stopping = carol.mt('stop_share', 'lab', 'f', '--yes');
       const waiting = async () => (await carol.ok<{ tracker: { outbox: number } }>('status')).tracker.outbox;
       await until('it waits to be told', async () => (await waiting()) === 1);
       assert.throws(() => writeFileSync(carol.path('data', 'filler'), Buffer.alloc(8 * MiB)), /ENOSPC/);

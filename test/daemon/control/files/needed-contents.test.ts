@@ -214,12 +214,14 @@ test('a repeated keep changes only the given options, and the earlier versions o
   assert.equal(await keep({ versions: 0 }), { room: null, copies: null, versions: 0 });
 });
 
-test('stop_share without the trackers stops sharing, and fails for the unchecked snapshots', async () => {
+test('stop_share without the trackers needs yes, since the snapshots are unchecked', async () => {
   await ann.publish('a', 'first');
   await team.cluster.stopOne(1);
-  const error = await ann.call('stop_share', { ...file(), timeout_ms: 200 }).catch((caught: MtError) => caught);
-  safety.match(String((error as MtError).suggestion), 'could not check the snapshots');
-  assert.is(ann.daemon.context.shares.find({ groupId: team.groupId, fileName: 'a' }), null);
+  const isSharedAfter = async (yes: boolean) => {
+    assert.is.not(await codeOf(ann.call('stop_share', { ...file(), yes, timeout_ms: 200 })), 'ok');
+    return ann.daemon.context.shares.find({ groupId: team.groupId, fileName: 'a' }) !== null;
+  };
+  safety.equal([await isSharedAfter(false), await isSharedAfter(true)], [true, false]);
   await team.cluster.startOne(1);
 });
 
