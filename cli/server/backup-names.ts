@@ -34,6 +34,11 @@ export function backupName(id: string, kind: BackupKind, atMs: number): string {
   return `mt-server-${id}-${new Date(atMs).toISOString().slice(0, 19).replaceAll(':', '')}Z-${kind}.backup`;
 }
 
+/** Returns the name of the directory, beside a series' backups, that has its log's segments. */
+export function logDirectoryName(id: string): string {
+  return `mt-server-${id}.log`;
+}
+
 /**
  * Returns the time of the last daily backup in Unix ms, or null. Future times are ignored: they come from a wrong
  * clock, and must not delay the next backup.

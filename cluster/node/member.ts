@@ -18,6 +18,7 @@ import type { StateEvent } from '../state/log/types.ts';
 import { onlineSessions } from '../state/lookups.ts';
 import { isWorkDue } from '../state/rules/cluster/job-runner.ts';
 import { COMMAND_MS_DEFAULT, type RaftSnapshotSettings } from './base/settings.ts';
+import { ArchiveReader } from './maintenance/archive-reader.ts';
 import { Checkpointer } from './maintenance/checkpointer.ts';
 import { HistoryKeeper } from './maintenance/history-keeper.ts';
 import { StateImages } from './maintenance/images.ts';
@@ -92,6 +93,7 @@ export class Member {
   readonly receiver: RaftSnapshotReceiver;
   readonly lender: StateLender;
   readonly stateCheck: StateCheck;
+  readonly archiveReader: ArchiveReader;
   readonly #options: MemberOptions;
   readonly #sender: RaftSnapshotSender;
   readonly #checkpointer: Checkpointer;
@@ -199,6 +201,7 @@ export class Member {
       if (options.otherAddresses && applied?.events.some(({ type }) => type === 'gateway_changed'))
         this.context.watches.membersChanged();
     });
+    this.archiveReader = new ArchiveReader(this.engine, database.log, cluster_id!);
     this.#upgrade = new Upgrade(this.engine, channels, log);
     this.#history = new HistoryKeeper(database, channels, log, options.retainEvents);
     this.stateCheck = new StateCheck({ engine: this.engine, channels, log, onDiverged: onFatal });

@@ -58,8 +58,25 @@ export interface LogSource {
   /** Returns a segment that begins after `after` and ends at `through` or earlier; null if the log lacks its start. */
   read(after: number, through: number, signal: AbortSignal): Promise<EncodedSegment | null>;
   /**
-   * Reports a listing. If `end` goes beyond the log or contradicts it, the server closes.
+   * Compares the end of a listing with the log. If it goes beyond the log or contradicts it, `state` becomes `ahead`.
    * @returns whether this place is ahead.
    */
-  listed(place: PlaceName, end: ArchiveEnd | null, signal: AbortSignal): Promise<boolean>;
+  listed(end: ArchiveEnd | null, signal: AbortSignal): Promise<boolean>;
+}
+
+/** A writer's state, with times in Unix ms. */
+export interface ArchiveStatus {
+  /** When the last segment was written. */
+  readonly archived_at: number | null;
+  /** Since when a change has waited. */
+  readonly behind_since: number | null;
+  readonly has_base: boolean;
+  /** Why the last attempt failed. */
+  readonly problem: string | null;
+  /** The tracker has compared the place's end with its log. */
+  readonly is_listed: boolean;
+  /** This place has entries that the tracker's log lacks. */
+  readonly is_ahead: boolean;
+  /** It has no base, and a backup that is made now would be one. */
+  readonly needs_base: boolean;
 }
