@@ -1,13 +1,18 @@
 // Records which kinds of request to the bucket fail, for the status and so that nothing is fetched in vain.
 import { MINUTE_MS } from '../../../codec/time.ts';
 import { OWNER_KEY } from '../objects/bucket.ts';
-import { isBucketError, isLoss, type ObjectStorage } from '../objects/storage.ts';
+import { type BucketError, isBucketError, isLoss, type ObjectStorage } from '../objects/storage.ts';
 import type { KeeperPorts } from './ports.ts';
 
 /** The longest pause between two stored objects that still counts as progress. One takes a minute at 1 Mbit/s. */
 const UPLOAD_PAUSE_MS_MAX = 2 * MINUTE_MS;
 
 type RequestKind = 'get' | 'put' | 'list' | 'delete';
+
+/** Returns a failure as whole sentences, for the status. */
+export function problemOf({ message, suggestion = '' }: BucketError): string {
+  return `${message}. ${suggestion}`.trim();
+}
 
 export class BucketHealth {
   /** The observed storage. */
@@ -57,7 +62,7 @@ export class BucketHealth {
       return result;
     } catch (error) {
       if (isLoss(error) && kind !== 'owner') this.#set(kind, null);
-      else if (isBucketError(error)) this.#set(kind, `${error.message}. ${error.suggestion ?? ''}`.trim());
+      else if (isBucketError(error)) this.#set(kind, problemOf(error));
       throw error;
     }
   }

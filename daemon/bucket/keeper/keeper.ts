@@ -7,6 +7,7 @@ import { type Content, NEVER, sumOf, type Totals } from '../index/contents.ts';
 import type { BucketIndex } from '../index/index.ts';
 import { Bucket } from '../objects/bucket.ts';
 import { isBucketError, type ObjectStorage } from '../objects/storage.ts';
+import { AwayRetries } from './away-retries.ts';
 import { type Consent, destroyDoomed } from './destroyer.ts';
 import { type GroupHooks, GroupKeeper } from './group-keeper.ts';
 import { BucketHealth } from './health.ts';
@@ -45,9 +46,9 @@ export class Keeper {
   /** By group id. */
   readonly #groups = new Map<string, GroupKeeper>();
   /** An outage of the bucket must not delay the groups, and a scrub neither of the others. */
-  readonly #loops: Readonly<Record<'groups' | 'bucket' | 'scrub', Loop>>;
+  readonly #loops: Readonly<Record<'groups' | 'bucket' | 'scrub' | 'away', Loop>>;
   #probeCount = 0;
-  #awayTriedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #awayRetries = new AwayRetries();
 
   constructor(deps: KeeperDeps) {
     const { ports, index } = deps;
@@ -65,6 +66,9 @@ export class Keeper {
       groups: new Loop(ports, signal, () => this.#followGroups()),
       bucket: new Loop(ports, signal, () => this.#watchBucket()),
       scrub: new Loop(ports, signal, () => this.#scrubIfDue(), { isCostly: true }),
+      away: new Loop(ports, signal, () => this.#awayRetries.run(this.groups().map(({ context }) => context)), {
+        isCostly: true,
+      }),
     };
     if (index.progress.scrubbedAtMs === null) index.save({ scrubbedAtMs: ports.clock.wallMs() });
     this.#loops.bucket.wake();
@@ -78,7 +82,7 @@ export class Keeper {
     this.#closing.abort(new MtError('CANCELLED', 'The daemon is stopping'));
     await Promise.all([this.#loops.groups, this.#loops.bucket].map((loop) => loop.between(async () => {})));
     await Promise.all(this.groups().map((group) => group.close()));
-    await this.#loops.scrub.between(async () => {});
+    await Promise.all([this.#loops.scrub, this.#loops.away].map((loop) => loop.between(async () => {})));
   }
 
   group(groupId: string): GroupKeeper | undefined {
@@ -168,6 +172,7 @@ export class Keeper {
     }
     if (!this.knowsGroups) this.#loops.scrub.wake();
     this.knowsGroups = true;
+    this.#loops.away.wake();
   }
 
   /** Replaces the token after a start, and repeats each kind of request that fails. Otherwise it sends none. */
@@ -198,13 +203,6 @@ export class Keeper {
       if (hasSettled && owner.settlesAtMs === settlesAtMs) owner.settle();
     } else if (Math.abs(clock.wallMs() - index.progress.scrubbedAtMs!) >= SCRUB_DAYS * DAY_MS) {
       await this.#scrub('sample');
-    }
-
-    if (clock.monotonicMs() - this.#awayTriedAtMs >= DAY_MS) {
-      for (const { context } of this.groups()) {
-        for (const page of context.group.contents.pages('away')) await readBack(context, page, context.wake);
-      }
-      this.#awayTriedAtMs = clock.monotonicMs();
     }
     return owner.settlesAtMs ?? NEVER;
   }
@@ -239,7 +237,17 @@ export class Keeper {
     const { ports, index } = this.#deps;
     const { owner, health } = this;
     const objects = this.bucket.groupAt(directory);
-    return { ports, index, owner, health, group: index.group(directory), objects, signal: this.#closing.signal };
+    const onAway = (): void => this.#loops.away.wake();
+    return {
+      ports,
+      index,
+      owner,
+      health,
+      group: index.group(directory),
+      objects,
+      onAway,
+      signal: this.#closing.signal,
+    };
   }
 
   #wakeAll(): void {

@@ -36,7 +36,7 @@ export function statusOf(keeper: Keeper): Omit<BucketStatus, 'address' | 'only_h
     leftovers,
     checked_at: keeper.checkedAtMs,
     full_check_days: keeper.fullScrubDays(stored),
-    problem: keeper.health.problem,
+    problem: keeper.health.problem ?? keeper.groups().find(({ uploads }) => uploads.refusal)?.uploads.refusal ?? null,
   };
 }
 

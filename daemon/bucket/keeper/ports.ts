@@ -59,6 +59,8 @@ export interface DirectoryContext {
   readonly group: GroupIndex;
   readonly objects: GroupObjects;
   readonly signal: AbortSignal;
+  /** Called when a content has been marked away. */
+  onAway(): void;
   /** Reports whether a scrub goes on after this failure of one content, which is no loss. */
   readonly tolerates?: (error: unknown) => boolean;
 }

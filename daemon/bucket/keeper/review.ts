@@ -96,10 +96,12 @@ export async function withPaths(context: DirectoryContext, contents: readonly Co
 }
 
 /** Stops counting a stored content, if the error shows that the bucket has lost or withholds a part of it. */
-export function markAwayIfLoss({ group, ports, signal }: DirectoryContext, content: Content, error: unknown): boolean {
+export function markAwayIfLoss(context: DirectoryContext, content: Content, error: unknown): boolean {
+  const { group, ports, signal } = context;
   if (!(isLoss(error) || isBucketError(error, 'unreadable')) || signal.aborted) return false;
   if (group.contents.get(content.hash)?.state !== 'stored') return true;
   group.contents.update(content, { state: 'away', isClaimDue: 1, isReviewDue: 1, dueAtMs: 0 });
   ports.log.warn({ group: group.progress.identity?.groupId, hash: content.hash }, 'a content in the bucket is damaged');
+  context.onAway();
   return true;
 }

@@ -8,6 +8,7 @@ import { type Content, type ContentChange, NEVER } from '../index/contents.ts';
 import type { Upload } from '../objects/bucket.ts';
 import type { StoredContent } from '../objects/format.ts';
 import { isBucketError, isLoss } from '../objects/storage.ts';
+import { problemOf } from './health.ts';
 import type { DirectoryContext, Fetch, Fetched, GroupContext } from './ports.ts';
 import { REQUESTS_AT_ONCE } from './review.ts';
 
@@ -24,9 +25,21 @@ interface Attempt {
 export class Uploads {
   readonly #context: GroupContext;
   readonly #running = new Map<string, Attempt>();
+  /** Why the bucket has refused a content, by its hash. */
+  readonly #refusals = new Map<string, string>();
 
   constructor(context: GroupContext) {
     this.#context = context;
+  }
+
+  /** Why a wanted content is not stored. It outlasts other writes, since a full bucket still takes small objects. */
+  get refusal(): string | null {
+    for (const [hash, refusal] of this.#refusals) {
+      const content = this.#context.group.contents.get(hash);
+      if (content && content.state !== 'stored' && isWanted(content)) return refusal;
+      this.#refusals.delete(hash);
+    }
+    return null;
   }
 
   /** Starts what is due, and fetches only if `mayFetch`. @returns the time at which more is due. */
@@ -86,9 +99,9 @@ export class Uploads {
   #begin(due: readonly Content[], sizeClass: Attempt['sizeClass']): void {
     const { index, group, ports } = this.#context;
     const isProbe = due[0]!.state === 'unsure';
-    const isWanted = ({ intent, standing, path }: Content): boolean =>
-      intent === null && (isProbe || (path !== null && (standing === 'current' || standing === 'retired')));
-    const started = due.filter((content) => isWanted(content) && !this.#running.has(content.hash));
+    const started = due.filter(
+      (content) => (isProbe ? content.intent === null : isWanted(content)) && !this.#running.has(content.hash),
+    );
     index.durably(() => {
       for (const content of due) group.contents.update(content, { dueAtMs: ports.clock.monotonicMs() + RETRY.maxMs });
       for (const content of started) {
@@ -115,8 +128,10 @@ export class Uploads {
       this.#end(content, null);
     } catch (error) {
       const missing = { state: 'wanted', isClaimDue: 1, isReviewDue: 1, dueAtMs: 0 } as const;
-      if (isBucketError(error, 'unreadable')) return this.#end(content, { ...missing, state: 'away' });
-      this.#end(content, isLoss(error) ? missing : this.#failure(content, error));
+      if (!isBucketError(error, 'unreadable'))
+        return this.#end(content, isLoss(error) ? missing : this.#failure(content, error));
+      this.#end(content, { ...missing, state: 'away' });
+      this.#context.onAway();
     }
   }
 
@@ -154,6 +169,7 @@ export class Uploads {
     const isOwn = isBucketError(error) ? error.kind !== 'source' : isMtError(error, 'NEEDS_ATTENTION');
     const isOther = ['INTEGRITY', 'INTERNAL', 'DISK_FULL', 'DISK_FAILED'].includes(code);
     const failure = isOwn ? 'bucket' : isOther ? 'other' : 'source';
+    if (isBucketError(error, 'refused', 'permission')) this.#refusals.set(hash, problemOf(error));
     if (failure === 'other') ports.log.warn({ group: identity.groupId, hash, code }, 'a content could not be stored');
     const dueAtMs = ports.clock.monotonicMs() + backoffMs(RETRY, failureCount);
     return { failure, failureCount: failureCount + 1, dueAtMs, isReviewDue: 1 };
@@ -170,6 +186,10 @@ export class Uploads {
     this.#running.delete(content.hash);
     wake();
   }
+}
+
+function isWanted({ intent, standing, path }: Content): boolean {
+  return intent === null && path !== null && (standing === 'current' || standing === 'retired');
 }
 
 /** Records that the bucket has acknowledged or shown all of a content. */

@@ -123,6 +123,38 @@ test('while the bucket refuses uploads, nothing is claimed and the status names 
   assert.is((await status()).problem, null);
 });
 
+test('a full bucket is reported until the refused content is stored, although small objects fit', async () => {
+  const [small] = await storeFiles({ small: 'to be purged' });
+  let refusedCount = 0;
+  s3.fault = ({ operation, key }) => {
+    if (operation !== 'PUT' || key === 'owner' || key.startsWith('log/')) return null;
+    refusedCount++;
+    return { status: 403, code: 'QuotaExceeded' };
+  };
+  write('file', 'beyond the quota');
+  await until('the status has a problem', async () => (await status()).problem);
+  await until('the upload was repeated', async () => {
+    assert.match((await status()).problem ?? '', 'Raise its quota');
+    return refusedCount > 2;
+  });
+  rmSync(pathOf('small'));
+  await until('the deletion is published', () => ann.call('purge', { group_id, path: 'small' }).catch(() => null));
+  await until('the purged object is deleted', () => !s3.objects.has(small!));
+
+  s3.fault = () => null;
+  await settle();
+  assert.is((await status()).problem, null);
+});
+
+test('a freed file whose object was falsely reported missing is read again soon', async () => {
+  const [key] = await storeFiles({ file: 'only in the bucket' });
+  assert.is(await free('file'), 1);
+  s3.fault = (call) => (call.key === key ? { status: 404, code: 'NoSuchKey' } : null);
+  assert.is((await store.call('bucket_check', { all: true })).damaged, 1);
+  s3.fault = () => null;
+  await until('it counts again', async () => (await status()).damaged === 0);
+});
+
 test('a content whose object is gone is not confirmed, and is stored again', async () => {
   const [key] = await storeFiles({ file: 'lost by the provider' });
   s3.objects.delete(key!);
