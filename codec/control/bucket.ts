@@ -19,6 +19,9 @@ export const bucketAccessSchema = v.object({
   session_token: v.optional(v.string()),
   /** A PEM file with the authority that has signed the endpoint's certificate, instead of the system's. */
   ca_file: v.optional(v.string()),
+  /** `HTTPS_PROXY` and `NO_PROXY` of `--env`, which override those of the environment. */
+  proxy: v.optional(v.string()),
+  no_proxy: v.optional(v.string()),
   /** The store's key in hexadecimal, from which every other key is derived. It never changes. */
   key: v.pipe(v.string(), v.regex(new RegExp(`^[0-9a-f]{${2 * STORE_KEY_BYTES}}$`))),
 });
@@ -117,6 +120,12 @@ export interface ExportCounts {
   readonly missing: number;
   /** Here, `missing` counts the current files that the directory lacks, for whatever reason. */
   readonly groups: readonly { readonly group_id: string; readonly path: string; readonly missing: number }[];
+}
+
+/** Returns the address of the bucket that a virtual-host name such as `lab.s3.example.org` stands for. */
+export function pathStyleOf(host: string): string {
+  const [, bucket = 'BUCKET', endpoint = host] = /^(.+?)\.(s3[.-].+)$/.exec(host) ?? /^([^.]+)\.(.+)$/.exec(host) ?? [];
+  return `${BUCKET_SCHEME}https://${endpoint}/${bucket}`;
 }
 
 /** Returns the URL of a bucket's address, whose path is the bucket and the prefix. */

@@ -33,7 +33,7 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
   swift: { form: /^[^:]+:\//, example: 'swift:container:/lab', prefix: /^(OS|ST)_/ },
   rclone: { form: /^[^:]+:/, example: 'rclone:remote:lab', prefix: /^RCLONE_/ },
 };
-const NAMES_A_FILE = /(_FILE|_CREDENTIALS|CERT|^RCLONE_CONFIG)$/;
+export const NAMES_A_FILE = /(_FILE|_CREDENTIALS|CERT|^RCLONE_CONFIG)$/;
 
 /**
  * Validates and normalises a repository's address. A directory becomes an absolute path.

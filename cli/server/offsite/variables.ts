@@ -8,6 +8,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { decodeText, LINE_BREAK } from '../../../codec/text/typed-text.ts';
 import { parseRepositoryAddress, requireCredentials } from './address.ts';
+import { checkEnvValue, type ValueCheck } from './env-values.ts';
 
 /** The environment variables that give restic its repository and credentials. */
 export type ResticVariables = Readonly<Record<string, string>>;
@@ -29,7 +30,7 @@ export interface Recovery {
 /** The region that S3 servers without regions accept. */
 const REGION_DEFAULT = 'us-east-1';
 const STORE_PREFIX = 'MT_STORE_';
-const STORE_VARIABLE = /^MT_STORE_(ADDRESS|KEY|AWS_\w+|RESTIC_CACERT)$/;
+const STORE_VARIABLE = /^MT_STORE_(ADDRESS|KEY|AWS_\w+|RESTIC_CACERT|(HTTPS|NO)_PROXY)$/;
 const storeSchema = v.pick(bucketAccessSchema, ['address', 'key']);
 const FILE_SIZE_MAX = 65_536;
 const OWN = ['RESTIC_REPOSITORY', 'RESTIC_PASSWORD'];
@@ -103,11 +104,12 @@ function credentialsIn(variables: ResticVariables): ResticVariables {
 }
 
 /**
- * Reads the file of `--env`, which must set neither the repository nor its password.
+ * Reads the file of `--env`, which must set neither the repository nor its password. The probe, the store and restic
+ * all get the values that this returns.
  * @throws MtError INVALID_ARGUMENT
  */
 export function readEnvFile(path: string): ResticVariables {
-  const variables = parseVariables(readText(path), path);
+  const variables = parseVariables(readText(path), path, checkEnvValue);
   const own = Object.keys(variables).find((name) => OWN.includes(name) || name.startsWith(STORE_PREFIX));
   if (!own) return variables;
   const advice = 'Remove that line. To use a repository that exists, give this file as --recovery instead.';
@@ -134,13 +136,15 @@ export function recoveryText(variables: ResticVariables, store: RecoveredStore |
 
 /** Returns a bucket's credentials under the names that `--env` takes. */
 export function variablesOf(bucket: BucketAccess): ResticVariables {
-  const { access_key_id, secret_access_key, region, session_token, ca_file } = bucket;
+  const { access_key_id, secret_access_key, region, session_token, ca_file, proxy, no_proxy } = bucket;
   return {
     AWS_ACCESS_KEY_ID: access_key_id,
     AWS_SECRET_ACCESS_KEY: secret_access_key,
     AWS_DEFAULT_REGION: region,
     ...(session_token && { AWS_SESSION_TOKEN: session_token }),
     ...(ca_file && { RESTIC_CACERT: ca_file }),
+    ...(proxy && { HTTPS_PROXY: proxy }),
+    ...(no_proxy && { NO_PROXY: no_proxy }),
   };
 }
 
@@ -156,10 +160,12 @@ export function accessOf({ address, key, variables }: RecoveredStore): BucketAcc
     secret_access_key: variables.AWS_SECRET_ACCESS_KEY!,
     ...(variables.AWS_SESSION_TOKEN && { session_token: variables.AWS_SESSION_TOKEN }),
     ...(caFile && { ca_file: caFile }),
+    ...(variables.HTTPS_PROXY && { proxy: variables.HTTPS_PROXY }),
+    ...(variables.NO_PROXY && { no_proxy: variables.NO_PROXY }),
   };
 }
 
-function parseVariables(text: string, path: string): ResticVariables {
+function parseVariables(text: string, path: string, check: ValueCheck = (line) => line): ResticVariables {
   const variables: Record<string, string> = {};
   const statements = text.split(LINE_BREAK).flatMap((raw, index) => statementsOf(raw).map((line) => ({ line, index })));
   for (const { line, index } of statements) {
@@ -190,8 +196,10 @@ function parseVariables(text: string, path: string): ResticVariables {
         `Write it on a line of its own: ${name}='value'`,
       );
 
-    if ((variables[name] ?? value) !== value) refuse(`sets ${name} a second time`, 'Keep only the right line.');
-    if (value !== '') variables[name] = value;
+    const checked = value === '' ? { name, value } : check({ name, value }, refuse, path);
+    if ((variables[checked.name] ?? checked.value) !== checked.value)
+      refuse(`sets ${checked.name} a second time`, 'Keep only the right line.');
+    if (value !== '') variables[checked.name] = checked.value;
   }
   return variables;
 }

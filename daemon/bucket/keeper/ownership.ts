@@ -9,7 +9,11 @@ import type { BucketHealth } from './health.ts';
 import type { KeeperPorts } from './ports.ts';
 
 const LEASE_MS = MINUTE_MS;
-/** How long an unanswered request may still take effect. Its signature is valid for 15 minutes. */
+/**
+ * How long an unanswered request is assumed to stay on its way. The client has closed its connection, so only a proxy
+ * or the provider can still hold it. AWS, Ceph and MinIO refuse it 15 minutes after its signature. Garage accepts it for
+ * a day, so there this rests on their timeouts alone. An object that is deleted later fails the next proof and scrub.
+ */
 export const SETTLE_MS = 20 * MINUTE_MS;
 const TAKE_MS = LEASE_MS + SETTLE_MS;
 const TOKENS_MAX = 64;

@@ -20,6 +20,7 @@ import {
   connectionError,
   isTransient,
   type ListingPage,
+  missing,
   readListing,
   readXml,
   responseError,
@@ -38,7 +39,7 @@ const WRITE_SIZE_MAX = 64 * 1024;
 export type S3Access = Omit<BucketAccess, 'key'>;
 
 export interface S3Options {
-  /** By default, those of the environment. As in curl, an `http` address uses no proxy. */
+  /** By default, those of `access` or else of the environment. As in curl, an `http` address uses no proxy. */
   readonly proxy?: ProxyVariables;
   /** How long a connection may be silent. */
   readonly silenceMs?: number;
@@ -66,7 +67,7 @@ export class S3Client implements ObjectStorage {
   readonly #silenceMs: number;
   readonly #backoffMs: number;
   readonly #window = new RequestWindow();
-  /** The bucket's time minus performance.now(). Signing by it bounds how long a lost request stays valid. */
+  /** The bucket's time minus performance.now(). Signing by it keeps a request valid while this clock is wrong. */
   #clockOffsetMs = Date.now() - performance.now();
   /** A refused password is not sent again, because a few failed logins lock a domain account. */
   #isProxyRefused = false;
@@ -78,7 +79,7 @@ export class S3Client implements ObjectStorage {
     const [bucket, ...prefix] = this.#url.pathname.split('/').filter(Boolean);
     this.#bucket = bucket!;
     this.#prefix = prefix.map((name) => `${percentDecode(name)}/`).join('');
-    this.#agent = agentFor(this.#url, access.ca_file, proxy ?? proxyOfEnvironment());
+    this.#agent = agentFor(this.#url, access.ca_file, proxy ?? proxyOf(access));
     this.#silenceMs = silenceMs;
     this.#backoffMs = backoffMs;
   }
@@ -102,7 +103,7 @@ export class S3Client implements ObjectStorage {
     );
   }
 
-  get(key: string, start = 0, end?: number, signal?: AbortSignal): Promise<Buffer> {
+  async get(key: string, start = 0, end?: number, signal?: AbortSignal): Promise<Buffer> {
     const isWhole = start === 0 && end === undefined;
     const headers = isWhole ? {} : { Range: `bytes=${start}-${end === undefined ? '' : end - 1}` };
     const read = (response: S3Response): Buffer | null => {
@@ -114,7 +115,13 @@ export class S3Client implements ObjectStorage {
       if (status === 200 && range === undefined) return body.subarray(start, end);
       return (status === 200 || status === 206) && range?.startsWith(`bytes ${start}-`) ? body : null;
     };
-    return this.#request({ method: 'GET', action: 's3:GetObject', path: this.#pathOf(key), headers, read }, signal);
+    const path = this.#pathOf(key);
+    try {
+      return await this.#request({ method: 'GET', action: 's3:GetObject', path, headers, read }, signal);
+    } catch (error) {
+      // Ceph answers 403 for an absent object, if a bucket policy gives the access.
+      throw isBucketError(error, 'permission') && (await this.#isUnlisted(key, signal)) ? missing() : error;
+    }
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
@@ -155,6 +162,15 @@ export class S3Client implements ObjectStorage {
   /** Closes the connections. Abort the running requests first, or they connect again. */
   close(): void {
     this.#agent.destroy();
+  }
+
+  async #isUnlisted(key: string, signal?: AbortSignal): Promise<boolean> {
+    const prefix = this.#prefix + key;
+    const listing = await this.#pages({ prefix, 'max-keys': '1' }, signal)
+      .next()
+      .catch(() => null);
+    const page = listing?.value;
+    return page !== undefined && (page.objects.length > 0 ? page.objects[0]!.key !== prefix : page.token === null);
   }
 
   #pathOf(key: string): string {
@@ -291,9 +307,12 @@ function agentFor(url: URL, caFile: string | undefined, variables: ProxyVariable
   return new https.Agent({ ...options, ca, ...(proxy && { proxyEnv: { HTTPS_PROXY: proxy.href } }) });
 }
 
-function proxyOfEnvironment(): ProxyVariables {
+function proxyOf({ proxy, no_proxy }: S3Access): ProxyVariables {
   const { env } = process;
-  return { HTTPS_PROXY: env.https_proxy || env.HTTPS_PROXY || '', NO_PROXY: env.no_proxy || env.NO_PROXY || '' };
+  return {
+    HTTPS_PROXY: proxy ?? (env.https_proxy || env.HTTPS_PROXY || ''),
+    NO_PROXY: no_proxy ?? (env.no_proxy || env.NO_PROXY || ''),
+  };
 }
 
 function unusableProxy(why: string): BucketError {

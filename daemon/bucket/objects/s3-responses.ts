@@ -2,10 +2,12 @@
 // access key.
 import type { IncomingHttpHeaders } from 'node:http';
 import { parser } from 'sax';
+import { pathStyleOf } from '../../../codec/control/bucket.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { BucketError, type BucketErrorKind, type ListedObject } from './storage.ts';
 
 const TAG_DEPTH_MAX = 8;
+const INSUFFICIENT_STORAGE = 507;
 const KEYS_ADVICE = 'Correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the file of --env.';
 const ADDRESS_ADVICE = "Give the provider's S3 endpoint and then the bucket: s3:https://HOST/BUCKET";
 
@@ -86,6 +88,7 @@ export function readListing(body: Buffer): ListingPage | null {
 export function isTransient({ status, body }: S3Response): boolean {
   const code = readXml(body, 'Error')?.fields.get('Code');
   if (status === 200) return code !== undefined;
+  if (status === INSUFFICIENT_STORAGE) return false;
   const isTransientCode = /^(RequestTimeout|BadDigest|IncompleteBody|OperationAborted)$/.test(code ?? '');
   return (status >= 500 && status !== 501) || status === 408 || status === 429 || isTransientCode;
 }
@@ -102,7 +105,10 @@ export function responseError(received: S3Response, attempted: Attempted): Bucke
   const error = (kind: BucketErrorKind, message: string, advice: string): BucketError =>
     new BucketError(kind, `${message} (${response})`, { advice });
 
-  if (status === 404 && code === 'NoSuchKey') return new BucketError('missing', 'An object is missing from the bucket');
+  // Only a host that names the bucket itself takes the path of a listing for an object.
+  if (code === 'NoSuchKey' && status === 404 && action === 's3:ListBucket')
+    return error('address', `${host} has the bucket's name in it`, `Write ${pathStyleOf(host)}`);
+  if (code === 'NoSuchKey' && status === 404) return missing();
   if (isTransient(received)) {
     // Throttling is a refusal. After any other failure, a server behind the one that responded may still be at work.
     const isUnanswered =
@@ -132,12 +138,22 @@ export function responseError(received: S3Response, attempted: Attempted): Bucke
       'Remove the lifecycle rule that archives objects, and restore them to a class that can be read at once.';
     return error('refused', `An object of the bucket "${bucket}" is in an archive class`, advice);
   }
+  // Garage and Backblaze name a quota only in their message.
+  if (status === INSUFFICIENT_STORAGE || /Quota/.test(code) || /quota|storage cap exceeded/i.test(detail)) {
+    const advice =
+      'Raise its quota, or add disk space. Until then a purge may not free any, since it has to write too.';
+    return error('refused', `The bucket "${bucket}" is full`, advice);
+  }
   if (status === 401 || status === 403) {
     const advice = "Check the key's policy, and whether the account is suspended or has reached a cap.";
     return error('permission', `The access key lacks the permission ${action} on the bucket "${bucket}"`, advice);
   }
   if (code !== '') return error('refused', `${host} refuses ${action}`, "Check the bucket in the provider's console.");
   return error('address', `${host} does not respond as an S3 server does`, ADDRESS_ADVICE);
+}
+
+export function missing(): BucketError {
+  return new BucketError('missing', 'An object is missing from the bucket');
 }
 
 /** Returns the error for a request that got no complete response. It quotes only the code: a proxy's URL is secret. */

@@ -26,7 +26,7 @@ export interface ObjectStorage {
 }
 
 const CODE_OF = {
-  /** `NoSuchKey`, and nothing else: neither 403 nor a missing bucket means that an object is gone. */
+  /** `NoSuchKey`, or a 403 for an object that a listing lacks. A missing bucket does not mean that it is gone. */
   missing: 'INTEGRITY',
   /** An object did not decrypt, twice in a row. */
   damaged: 'INTEGRITY',
@@ -57,7 +57,7 @@ export type BucketErrorKind = keyof typeof CODE_OF;
 /** Its message is for the operator, and has no secret and no file name. */
 export class BucketError extends MtError {
   readonly kind: BucketErrorKind;
-  /** The request may have reached the bucket, and may take effect until its signature expires. */
+  /** The request may have reached the bucket, and may still take effect. */
   readonly isUnanswered: boolean;
 
   constructor(kind: BucketErrorKind, message: string, options: { advice?: string; isUnanswered?: boolean } = {}) {

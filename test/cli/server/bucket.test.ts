@@ -14,13 +14,14 @@ import {
 import { bucketWarnings } from '../../../cli/server/bucket-warnings.ts';
 import { hasDocument, writeDocument } from '../../../cli/server/files.ts';
 import { exportBucket } from '../../../cli/server/offsite/bucket-export.ts';
+import { accessOf, readEnvFile, variablesOf } from '../../../cli/server/offsite/variables.ts';
 import { settingsForStore } from '../../../cli/server/store.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
 import type { BucketStatus } from '../../../codec/tracker/bucket-status.ts';
 import { probe } from '../../../daemon/bucket/objects/probe.ts';
 import { failsWith } from '../../harness/fails-with.ts';
-import { S3_ENV, S3Server } from '../../harness/s3-server.ts';
+import { makeS3Certificate, S3_ENV, S3Server } from '../../harness/s3-server.ts';
 import { safety } from '../../harness/safety.ts';
 
 const test = suite('a server with a bucket');
@@ -69,6 +70,51 @@ test('another remote address is refused, and a key in it is not repeated', () =>
     assert.throws(() => parseBucketAddress(typed), isRefusal, typed);
   }
   assert.equal(['off', './s3:groups', 'D:\\groups'].filter(isRemoteAddress), []);
+});
+
+test('a pasted address is refused with the form that works', () => {
+  const forms = {
+    'https://s3.example.org/lab': 's3:https://s3.example.org/lab',
+    's3.example.org/lab': 's3:https://s3.example.org/lab,',
+    'nas:9000/lab': 's3:https://nas:9000/lab,',
+    's3:https://my.lab.s3.eu-central-1.amazonaws.com/a': 's3:https://s3.eu-central-1.amazonaws.com/my.lab/a',
+    'lab.s3.us-east-005.backblazeb2.com': 's3:https://s3.us-east-005.backblazeb2.com/lab',
+    'https://lab.fsn1.your-objectstorage.com/': 's3:https://fsn1.your-objectstorage.com/lab',
+  };
+  for (const [typed, right] of Object.entries(forms)) {
+    assert.ok(isRemoteAddress(typed), typed);
+    assert.throws(
+      () => parseBucketAddress(typed),
+      ({ suggestion }) => suggestion.startsWith(`Write ${right}`),
+      typed,
+    );
+  }
+  for (const host of ['s3.eu-central-1.amazonaws.com', 'fsn1.your-objectstorage.com', 'a1.eu.r2.cloudflarestorage.com'])
+    assert.is(parseBucketAddress(`s3:${host}/lab`), `s3:https://${host}/lab`);
+});
+
+test('each value of --env is checked, and reaches the store and restic in one form', async () => {
+  const file = join(root, 'checked.env');
+  const read = (line: string) => {
+    writeFileSync(file, `# keys\n${line}\n`);
+    return readEnvFile(file);
+  };
+  writeFileSync(join(root, 'ca.pem'), (await makeS3Certificate()).cert);
+  const variables = read(`${S3_ENV}RESTIC_CACERT=ca.pem\nhttps_proxy=proxy:3128\nAWS_REGION=fsn1`);
+  const access = accessOf({ address: 's3:https://s3.example.org/lab', key: '', variables });
+  const expected = { ca_file: join(root, 'ca.pem'), proxy: 'http://proxy:3128', region: 'fsn1' };
+  assert.equal({ ca_file: access.ca_file, proxy: access.proxy, region: access.region }, expected);
+  assert.equal(variablesOf(access), variables);
+
+  const temporary = ['AWS_SESSION_TOKEN=SECRET', 'AWS_ACCESS_KEY_ID=ASIASECRET0123456789'];
+  const files = ['RESTIC_CACERT=absent.pem', 'RESTIC_CACERT=checked.env'];
+  const others = ['AWS_SECRET_ACCESS_KEY=SECRET…', 'AWS_REGION="EU (Frankfurt)"', 'HTTPS_PROXY=ftp://u:SECRET@proxy'];
+  for (const line of [...temporary, ...files, ...others])
+    assert.throws(
+      () => read(line),
+      ({ message }) => message.startsWith('Line 2 ') && !message.includes('SECRET'),
+      line,
+    );
 });
 
 test('backups count as elsewhere only in remote storage other than the bucket', () => {

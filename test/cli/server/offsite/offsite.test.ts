@@ -297,7 +297,7 @@ test('shell syntax never becomes part of a key', () => {
   const endings = ['\\', ' \\', '\\ x', ';x', ' B2_ACCOUNT_ID=x', ' && x', '&', '|x', '>x', '"x"', "'", '$X', '`x`'];
   for (const value of [...endings.map((end) => `hush${end}`), '"hush$X"', "$'hush'", "'hush' \\", '~/hush', '%HUSH%'])
     assert.throws(() => readEnvFile(saved(`\nexport B2_ACCOUNT_KEY=${value}\n`)), refusal('Line 2'), value);
-  const literal = { RESTIC_CACERT: 'C:\\Program Files\\ca.pem', AZURE_ACCOUNT_SAS: 'sv=2022-11-02&sig=a%2B' };
+  const literal = { RCLONE_CONFIG_NAS_REMOTE: 'C:\\Program Files\\lab', AZURE_ACCOUNT_SAS: 'sv=2022-11-02&sig=a%2B' };
   for (const [name, value] of Object.entries(literal))
     assert.equal(readEnvFile(saved(`${name}=${value}`)), { [name]: value });
 });

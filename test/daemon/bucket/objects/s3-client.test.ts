@@ -60,12 +60,12 @@ s3Test('only NoSuchKey means that an object is missing, and only passing failure
     [{ status: 404, code: 'NoSuchKey' }, 'missing', 1],
     [{ status: 404, code: 'NoSuchBucket' }, 'bucket', 1],
     [{ status: 404, body: '<h1>Not Found</h1>' }, 'address', 1],
-    [{ status: 403, code: 'AccessDenied' }, 'permission', 1],
     [{ status: 401, code: 'Unauthorized' }, 'access_key', 1],
     [{ status: 400, code: 'ExpiredToken' }, 'access_key', 1],
     [{ status: 400, code: 'QuotaExceeded' }, 'refused', 1],
     [{ status: 301, code: 'PermanentRedirect', headers: { Location: s3.endpoint } }, 'region', 1],
     [{ status: 403, code: 'InvalidObjectState' }, 'refused', 1],
+    [{ status: 507, code: 'XMinioStorageFull' }, 'refused', 1],
     [{ status: 408 }, 'unavailable', 5],
     [{ status: 200, code: 'InternalError' }, 'unavailable', 5],
     [{ status: 500, code: 'NoSuchKey' }, 'unavailable', 5],
@@ -76,6 +76,29 @@ s3Test('only NoSuchKey means that an object is missing, and only passing failure
     await failsAs(kind, client.get('a'));
     assert.equal(s3.takeCounts(), { GET: count }, kind);
   }
+});
+
+s3Test('a 403 means that an object is missing only if a listing lacks it', async (s3, client) => {
+  const denied = { status: 403, code: 'AccessDenied' };
+  s3.objects.set('bc', BODY);
+  s3.fault = ({ operation }) => (operation === 'GET' ? denied : null);
+  await failsAs('permission', client.get('a'));
+  for (const key of ['b', 'z']) await failsAs('missing', client.get(key));
+  s3.fault = () => denied;
+  await failsAs('permission', client.get('z'));
+});
+
+s3Test('a quota and a virtual-host address are named as such', async (s3, client) => {
+  const garage = '<Error><Code>AccessDenied</Code><Message>Forbidden: Bucket size quota is reached</Message></Error>';
+  for (const fault of [
+    { status: 403, code: 'QuotaExceeded' },
+    { status: 403, body: garage },
+  ]) {
+    failOnce(s3, fault);
+    assert.match((await failsAs('refused', client.put('b', BODY))).suggestion!, 'Raise its quota');
+  }
+  failOnce(s3, { status: 404, code: 'NoSuchKey' });
+  await failsAs('address', client.directories());
 });
 
 s3Test("a web page in the bucket's place acknowledges nothing, and is no object or listing", async (s3, client) => {
@@ -283,7 +306,7 @@ test('TLS needs a trusted certificate, also through a proxy, which gets a refuse
   });
   const access = accessAt('https://s3.test');
   try {
-    await probe({ ...access, ca_file }, undefined, via('right'));
+    await probe({ ...access, ca_file, proxy: via('right').proxy!.HTTPS_PROXY, no_proxy: '' }, undefined, QUICK);
     await failsAs('certificate', probe(access, undefined, via('right')));
     await failsAs('certificate', probe({ ...s3.access(), ca_file }, undefined, QUICK));
     await failsAs('certificate', probe({ ...s3.access(), ca_file: join(dir, 'none') }));
