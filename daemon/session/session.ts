@@ -23,7 +23,12 @@ import type { Sqlite } from '../storage/database/database.ts';
 import type { SettingsTable, StoredSession } from '../storage/database/settings-table.ts';
 import type { Sha1StateCache } from '../storage/disk/sha1-state-cache.ts';
 import type { DaemonReader } from '../transfers/reader/daemon-reader.ts';
-import { type AnnouncerDeps, announceShares, forgetRemovedShares } from '../transfers/shares/announcer.ts';
+import {
+  type AnnouncerDeps,
+  announceShares,
+  forgetRemovedShares,
+  markEarlierCopies,
+} from '../transfers/shares/announcer.ts';
 import { compareRecordIfDue } from '../transfers/shares/record-comparison.ts';
 import type { Shares } from '../transfers/shares/registry.ts';
 import { announceName } from './computer-name.ts';
@@ -225,6 +230,7 @@ export class Session {
     this.#noteAccepted();
     this.#loggedAddress = formatAddress(address);
     this.#enter(current, epoch);
+    markEarlierCopies(this.#deps.shares);
     log.info({ user: userId }, 'logged in');
   }
 

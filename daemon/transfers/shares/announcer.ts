@@ -44,6 +44,11 @@ export async function announceShares(deps: AnnouncerDeps, session: StoredSession
   await Promise.all([shares.reports.wait(marks, signal), publishPending(deps, session, signal)]);
 }
 
+/** Has a new session report the copies of earlier versions. A suspension or retirement has removed their record. */
+export function markEarlierCopies({ versions, reports }: Shares): void {
+  reports.mark([...versions.groups()].flatMap((groupId) => versions.of(groupId)));
+}
+
 /** Publishes the new shares that an earlier session could not. */
 async function publishPending(deps: AnnouncerDeps, session: StoredSession, signal: AbortSignal): Promise<void> {
   const { shares } = deps;

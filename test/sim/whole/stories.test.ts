@@ -28,6 +28,8 @@ const STORIES = {
     'cat keep path=Team room=1; cat publish path=src/a n=1; cat snapshot_and_edit label=s path=src/a n=2',
   'a keeper comes to rest after items were uploaded from directories that it was still scanning':
     'bob keep path=src; ann publish path=src/b n=1; bob publish_item path=src/d/c n=2; bob publish_item path=src/i/a n=3; bob publish_item path=src/e/a n=4; bob publish_item path=src/f/a n=5',
+  "a resumed user's copy of an earlier version counts again":
+    'ann publish path=src/a n=1; ann publish path=dl/a n=2 force; ann sync path=Team; ann wait; ann suspension name=a n=3',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
   'a folder does not declare an earlier version that stop_share has withdrawn':
