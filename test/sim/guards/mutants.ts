@@ -98,9 +98,16 @@ export const MUTANTS: readonly GuardMutant[] = [
     test: [LINKS, 'leaves out hidden names'],
   },
   {
+    name: "links: an unrelated root's files are shown",
+    file: 'daemon/folder/engine/apply/publisher.ts',
+    find: 'ids.add(MERGED_ROOT)',
+    replace: 'ids',
+    test: ['daemon/gateway/http/link-content', 'only files of its own'],
+  },
+  {
     name: 'links: a deleted file is served',
     file: 'cluster/state/queries/link-queries.ts',
-    find: "if (terms.mode !== 'fixed' || isSnapshot || kind === 'directory') return false;",
+    find: "if (mode !== 'fixed' || link.isSnapshot || kind === 'directory') return false;",
     replace: 'return false;',
     test: [LINKS, 'withholds it once'],
   },
@@ -217,6 +224,20 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'if (!params.yes) await',
     replace: 'if (params.yes === false) await',
     test: [NEEDED, 'stop_share needs yes'],
+  },
+  {
+    name: 'stop_share ignores unchecked snapshots',
+    file: 'daemon/control/files/files.ts',
+    find: 'if (!UNANSWERED.includes(plan.code)) return;',
+    replace: 'return;',
+    test: [NEEDED, 'without the trackers needs yes'],
+  },
+  {
+    name: "a purge ignores a retired store's copy",
+    file: 'cluster/state/rules/groups/store.ts',
+    find: 'hasFormerCopy = true;',
+    replace: 'hasFormerCopy = false;',
+    test: ['cluster/state/rules/groups/store', "retired store's copies"],
   },
   // A folder's copies.
   {
