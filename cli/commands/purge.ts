@@ -88,15 +88,17 @@ Content that another path still uses stays, and is named. So do copies outside t
   }
 }
 
-/** Says that a versioned bucket keeps the bytes. Only the server knows whether it has one. */
+/**
+ * Says that a versioned bucket keeps the bytes. Only the server knows whether it has a bucket. Versioning may have been
+ * turned on since the probe, so only its presence is relied on.
+ */
 function aboutBucket(): string[] {
   const options = readDocument('options');
-  const isVersioned =
-    options === null ? null : typeof options.store === 'object' && readDocument('bucket')?.is_versioned;
-  if (isVersioned === false) return [];
-  const subject = isVersioned
-    ? "The server's bucket has versioning, so it"
-    : "If the server's store is in a bucket with versioning, that";
+  if (options !== null && typeof options.store !== 'object') return [];
+  const subject =
+    options !== null && readDocument('bucket')?.is_versioned
+      ? "The server's bucket has versioning, so it"
+      : "If the server's store is in a bucket with versioning, that";
   return [`${subject} keeps the encrypted bytes until its lifecycle rule deletes them.`];
 }
 
