@@ -10,6 +10,7 @@
 //     accept, decline, got, cancel, ticket ──▶                ticket: a renewal, before the old one expires
 //     load {is CPU-bound} ──▶                                 requests longer runs, if the welcome has `load`
 //     describe, parts ──▶   ◀── outline, block                delta transfer (codec/content/chunk-signatures.ts)
+//     switch {file, manifest, ticket} ──▶   ◀── switched      a `ranges` connection moves to another file of the group
 //     ◀── coming {number, bytes}                              the acceptor's own progress, if the dialler `follows`
 //     batch {number, ticket, hashes, wanted, follows} ──▶     on a small-files connection (codec/tracker/batch.ts)
 //     confirm {number, copies} ──▶   ◀── confirmed {results}  there too: fresh proof (codec/tracker/proof.ts)
@@ -131,6 +132,11 @@ const manifestHashBytes = v.pipe(
   v.check(({ length }) => length === HASH_SIZE, 'a SHA-256'),
 );
 
+const { file_name, manifest_hash, ticket } = wantHelloSchema.entries;
+const switchSchema = v.strictObject({ file_name, manifest_hash, ticket });
+/** The content to which a connection moves. The acceptor admits it like a hello. */
+export type SwitchRequest = v.InferOutput<typeof switchSchema>;
+
 /** A ping from this number on requests the peer's clock, which tells the delays of the two directions apart. */
 export const CLOCK_PING_MIN = 2 ** 32;
 
@@ -140,6 +146,9 @@ const payloads = {
   refused: bareErrorSchema,
   ticket: v.tuple([ticketBytes]),
   ping: v.tuple([countSchema]),
+  switch: switchSchema,
+  /** Every later frame is about the new content. */
+  switched: v.tuple([]),
   /** The ping's number, and the clock in ms if that number requests it. */
   pong: v.union([v.tuple([countSchema, countSchema]), v.tuple([countSchema])]),
   /** Each side's first notification: its verified pieces. The highest bit of byte 0 is piece 0. */
@@ -197,6 +206,7 @@ const NOTIFICATIONS = ['ping', 'pong', 'bitfield', 'have', 'getting', 'want'] as
 const FROM_DIALLER: ReadonlySet<string> = new Set([
   ...NOTIFICATIONS,
   'ticket',
+  'switch',
   'accept',
   'decline',
   'got',
@@ -210,6 +220,7 @@ const FROM_DIALLER: ReadonlySet<string> = new Set([
 const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
   ...NOTIFICATIONS,
   'refused',
+  'switched',
   'offer',
   'withdraw',
   'alive',
@@ -247,6 +258,7 @@ export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', hello
   if (!(from === 'dialler' ? FROM_DIALLER : FROM_ACCEPTOR).has(type)) return undefined;
   if (type === 'block') return BLOCK_HEADER_SIZE + BLOCK_SIZE;
   if (type === 'refused') return REFUSED_BYTES_MAX;
+  if (type === 'switch') return HELLO_BYTES_MAX;
   if (type === 'ticket') return TICKET_BYTES_MAX + SHORT_BYTES_MAX;
   if (type === 'confirm' || type === 'confirmed') return CONFIRM_BYTES_MAX + SHORT_BYTES_MAX;
   if (type === 'batch') return TICKET_BYTES_MAX + BATCH_HASHES_BYTES_MAX + BATCH_ITEMS_MAX / 8 + SHORT_BYTES_MAX;

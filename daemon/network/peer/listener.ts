@@ -18,6 +18,7 @@ import {
   encodePeerFrame,
   encodePeerHello,
   peerPayloadMax,
+  type SwitchRequest,
   type WantHello,
   wantHelloSchema,
 } from '../../../codec/peer/peer-messages.ts';
@@ -170,6 +171,22 @@ export class PeerListener {
     return true;
   }
 
+  /** Lets a connection move to another content of its group, which the gate admits like a new connection. */
+  #allowSwitch(connection: PeerConnection, { versions, group_id }: WantHello): void {
+    const move = async (request: SwitchRequest): Promise<void> => {
+      connection.onSwitch = null;
+      const { ticket, enter } = await this.#gate.admit({ versions, group_id, ...request }, connection.fingerprint);
+      if (ticket.user_id !== connection.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
+      if (!connection.isOpen) return;
+      connection.completeSwitch();
+      connection.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
+      connection.onSwitch = onSwitch;
+      enter(connection);
+    };
+    const onSwitch = (request: SwitchRequest): void => void move(request).catch((error) => connection.fail(error));
+    connection.onSwitch = onSwitch;
+  }
+
   #onSecure(socket: TLSSocket, fingerprint: string | null, isRelayed = false): void {
     socket.on('error', () => socket.destroy());
     if (fingerprint === null) {
@@ -211,6 +228,7 @@ export class PeerListener {
         input: null,
       });
       if (hello.ranges) link.neighbourKey += ' ranges';
+      if (hello.ranges && !hello.small_files) this.#allowSwitch(link, hello);
       onOpen?.(mayJoin ? link : null);
       link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
       enter(link);

@@ -21,6 +21,8 @@ const STARVED_MS = 2_000;
 /** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
 const RETRY_MS_MIN = 200;
+/** How long `firstPeer` is the only source. A small file has arrived by then. */
+const HEAD_START_MS = 150;
 /** The longest retry delay while a source may only be restarting. */
 const RETRY_MS_SOON = 1_000;
 /**
@@ -82,7 +84,9 @@ export interface SourcesOptions extends ConnectionSink, RenewedFile {
   readonly onlyUser: string | null;
   /** Set for a download that takes hints. A read or a repair waits for no other fetcher. */
   readonly demand?: Demand | undefined;
-  /** Replaces the network in a simulation. */
+  /** The fingerprint of a peer that is tried alone at first, because it is already connected. */
+  readonly firstPeer?: string | null;
+  /** Reuses connections, or replaces the network in a simulation. */
   readonly dial?: typeof dial;
 }
 
@@ -100,6 +104,8 @@ export class Sources {
   #preference: DownloadPreference | null = null;
   #firstDialAtMs: number | null = null;
   #probed: Source | undefined;
+  readonly #beganAtMs = performance.now();
+  #isWatching = false;
   /** The sum over the open connections, and when it last changed. */
   #received = { bytes: 0, atMs: performance.now() };
   readonly #timer: NodeJS.Timeout;
@@ -117,7 +123,6 @@ export class Sources {
       onSettled: () => this.#work(),
     });
     if (located) this.#renewal.take(located);
-    context.ports.trackers.watchFile(options.file, (event) => this.#onEvent(event), this.#stop.signal);
     this.#work();
   }
 
@@ -276,6 +281,10 @@ export class Sources {
   #work(): void {
     if (this.#stop.signal.aborted) return;
     const nowMs = performance.now();
+    const first = nowMs - this.#beganAtMs < HEAD_START_MS && this.#sources.get(this.#options.firstPeer ?? '');
+    if (first && !first.error) return void (first.state === 'idle' && this.#dial(first, this.#ticket!));
+
+    this.#watch();
     this.#renewal.check({ hasPeers: this.#sources.size > 0 });
     if (!this.#ticket) return;
     this.#preference ??= this.#beginPreference();
@@ -304,6 +313,12 @@ export class Sources {
       isStarved: this.#isStarved(usable, nowMs),
     });
     for (const { source } of chosen) this.#dial(source, this.#ticket);
+  }
+
+  #watch(): void {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    this.#context.ports.trackers.watchFile(this.#options.file, (event) => this.#onEvent(event), this.#stop.signal);
   }
 
   #usable(): Source[] {

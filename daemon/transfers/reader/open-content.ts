@@ -8,6 +8,7 @@ import type { LocatedFile } from '../../network/flow/ports.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { openCopy } from '../../storage/local-content/copies.ts';
+import type { Binding, KeptConnections } from '../fetch/ranges/kept-connections.ts';
 import { type RangeFetch, RangeUnavailable, Seeders, type Sender } from '../fetch/ranges/seeders.ts';
 import type { Bans } from './bans.ts';
 import { type ContentRef, type ReadAccess, versionRefOf } from './ports.ts';
@@ -23,11 +24,22 @@ const FAILURE_MS = 1_000;
 
 type SliceFetch = Omit<RangeFetch, 'piece' | 'ranges'> & { readonly slice: Slice };
 
+interface OpenContentParts {
+  readonly access: ReadAccess;
+  readonly ref: ContentRef;
+  readonly manifest: Manifest;
+  readonly located: LocatedFile;
+  readonly bans: Bans;
+  readonly kept: KeptConnections;
+}
+
 export class OpenContent {
   readonly access: ReadAccess;
   readonly ref: ContentRef;
   readonly manifest: Manifest;
   readonly #bans: Bans;
+  readonly #kept: KeptConnections;
+  readonly #binding: Binding;
   readonly #ended = new AbortController();
   readonly #timer = setInterval(() => void this.#recheck(), RECHECK_MS);
   #located: LocatedFile;
@@ -36,12 +48,14 @@ export class OpenContent {
   #seeders: Seeders | null = null;
   #failure: { readonly error: Promise<MtError>; readonly untilMs: number } | null = null;
 
-  constructor(parts: { access: ReadAccess; ref: ContentRef; manifest: Manifest; located: LocatedFile; bans: Bans }) {
+  constructor(parts: OpenContentParts) {
     this.access = parts.access;
     this.ref = parts.ref;
     this.manifest = parts.manifest;
     this.#located = parts.located;
     this.#bans = parts.bans;
+    this.#kept = parts.kept;
+    this.#binding = { dialler: parts.access.fetching.dialler, groupId: parts.ref.groupId, hash: parts.ref.hash };
   }
 
   /** Aborted, with the reason, when nothing more may be read. */
@@ -77,17 +91,7 @@ export class OpenContent {
   async fetch({ slice, ...request }: SliceFetch): Promise<Sender> {
     this.signal.throwIfAborted();
     if (this.#failure && performance.now() < this.#failure.untilMs) throw await this.#failure.error;
-    const file = versionRefOf(this.ref);
-    this.#seeders ??= new Seeders(this.access.fetching, {
-      purpose: 'read',
-      file,
-      manifestHash: file.manifestHash,
-      peer: null,
-      manifest: this.manifest,
-      located: this.#located,
-      isBanned: (fingerprint) => this.#bans.has(this.ref.hash, fingerprint),
-      onRefused: (error) => this.end(error),
-    });
+    this.#seeders ??= this.#connect();
     const seeders = this.#seeders;
     try {
       return await seeders.fetch({ ...request, piece: slice.piece, ranges: [[slice.offset, slice.size]] });
@@ -119,6 +123,30 @@ export class OpenContent {
     clearInterval(this.#timer);
     this.#ended.abort(error);
     this.#disconnect();
+  }
+
+  /** Leaves its connections to the next content. No read may be running. */
+  releaseConnections(): void {
+    this.#seeders?.close((connection) => this.#kept.keep(connection, this.#binding));
+    this.#seeders = null;
+  }
+
+  #connect(): Seeders {
+    const file = versionRefOf(this.ref);
+    const isBanned = (fingerprint: string): boolean => this.#bans.has(this.ref.hash, fingerprint);
+    const holders = this.#located.peers.filter(({ complete, fingerprint }) => complete && !isBanned(fingerprint));
+    return new Seeders(this.access.fetching, {
+      purpose: 'read',
+      file,
+      manifestHash: file.manifestHash,
+      peer: null,
+      manifest: this.manifest,
+      located: this.#located,
+      isBanned,
+      onRefused: (error) => this.end(error),
+      firstPeer: this.#kept.nearest(this.#binding, holders),
+      dial: this.#kept.dialFor(this.#binding),
+    });
   }
 
   #disconnect(): void {

@@ -9,6 +9,7 @@ import { decodeManifest, type Manifest } from '../../../codec/content/manifest.t
 import { MtError } from '../../../codec/errors.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { locate } from '../fetch/locating.ts';
+import { KeptConnections } from '../fetch/ranges/kept-connections.ts';
 import { Bans } from './bans.ts';
 import { LocalFiles } from './local-files.ts';
 import { OpenContent } from './open-content.ts';
@@ -51,6 +52,8 @@ interface Opened {
   users: number;
   /** The value of `#checkEpoch` when the last check of a read began. */
   checkedIn: number;
+  /** The last read has reached the end, so the next one is probably of another content. */
+  isReadToEnd: boolean;
   linger: NodeJS.Timeout | null;
 }
 
@@ -58,6 +61,7 @@ export class Reader {
   readonly cache: SliceCache;
   readonly #memory = new ReadAhead();
   readonly #bans = new Bans();
+  readonly #kept = new KeptConnections();
   /** Least recently used first. */
   readonly #opened = new Set<Opened>();
   /** Reads that wait for the trackers' permission. */
@@ -71,10 +75,10 @@ export class Reader {
   /** Streams a verified range of a content to `sink`, like `FileTree.read` (codec/content/file-tree.ts). */
   read(access: ReadAccess, ref: ContentRef, range: ReadRange, sink: ByteSink, wait: ReadOptions): Promise<void> {
     return this.#using(access, ref, wait, async (opened) => {
-      if (range.first + range.length > opened.content.manifest.size) {
-        throw new MtError('INVALID_ARGUMENT', 'The range is outside the file');
-      }
+      const restBytes = opened.content.manifest.size - range.first - range.length;
+      if (restBytes < 0) throw new MtError('INVALID_ARGUMENT', 'The range is outside the file');
       if (range.length > 0) await this.#stream(opened, range, sink, wait);
+      opened.isReadToEnd = restBytes === 0;
     });
   }
 
@@ -124,6 +128,7 @@ export class Reader {
   #end(matches: (content: CachedContent) => boolean, error: MtError): void {
     for (const opening of this.#opening) if (matches(opening.ref)) opening.refusal = error;
     for (const { content } of this.#opened) if (matches(content.ref)) content.end(error);
+    this.#kept.close(matches);
   }
 
   async #stream({ content, loader }: Opened, range: ReadRange, sink: ByteSink, wait: ReadOptions): Promise<void> {
@@ -199,7 +204,7 @@ export class Reader {
       // Another read may have opened the content meanwhile.
       const opened =
         this.#find(access, ref) ??
-        this.#add(new OpenContent({ access, ref, manifest: decoded, located, bans: this.#bans }));
+        this.#add(new OpenContent({ access, ref, manifest: decoded, located, bans: this.#bans, kept: this.#kept }));
       opened.content.renew(located);
       opened.checkedIn = epoch;
       return addUser(opened);
@@ -216,7 +221,7 @@ export class Reader {
 
   #add(content: OpenContent): Opened {
     const loader = new SliceLoader(content, { cache: this.cache, memory: this.#memory });
-    const opened: Opened = { content, loader, users: 0, checkedIn: -1, linger: null };
+    const opened: Opened = { content, loader, users: 0, checkedIn: -1, isReadToEnd: false, linger: null };
     this.#opened.add(opened);
     content.signal.addEventListener('abort', () => {
       clearTimeout(opened.linger ?? undefined);
@@ -228,7 +233,11 @@ export class Reader {
   #linger(opened: Opened): void {
     if (!this.#opened.delete(opened)) return;
     this.#opened.add(opened);
-    const end = ({ content }: Opened) => content.end(new MtError('CANCELLED', 'Nobody reads this content any more'));
+    if (opened.isReadToEnd) opened.content.releaseConnections();
+    const end = ({ content }: Opened): void => {
+      content.releaseConnections();
+      content.end(new MtError('CANCELLED', 'Nobody reads this content any more'));
+    };
     opened.linger = setTimeout(() => end(opened), LINGER_MS);
     const lingering = [...this.#opened].filter(({ users }) => users === 0);
     if (lingering.length > LINGERING_MAX) end(lingering[0]!);

@@ -1,5 +1,5 @@
-// An authenticated connection to one peer for one file, over one socket or several parallel ones. It owns the write
-// order (control frames before content), keepalives and shutdown. The swarm interprets the messages.
+// An authenticated connection to one peer for one file at a time, over one socket or several parallel ones. It owns the
+// write order (control frames before content), keepalives and shutdown. The swarm interprets the messages.
 import type { TLSSocket } from 'node:tls';
 import { isLoopback } from '../../../../codec/auth/tracker-info.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
@@ -13,6 +13,7 @@ import {
   isPeerFrameType,
   type PeerFrameType,
   peerPayloadMax,
+  type SwitchRequest,
   type Welcome,
 } from '../../../../codec/peer/peer-messages.ts';
 import { isOnLocalNetwork, isPublicIPv4 } from '../../../../codec/system/network/interfaces.ts';
@@ -68,6 +69,8 @@ export interface ConnectionOwner {
   /** Receives a source's own progress with a batch. */
   onComing?(number: number, bytes: number): void;
   onTicket?(connection: PeerConnection, ticket: Uint8Array): void;
+  /** Called when the peer has moved the connection to the content of `sendSwitch`. */
+  onSwitched?(): void;
   /** Called when content arrives: possibly part of a block, or the sum of several reads. */
   onContent?(connection: PeerConnection, bytes: number): void;
   /** Under a rate limit, every read is reported. */
@@ -126,6 +129,8 @@ export class PeerConnection {
   comingBytes = 0;
   /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
+  /** Set while an upload connection may move to another content. */
+  onSwitch: ((request: SwitchRequest) => void) | null = null;
   /** For an upload connection: the expiry (Unix ms) and group epoch of the dialler's ticket. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
   readonly #sockets: TLSSocket[];
@@ -201,6 +206,11 @@ export class PeerConnection {
         const ticket = Uint8Array.from(decodePeerFrame(type, payload)[0]);
         return this.owner?.onTicket?.(this, ticket);
       }
+      case 'switch':
+        if (!this.onSwitch) throw new MtError('PROTOCOL', 'switch: expected one at a time, on a connection for ranges');
+        return this.onSwitch(decodePeerFrame(type, Buffer.from(payload)));
+      case 'switched':
+        return this.owner?.onSwitched?.();
       case 'states':
         return this.owner?.onSha1States?.(decodePeerFrame(type, payload)[0]);
       case 'coming': {
@@ -280,6 +290,18 @@ export class PeerConnection {
   /** Presents a renewed ticket before the old one expires. */
   sendTicket(ticket: Uint8Array): void {
     this.#sendFrame('ticket', [ticket]);
+  }
+
+  /** Requests that the connection move to another content. No request may be pending. */
+  sendSwitch(request: SwitchRequest): void {
+    this.#sendFrame('switch', request);
+  }
+
+  /** Takes an upload connection from its swarm, and tells the peer. Give it its next owner in the same turn. */
+  completeSwitch(): void {
+    this.owner?.onClose(this, new MtError('CLOSED', 'The connection has moved to another file'));
+    this.owner = null;
+    this.#sendFrame('switched', []);
   }
 
   /** Sends an echo request, which waits behind the content that the socket has taken. */

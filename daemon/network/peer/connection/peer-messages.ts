@@ -30,6 +30,8 @@ export type ExtensionMessage =
 /** Byte ranges of a piece as [offset, size], in ascending order. */
 export type PieceRanges = readonly (readonly [number, number])[];
 
+/** The frames that a connection handles itself. */
+type ConnectionFrameType = 'ping' | 'pong' | 'refused' | 'ticket' | 'switch' | 'switched' | 'states' | 'coming';
 type NotificationMessage = Extract<PieceMessage, { type: 'have' | 'getting' | 'want' }>;
 const notificationFrames = new WeakMap<NotificationMessage, Buffer>();
 
@@ -40,7 +42,7 @@ export function notificationFrame(message: NotificationMessage): Buffer {
 
 /** Decodes a peer frame into a message for the piece exchange policy. */
 export function toMessage(
-  type: Exclude<PeerFrameType, 'ping' | 'pong' | 'refused' | 'ticket' | 'states' | 'coming' | ExtensionMessage['type']>,
+  type: Exclude<PeerFrameType, ConnectionFrameType | ExtensionMessage['type']>,
   payload: Buffer,
 ): PieceMessage {
   switch (type) {

@@ -60,6 +60,8 @@ export class PeerServer implements AdmissionGate {
   readonly #served = new Map<string, Served[]>();
   /** Shares being opened, so that concurrent requests open one only once. */
   readonly #opening = new Map<string, Promise<Served>>();
+  /** What each connection has entered last. */
+  readonly #entered = new WeakMap<PeerConnection, Served>();
   readonly #tickets: TicketCheck;
   readonly #bearers: TicketBearers;
   readonly #groupConnections: GroupConnections;
@@ -105,6 +107,10 @@ export class PeerServer implements AdmissionGate {
       attributes: served.content && (await served.swarm.file.attributes()),
       isOnlyReceiver: served.swarm.connections('upload').next().done === true, // evaluated after the await
       enter: (connection) => {
+        // One connection may pass hundreds of files a second, whose descriptors must not pile up.
+        const left = this.#entered.get(connection);
+        if (left) left.idleWatches = IDLE_WATCHES_MAX;
+        this.#entered.set(connection, served);
         served.idleWatches = 0;
         // The user was removed, or the share ended, during the handshake.
         if (!this.#isServed(served) || this.#tickets.isVoid(ticket)) {

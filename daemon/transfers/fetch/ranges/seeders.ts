@@ -12,7 +12,7 @@ import type { PeerConnection } from '../../../network/peer/connection/peer-conne
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import { bestSource, isFarBehind } from '../../../sources/ranking.ts';
 import type { FetchContext } from '../context.ts';
-import { Sources } from '../sources.ts';
+import { Sources, type SourcesOptions } from '../sources.ts';
 import { type RangeRequest, responseSizeOf, SeederConnection } from './seeder-connection.ts';
 
 const CHECK_INTERVAL_MS = 100;
@@ -60,7 +60,7 @@ export class RangeUnavailable extends Error {
   }
 }
 
-export interface SeedersOptions {
+export interface SeedersOptions extends Pick<SourcesOptions, 'firstPeer' | 'dial'> {
   readonly purpose: 'read' | 'delta';
   readonly file: VersionRef;
   readonly manifest: Manifest;
@@ -90,7 +90,7 @@ export class Seeders {
   #hasLostSeeder = false;
 
   constructor(context: FetchContext, options: SeedersOptions) {
-    const { purpose, file, manifestHash, peer, located, isBanned, onRefused } = options;
+    const { purpose, manifest: _, peer, located, ...wanted } = options;
     this.#context = context;
     this.#options = options;
     this.#budget = new DownloadBudget(context.resources.downLimiter);
@@ -108,12 +108,7 @@ export class Seeders {
       for (const { connection } of this.#connections.values()) connection.sendTicket(ticket);
     };
     const onConnected = (connection: PeerConnection): void => this.#adopt(connection);
-    const events = { onConnected, onTicket, onRefused };
-    this.#sources = new Sources(
-      context,
-      { file, manifestHash, onlyUser: peer, isBanned, ...terms, ...events },
-      located,
-    );
+    this.#sources = new Sources(context, { ...wanted, ...terms, onlyUser: peer, onConnected, onTicket }, located);
   }
 
   get isConnected(): boolean {
@@ -141,12 +136,16 @@ export class Seeders {
     this.#connections.get(fingerprint)?.connection.close();
   }
 
-  /** Fails all pending and later requests. */
-  close(): void {
+  /** Fails all pending and later requests. @param keep takes over the connections that have no pending request. */
+  close(keep?: (connection: PeerConnection) => void): void {
     this.isClosed = true;
     clearInterval(this.#timer);
     this.#sources.close();
-    for (const { connection } of this.#connections.values()) connection.close();
+    for (const { connection, requests } of this.#connections.values()) {
+      if (keep && requests.length === 0) keep(connection);
+      else connection.close();
+    }
+    this.#connections.clear();
     for (const job of this.#queue.splice(0)) job.result.reject(cancelled());
   }
 

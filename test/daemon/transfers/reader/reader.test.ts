@@ -12,15 +12,20 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
+import { PeerConnection } from '../../../../daemon/network/peer/connection/peer-connection.ts';
+import { SocketReader } from '../../../../daemon/network/peer/connection/socket-reader.ts';
+import { KeptConnections } from '../../../../daemon/transfers/fetch/ranges/kept-connections.ts';
 import { SeederConnection } from '../../../../daemon/transfers/fetch/ranges/seeder-connection.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
 import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
 import { fc } from '../../../harness/fast-check.ts';
 import { mountRefusal, withMount } from '../../../harness/mount.ts';
+import { safety } from '../../../harness/safety.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 import { DataPlaneWorld, GROUP, type TestDaemon } from '../../data-plane-world.ts';
@@ -32,6 +37,8 @@ const BYTES = randomBytes(64 * MIB);
 
 interface ReadOptions {
   readonly by?: TestDaemon;
+  /** A file that has the beginning of `content`. */
+  readonly fileName?: string;
   readonly first?: number;
   readonly length?: number;
   readonly timeoutMs?: number;
@@ -78,12 +85,13 @@ class ReaderFixture {
   /** Every byte that reaches the sink must be right, even if the read then fails. @returns its error, or null. */
   async read({
     by = this.bob,
+    fileName = 'f',
     first = 0,
     length = this.content.length - first,
     timeoutMs = 20_000,
     onBytes,
   }: ReadOptions = {}) {
-    const { hash, holders } = this.world.files.get('f')!;
+    const { hash, holders } = this.world.files.get(fileName)!;
     const listHolders = async () =>
       this.world.daemons
         .filter(({ identity }) => holders.has(identity.fingerprint))
@@ -98,7 +106,7 @@ class ReaderFixture {
       count += bytes.length;
       await onBytes?.(count);
     };
-    const ref = { groupId: GROUP, fileName: 'f', hash: hash.toString('hex') };
+    const ref = { groupId: GROUP, fileName, hash: hash.toString('hex') };
     try {
       await this.reader.read(this.#accesses.get(by), ref, { first, length }, sink, {
         signal: new AbortController().signal,
@@ -342,6 +350,74 @@ for (const pieceSize of [MIB, 4 * MIB]) {
     }),
   );
 }
+
+test(
+  'files of any size, read whole or in part, share the connections to their holders',
+  inScene(async (scene) => {
+    const carl = await scene.world.daemon('carl');
+    const dials = mock.method(SocketReader.prototype, 'connect');
+    scene.content = BYTES;
+    const readAll = async (prefix: string, lengthOf: (size: number) => number) => {
+      for (let index = 0; index < 40; index++) {
+        const size = prefix.length + (index % 10 === 0 ? 2 * MIB : 1_000) + 100 * index;
+        for (const holder of [scene.ann, carl]) holder.share(prefix + index, BYTES.subarray(0, size), 64 * KIB);
+        assert.is(await scene.read({ fileName: prefix + index, length: lengthOf(size) }), null);
+      }
+      return dials.mock.callCount();
+    };
+    const counts = { whole: await readAll('whole', (size) => size), parts: await readAll('in part', () => 10) };
+    mock.restoreAll();
+    assert.ok(counts.whole <= 8 && counts.parts <= 30, JSON.stringify(counts));
+  }),
+);
+
+for (const [what, change] of Object.entries({
+  'another file': { file_name: 'f' },
+  'another daemon': { fingerprint: 'a'.repeat(64) },
+  'another user': { user_id: 'eve' },
+  'the past': { expires_at: 1 },
+})) {
+  test(
+    `a kept connection does not move to a file with a ticket of ${what}`,
+    inScene(async (scene) => {
+      scene.publish(2_000);
+      await scene.cost();
+      scene.ann.share('secret', BYTES.subarray(0, 1_000), 64 * KIB);
+      const ticket = scene.world.ticket('secret', { user: 'bob', fingerprint: scene.bob.identity.fingerprint }, change);
+      const { sendSwitch } = PeerConnection.prototype;
+      const switches = mock.method(PeerConnection.prototype, 'sendSwitch', function (this: PeerConnection, request) {
+        sendSwitch.call(this, { ...request, ticket });
+      });
+      const moves = mock.method(PeerConnection.prototype, 'completeSwitch');
+      const error = await scene.read({ fileName: 'secret', length: 1_000 });
+      const counts = { requested: switches.mock.callCount(), moved: moves.mock.callCount() };
+      mock.restoreAll();
+      safety.equal(counts, { requested: 1, moved: 0 });
+      assert.is(error, null, 'a new connection has the right ticket');
+    }),
+  );
+}
+
+test(
+  'a revocation at the holder and a drop at the reader each close a kept connection',
+  inScene(async (scene) => {
+    const kept = mock.method(KeptConnections.prototype, 'keep');
+    scene.startReader(0);
+    scene.publish(1_000);
+    for (const end of [
+      () => scene.reader.drop(() => true, new MtError('NOT_LOGGED_IN', 'gone')),
+      () => scene.ann.plane.onRevoked({ userId: 'bob', fingerprint: null, groupId: GROUP }),
+    ]) {
+      await scene.cost();
+      const [connection] = kept.mock.calls.at(-1)!.arguments;
+      assert.ok(connection.isOpen);
+      await end();
+      // Shorter than the time after which it would be closed as idle.
+      await until('it is closed', () => !connection.isOpen, { timeoutMs: 12_000 });
+    }
+    mock.restoreAll();
+  }),
+);
 
 test(
   'a holder that stalls is replaced, and alone it fails the read',
