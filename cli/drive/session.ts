@@ -1,15 +1,16 @@
-// Serves a `FileSystem` to the kernel: it answers each request exactly once, ends waits that a signal has interrupted,
-// and invalidates cached pages.
+// Serves a `FileSystem` to the kernel: it answers each request exactly once, ends the waits of programs that are being
+// terminated, and invalidates cached pages.
 import { type ErrorCode, type MtError, toMtError } from '../../codec/errors.ts';
 import type { FuseDevice } from '../../codec/system/desktop/fuse.ts';
+import { isBeingTerminated } from '../../codec/system/process/pending-signals.ts';
 import { CallError, type FileSystem } from './file-system.ts';
 import * as fuse from './protocol.ts';
 
 /**
- * An interrupted call may take this much longer. The kernel also interrupts for harmless signals, such as a child's
- * exit, and few programs expect EINTR from a file.
+ * How often an interrupted thread's signals are checked. The kernel interrupts a call only once, and also for a timer
+ * or a resize. A program that gets EINTR for those may take a directory for empty.
  */
-const INTERRUPT_GRACE_MS = 250;
+const SIGNAL_CHECK_MS = 100;
 const NOTHING = new Uint8Array();
 
 type Errno = keyof typeof fuse.ERRNO;
@@ -28,8 +29,8 @@ export class Session {
   readonly #device: FuseDevice;
   readonly #files: FileSystem;
   readonly #onError: (error: MtError) => void;
-  /** The requests that have no reply yet. */
-  readonly #waiting = new Set<number>();
+  /** The requests that have no reply yet, each with its thread. */
+  readonly #waiting = new Map<number, number>();
   #invalidating: Promise<void> = Promise.resolve();
   #isClosing = false;
 
@@ -44,7 +45,7 @@ export class Session {
   /** Fails all calls, and closes the device. A running invalidation may wait for a read, so those are failed first. */
   async close(): Promise<void> {
     this.#isClosing = true;
-    for (const unique of this.#waiting) this.#reply(unique, 'EIO');
+    for (const unique of this.#waiting.keys()) this.#reply(unique, 'EIO');
     await this.#invalidating;
     this.#device.close();
   }
@@ -54,14 +55,21 @@ export class Session {
     if (request.op === 'FORGET') {
       for (const { id, count } of request.nodes) this.#files.forget(id, count);
     } else if (request.op === 'INTERRUPT') {
-      setTimeout(() => this.#reply(request.interrupted, 'EINTR'), INTERRUPT_GRACE_MS).unref();
+      this.#onInterrupt(request.interrupted);
     } else {
-      this.#waiting.add(unique);
+      this.#waiting.set(unique, request.threadId);
       this.#answer(request).then(
         (body) => this.#reply(unique, body) || this.#undo(request, body),
         (error: unknown) => this.#reply(unique, this.#errnoOf(error)),
       );
     }
+  }
+
+  #onInterrupt(unique: number): void {
+    const threadId = this.#waiting.get(unique);
+    if (threadId === undefined) return;
+    if (isBeingTerminated(threadId)) this.#reply(unique, 'EINTR');
+    else setTimeout(() => this.#onInterrupt(unique), SIGNAL_CHECK_MS).unref();
   }
 
   async #answer(request: fuse.Request): Promise<Uint8Array> {
