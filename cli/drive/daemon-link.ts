@@ -27,8 +27,12 @@ export class DaemonLink {
     this.#events = new DaemonClient(socket, requestMs);
   }
 
-  call<M extends ControlMethod>(method: M, params: Params<ControlApi, M>): Promise<Result<ControlApi, M>> {
-    return this.wait(() => this.client.rpc(method, params, { signal: this.#closed.signal, unbounded: true }));
+  call<M extends ControlMethod>(
+    method: M,
+    params: Params<ControlApi, M>,
+    signal: AbortSignal = this.#closed.signal,
+  ): Promise<Result<ControlApi, M>> {
+    return this.wait(() => this.client.rpc(method, params, { signal, unbounded: true }));
   }
 
   /** Runs `watch_drive` to its end. */

@@ -3,10 +3,10 @@
 //   AllGroups ──▶ GroupDirectory (a group's root) ──▶ GroupDirectory …
 //                                                └──▶ Snapshots ──▶ GroupDirectory (at a revision) …
 import * as v from 'valibot';
-import type { ListCursor } from '../../codec/content/file-tree.ts';
-import type { DriveEntry } from '../../codec/control/drive-api.ts';
+import type { FileNode, ListCursor } from '../../codec/content/file-tree.ts';
+import type { DriveEntry, FileEntry } from '../../codec/control/drive-api.ts';
 import { nullOn } from '../../codec/errors.ts';
-import { join, leafName } from '../../codec/group-path.ts';
+import { fileNameOfPath, join, leafName } from '../../codec/group-path.ts';
 import { idSchema } from '../../codec/ids.ts';
 import { getOrInsert } from '../../codec/maps.ts';
 import { pagesOf } from '../../codec/pages.ts';
@@ -46,7 +46,7 @@ export interface DirectoryContext {
 }
 
 /** A group now, or at a fixed revision. */
-interface Scope {
+export interface Scope {
   readonly link: DaemonLink;
   readonly feed: Feed;
   readonly groupId: string;
@@ -116,7 +116,7 @@ export class GroupDirectory extends ListedDirectory implements Directory {
   readonly feed: Feed;
   readonly scope: Scope;
   readonly path: string;
-  readonly #parent: GroupDirectory | null;
+  readonly parent: GroupDirectory | null;
   readonly #children = new Map<string, GroupDirectory>();
   #snapshots: Snapshots | null = null;
   /** The subdirectory that a program has listed last. */
@@ -128,7 +128,7 @@ export class GroupDirectory extends ListedDirectory implements Directory {
     this.feed = scope.feed;
     this.scope = scope;
     this.path = path;
-    this.#parent = parent;
+    this.parent = parent;
   }
 
   /** Returns a group's root, with a feed of its own. @param revision null is the newest. */
@@ -152,7 +152,7 @@ export class GroupDirectory extends ListedDirectory implements Directory {
 
   override list(): Promise<Entries> {
     const entries = super.list();
-    if (this.#parent) this.#parent.#listAhead(this);
+    if (this.parent) this.parent.#listAhead(this);
     return entries;
   }
 
@@ -166,6 +166,17 @@ export class GroupDirectory extends ListedDirectory implements Directory {
 
   enter({ name }: Entry): Directory {
     return this.#isSnapshots(name) ? this.#snapshots! : this.#child(name);
+  }
+
+  /** The subdirectories of the last listing. */
+  get subdirectories(): GroupDirectory[] {
+    return this.listed ? subdirectoriesOf(this.listed).map((name) => this.#child(name)) : [];
+  }
+
+  nodeOf({ name, source, changed_at, size, executable, hash, offset, thinned }: FileEntry): FileNode {
+    const path = join(this.path, name);
+    const file_name = source ?? fileNameOfPath(path);
+    return { kind: 'file', path, changed_at, size, executable, file_name, hash, offset, thinned };
   }
 
   /** Drops the listings of this directory and of all below it. */

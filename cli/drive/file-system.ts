@@ -10,9 +10,9 @@ import type { DaemonLink } from './daemon-link.ts';
 import { AllGroups, type Directory, directoryEntry, type Entry, GroupDirectory } from './directories.ts';
 import type { Feed } from './feed.ts';
 import { OpenFile } from './open-file.ts';
+import { Prefetcher } from './prefetcher.ts';
 import { isIndexer, type Programs } from './programs.ts';
 import { type Attributes, type DirectoryRow, type ERRNO, type Found, ROOT_ID, rowSizeOf } from './protocol.ts';
-import { SmallFiles } from './small-files.ts';
 
 /**
  * The kernel looks a name up again after this time, which bounds how late a change shows. That costs no request to the
@@ -74,7 +74,7 @@ export class FileSystem {
   readonly #cached = new Set<number>();
   readonly #files = new Map<number, FileHandle>();
   readonly #listings = new Map<number, DirectoryHandle>();
-  readonly #smallFiles = new SmallFiles();
+  readonly #prefetcher = new Prefetcher();
   #lastHandle = 0;
 
   constructor(options: FileSystemOptions) {
@@ -121,7 +121,7 @@ export class FileSystem {
       throw new MtError('NO_SUCH_FILE', `The history no longer has this version of "${join(parent.path, entry.name)}"`);
     }
     const program = programs.nameOf(threadId);
-    const file = new OpenFile(parent, entry, isIndexer(program) ? null : this.#smallFiles);
+    const file = new OpenFile(parent, entry, isIndexer(program) ? null : this.#prefetcher);
     this.#files.set(++this.#lastHandle, { nodeId, file, program });
     return { handle: this.#lastHandle, keepsCache: this.#cached.has(nodeId) };
   }
@@ -167,17 +167,18 @@ export class FileSystem {
   }
 
   release(handle: number): void {
-    this.#files.get(handle)?.file.stopStream();
+    this.#files.get(handle)?.file.close();
     this.#files.delete(handle);
     this.#listings.delete(handle);
   }
 
   close(): void {
     for (const handle of this.#files.keys()) this.release(handle);
+    this.#prefetcher.clear();
   }
 
   #onFeedEnd(feed: Feed): void {
-    this.#smallFiles.clear();
+    this.#prefetcher.clear();
     const open = [...this.#files.values()].filter(({ file }) => file.directory.feed === feed);
     for (const { file } of open) file.stopStream();
     // Open files come first. Any other loses its pages at the latest when it is opened.

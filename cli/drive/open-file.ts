@@ -1,13 +1,13 @@
-// Reads one version of a file, by the cheapest of three ways: from a batch of small files, from a stream while the
+// Reads one version of a file, by the cheapest of three ways: from what was fetched ahead, from a stream while the
 // reads are sequential, or else with a request for exactly the range.
 import type { ByteRange, FileNode } from '../../codec/content/file-tree.ts';
 import type { FileEntry } from '../../codec/control/drive-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { fileNameOfPath, join } from '../../codec/group-path.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
 import type { GroupDirectory } from './directories.ts';
+import type { Place } from './nearby.ts';
+import type { Prefetcher } from './prefetcher.ts';
 import { ReadStream } from './read-stream.ts';
-import type { SmallFiles } from './small-files.ts';
 
 /** A stream starts after this many bytes in order, if at least as many remain. Fewer may be only a header. */
 const SEQUENTIAL_BYTES_MIN = 256 * 1024;
@@ -17,23 +17,21 @@ const FAILURE_MS = 1_000;
 export class OpenFile {
   readonly directory: GroupDirectory;
   readonly #entry: FileEntry;
-  readonly #smallFiles: SmallFiles | null;
+  readonly #prefetcher: Prefetcher | null;
   #node: FileNode;
   #stream: ReadStream | null = null;
+  #readBytes = 0;
   /** The last run of consecutive reads. */
   #run = { first: 0, end: 0 };
   #failure: { readonly error: MtError; readonly untilMs: number } | null = null;
-  #whole: { readonly bytes: Promise<Uint8Array | null>; readonly epoch: number } | null = null;
+  #whole: { bytes: Promise<Uint8Array | null> | null; readonly epoch: number } | null = null;
 
-  /** @param smallFiles null for a reader that gets only what is on this computer. */
-  constructor(directory: GroupDirectory, entry: FileEntry, smallFiles: SmallFiles | null) {
-    const { name, source, changed_at, size, executable, hash, offset, thinned } = entry;
-    const path = join(directory.path, name);
-    const file_name = source ?? fileNameOfPath(path);
+  /** @param prefetcher null for a reader that gets only what is on this computer. */
+  constructor(directory: GroupDirectory, entry: FileEntry, prefetcher: Prefetcher | null) {
     this.directory = directory;
     this.#entry = entry;
-    this.#smallFiles = smallFiles;
-    this.#node = { kind: 'file', path, changed_at, size, executable, file_name, hash, offset, thinned };
+    this.#prefetcher = prefetcher;
+    this.#node = directory.nodeOf(entry);
   }
 
   /** Returns the range, as far as it is inside the file. The bytes are valid until the event loop's next turn. */
@@ -47,6 +45,10 @@ export class OpenFile {
       if (isMtError(error, 'NO_SEEDERS')) this.#failure = { error, untilMs: performance.now() + FAILURE_MS };
       throw error;
     });
+    this.#readBytes += bytes.length;
+    this.#prefetcher?.onRead(this.#place, bytes.length);
+    // The kernel has the pages now.
+    if (this.#whole && this.#readBytes >= this.#entry.size) this.#whole.bytes = null;
     if (bytes.length === range.length) return bytes;
     throw new MtError('PROTOCOL', `Expected ${range.length} bytes of "${this.#node.path}", but got ${bytes.length}`);
   }
@@ -55,15 +57,23 @@ export class OpenFile {
     this.#stream?.stop();
   }
 
-  async #fetch(range: ByteRange): Promise<Uint8Array> {
-    return (await this.#fromBatch(range)) ?? (await this.#fromStream(range)) ?? (await this.#request(range));
+  close(): void {
+    this.stopStream();
+    this.#prefetcher?.onClose(this.#place, this.#readBytes);
   }
 
-  async #fromBatch({ first, length }: ByteRange): Promise<Uint8Array | null> {
-    if (!this.#smallFiles) return null;
+  get #place(): Place {
+    return { directory: this.directory, file: this.#entry };
+  }
+
+  async #fetch(range: ByteRange): Promise<Uint8Array> {
+    return (await this.#fromPrefetcher(range)) ?? (await this.#fromStream(range)) ?? (await this.#request(range));
+  }
+
+  async #fromPrefetcher({ first, length }: ByteRange): Promise<Uint8Array | null> {
+    if (!this.#prefetcher) return null;
     const { epoch } = this.directory.feed;
-    if (this.#whole?.epoch !== epoch)
-      this.#whole = { bytes: this.#smallFiles.take(this.directory, this.#entry), epoch };
+    if (this.#whole?.epoch !== epoch) this.#whole = { bytes: this.#prefetcher.take(this.#place), epoch };
     return (await this.#whole.bytes)?.subarray(first, first + length) ?? null;
   }
 
@@ -74,7 +84,7 @@ export class OpenFile {
 
     if (!this.#stream?.reaches(first)) {
       const rest = { first, length: this.#entry.size - first };
-      if (!this.#smallFiles || Math.min(first - this.#run.first, rest.length) < SEQUENTIAL_BYTES_MIN) return null;
+      if (!this.#prefetcher || Math.min(first - this.#run.first, rest.length) < SEQUENTIAL_BYTES_MIN) return null;
       this.stopStream();
       const tree = new RemoteTree(link.client, groupId, null);
       this.#stream = new ReadStream(first, (sink, signal) => tree.read(this.#node, rest, sink, signal));
@@ -94,7 +104,7 @@ export class OpenFile {
     const { path, file_name, hash, offset } = this.#node;
     await this.directory.feed.start();
     try {
-      const range = { first: offset + first, length, local_only: this.#smallFiles === null };
+      const range = { first: offset + first, length, local_only: this.#prefetcher === null };
       return (await link.call('read_bytes', { group_id, file_name, hash, ...range })).bytes;
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE')) throw error;

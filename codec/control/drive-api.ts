@@ -3,13 +3,14 @@ import * as v from 'valibot';
 import { fileNodeSchema, listCursorSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema } from '../ids.ts';
+import { SMALL_FILE_BYTES_MAX } from '../limits.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
 import { read } from './control-method.ts';
 
 /** The largest range of `read_bytes`, which is the largest read of the kernel. */
 export const READ_BYTES_MAX = 1024 * 1024;
 /** The limits of one `read_small_files`. */
-export const SMALL_READ = { filesMax: 256, fileBytesMax: 256 * 1024, bytesMax: 2 * 1024 * 1024 } as const;
+export const SMALL_READ = { filesMax: 256, fileBytesMax: SMALL_FILE_BYTES_MAX, bytesMax: 2 * 1024 * 1024 } as const;
 
 const { file_name, hash } = fileNodeSchema.entries;
 const common = { name: v.string(), changed_at: countSchema, size: countSchema };

@@ -32,6 +32,10 @@ for i in range(1, 51): os.pread(f, 4096, i * 7919 * 4099 * 13 % (63 << 20))`;
 const STEPS = {
   '`ls -lR` of 5,000 files': 'ls -lR small | wc -l',
   [`${values.small} small files`]: `ls -d small/d0[01]/* | head -${values.small} | xargs cat | wc -c`,
+  '`tar` of 300 files in 60 directories': 'tar cf - tree | wc -c',
+  '300 such files, shuffled': 'find tree2 -type f | shuf --random-source=../files/medium | xargs cat | wc -c',
+  '`tar` of 40 photos of 2 MB': 'tar cf - photos | wc -c',
+  '40 such photos, shuffled': 'ls -d photos2/* | shuf --random-source=../files/medium | xargs cat | wc -c',
   '256 MiB in order': 'dd if=large of=/dev/null bs=128K',
   'the same again': 'dd if=large of=/dev/null bs=128K',
   '50 random reads of 4 KiB': `python3 -S -c '${RANDOM_READS}'`,
@@ -151,6 +155,17 @@ async function publish(): Promise<Daemon> {
     const directory = join(files, 'small', `d${String(Math.floor(index / 100)).padStart(2, '0')}`);
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, `f${String(index % 100).padStart(2, '0')}`), randomBytes(4_000));
+  }
+  for (const suffix of ['', '2']) {
+    for (let index = 0; index < 300; index++) {
+      const directory = join(files, `tree${suffix}`, `project-${index % 6}`, `part-${index % 60}`);
+      mkdirSync(directory, { recursive: true });
+      writeFileSync(join(directory, `file-${index}`), randomBytes(500 + ((index * 7_919) % 30_000)));
+    }
+    mkdirSync(join(files, `photos${suffix}`));
+    for (let index = 0; index < 40; index++) {
+      writeFileSync(join(files, `photos${suffix}`, `IMG_${1_000 + index}.jpg`), randomBytes(2e6));
+    }
   }
   writeFileSync(join(files, 'large'), randomBytes(256 * MIB));
   writeFileSync(join(files, 'medium'), randomBytes(64 * MIB));

@@ -21,9 +21,9 @@ export class DirectDrive {
   constructor(socket: string, view: DriveView = { kind: 'all' }, timeoutMs = 60_000) {
     const link = new DaemonLink(socket, timeoutMs);
     const call = link.call.bind(link);
-    link.call = (method, params) => {
+    link.call = (method, ...rest) => {
       this.calls.push(method);
-      return call(method, params);
+      return call(method, ...rest);
     };
     const programs = new Programs(
       () => this.program,

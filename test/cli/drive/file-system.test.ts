@@ -7,6 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
 import { WebDavTree } from '../../../cli/drive/webdav-tree.ts';
+import { RemoteTree } from '../../../cli/read/remote-tree.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import { type LocalMember, LocalTeam } from '../../daemon/local-team.ts';
@@ -163,6 +164,67 @@ test("after three reads, a directory's other small files come in one batch", asy
   assert.equal(drive.calls.toSorted(), ['read_bytes', 'read_bytes', 'read_bytes', 'read_small_files']);
 });
 
+/** Publishes files through Ann's folder. @returns their contents by path, in the order of their names. */
+async function publishAll(paths: readonly string[], size: number): Promise<Map<string, Buffer>> {
+  const files = new Map(paths.toSorted().map((path) => [path, randomBytes(size)]));
+  for (const [path, content] of files) ann.write(path, content);
+  await ann.call('sync', { group_id, path: ann.path() });
+  await ann.call('wait_for_folder', { group_id });
+  return files;
+}
+
+const numbered = (count: number, pathOf: (index: number) => string) =>
+  Array.from({ length: count }, (_, at) => pathOf(at));
+
+for (const [order, arrange] of Object.entries({
+  forward: (paths: string[]) => paths,
+  backward: (paths: string[]) => paths.toReversed(),
+  scattered: (paths: string[]) => paths.map((_, at) => paths[(at * 37) % paths.length]!),
+})) {
+  test(`a tree that is read ${order} takes few requests, and each file is fetched once`, async () => {
+    const files = await publishAll(
+      numbered(100, (at) => `p${at % 4}/q${at % 20}/f${at}`),
+      1_000,
+    );
+    await drive.walk('');
+    drive.calls.length = 0;
+    const before = await fetchedBytes();
+    for (const path of arrange([...files.keys()])) safety.ok((await drive.read(path)).equals(files.get(path)!), path);
+    assert.ok(drive.calls.length <= 15, drive.calls.join());
+    assert.ok((await fetchedBytes()) - before < 150_000);
+  });
+}
+
+test('larger files are fetched ahead too, in proportion to what was read, and not for a program that reads headers', async () => {
+  const files = [
+    ...(await publishAll(
+      numbered(24, (at) => `${at < 19 ? 'whole' : 'headers'}/${10 + at}`),
+      MIB + 1,
+    )),
+  ];
+  const streams = mock.method(RemoteTree.prototype, 'read');
+  const streamed = () => new Set(streams.mock.calls.map((call) => call.arguments[0].path)).size;
+  for (const [path] of files.slice(0, 5)) {
+    const handle = await drive.open(path);
+    await drive.files.read(handle, { first: 0, length: 128 * 1024 });
+    drive.files.release(handle);
+  }
+  assert.is(streamed(), 0);
+
+  drive.close();
+  drive = new DirectDrive(bob.daemon.socket, { kind: 'group', groupId: group_id, revision: null });
+  for (const [path] of files.slice(5, 8)) await drive.read(path);
+  await until('files are fetched ahead', () => streamed() > 3);
+  const signal = streams.mock.calls.at(-1)!.arguments[3];
+  await until('the read-ahead ends with its reader', () => signal.aborted);
+  assert.ok(streamed() <= 3 + 12, `${streamed()} files`);
+  mock.restoreAll();
+
+  drive.calls.length = 0;
+  for (const [path, content] of files.slice(5).reverse()) safety.ok((await drive.read(path)).equals(content), path);
+  assert.ok(drive.calls.length <= 3 * 2, drive.calls.join());
+});
+
 test('an indexer gets only what is on this computer', async () => {
   await ann.publish('f', 'content');
   const before = await fetchedBytes();
@@ -217,6 +279,16 @@ for (const [event, code, act] of [
     if (event === 'a logout') await bob.login();
   });
 }
+
+test('a purge drops what was fetched ahead', async () => {
+  for (const name of 'abcde') await ann.publish(name, `secret ${name}`);
+  const handle = await drive.open('e');
+  for (const name of 'abcd') await drive.read(name);
+  await ann.call('remove_file', { group_id, file_name: 'e' });
+  await ann.call('purge', { group_id, path: 'e' });
+  await until('the pages are invalidated', () => drive.invalidated.length > 0, { timeoutMs: 20_000 });
+  safety.is(await failureOf(drive.readHandle(handle)), 'NO_SUCH_FILE');
+});
 
 test('groups come and go in a drive of all groups', async () => {
   drive.close();
