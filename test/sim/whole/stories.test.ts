@@ -30,6 +30,8 @@ const STORIES = {
     'bob keep path=src; ann publish path=src/b n=1; bob publish_item path=src/d/c n=2; bob publish_item path=src/i/a n=3; bob publish_item path=src/e/a n=4; bob publish_item path=src/f/a n=5',
   "a resumed user's copy of an earlier version counts again":
     'ann publish path=src/a n=1; ann publish path=dl/a n=2 force; ann sync path=Team; ann wait; ann suspension name=a n=3',
+  'a folder notices an edit in an item that it has taken over':
+    'cat publish_item path=src/i/a n=1; cat sync path=src; cat write path=src/i/a n=2 inPlace',
   'stop_share leaves a deleted file of the same name restorable':
     'ann publish path=dl/a n=1; ann publish path=src/a n=2; ann remove name=a; ann upload path=src/a; ann stop_share name=a',
   'a folder does not declare an earlier version that stop_share has withdrawn':

@@ -586,7 +586,8 @@ export class Scanner {
   #leaveDirectory(row: Row, local: Local | null): void {
     const { trees, disk } = this.#workspace;
     const was = row.local?.kind;
-    if (was === 'directory' || was === 'bundle' || isOtherFolder(row.local))
+    // A bundle is still a directory on the disk.
+    if (local?.kind !== 'bundle' && (was === 'directory' || was === 'bundle' || isOtherFolder(row.local)))
       disk.unwatch(this.#workspace.diskPath(row.path));
     const mayHaveChildren = was === 'directory' || was === 'problem' || was === 'unsettled' || was === 'ignored';
     if (!mayHaveChildren || local?.kind === 'unsettled' || local?.kind === 'problem') return;
