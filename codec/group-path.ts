@@ -54,6 +54,13 @@ export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
 
+/** Returns the deepest directory that contains all of the paths; '' for the root. */
+export function commonDirectoryOf(paths: readonly string[]): string {
+  let directory = parentOf(paths[0]!);
+  for (const path of paths) while (!isBelow(path, directory)) directory = parentOf(directory);
+  return directory;
+}
+
 export function leafName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
@@ -61,6 +68,16 @@ export function leafName(path: string): string {
 /** Appends a name to a directory, which is '' for the root. */
 export function join(directory: string, name: string): string {
   return directory === '' ? name : `${directory}/${name}`;
+}
+
+/** Numbers a file's name before its extension: `a/b.txt` becomes `a/b (2).txt`. */
+export function numberedPath(path: string, number: number): string {
+  return path.replace(/([^/])(\.[^./]+)?$/, `$1 (${number})$2`);
+}
+
+/** Returns a key that is equal for paths that Windows and macOS take for the same. */
+export function twinKeyOf(path: string): string {
+  return path.normalize().toLowerCase();
 }
 
 export function isAscii(text: string): boolean {

@@ -180,6 +180,8 @@ export const RULES_SINCE = {
   resumptions: 12,
   /** A receiving folder's commit ends the records of its daemon's other receiving folders of the group. */
   soleReceiver: 12,
+  /** `edit_entries`. */
+  entryEdits: 12,
 } as const;
 
 /**

@@ -1,11 +1,12 @@
 // Groups a group's history into bursts that people can read, for `mt history` and the page. It is pure.
+import { commonDirectoryOf, leafName, twinKeyOf } from '../../codec/group-path.ts';
 import { describeVisitor } from '../../codec/text/link-text.ts';
 import type { HistoryType } from '../../codec/tracker/file-reads.ts';
 import { parentOf, pathOf as pathOfFileName } from './paths.ts';
 
 /** The longest pause between two events of one burst. */
 export const PAUSE_MS_MAX = 60_000;
-/** The fewest files in a burst. Fewer are listed one by one. */
+/** The fewest files in a burst, unless they are one action. Fewer are listed one by one. */
 const BURST_FILES_MIN = 4;
 
 export interface HistoryRow {
@@ -27,11 +28,13 @@ export interface HistoryRow {
    */
   readonly renamed_from?: string | null;
   readonly is_directory?: boolean;
+  /** Identifies a file's content. It too is set only in the page's rows. */
+  readonly content_tag?: string | undefined;
 }
 
 /** A run of one user's history events of the same type, summarised as one line. */
 export interface Burst<Row = HistoryRow> {
-  /** One row for each change, oldest first. */
+  /** One row for each change, oldest first. A move that replaced a file has two. */
   readonly rows: readonly Row[];
   /** Unix ms of its first event. */
   readonly at: number;
@@ -65,13 +68,20 @@ export function burstsOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Ro
   for (const run of runs) {
     const unnamed = run.reduce((sum, { path, count }) => sum + (path === '' ? count : 0), 0);
     const count = new Set(run.flatMap(({ path }) => path || [])).size + unnamed;
-    if (count < BURST_FILES_MIN) continue;
-    const path = commonDirectory(run.map((change) => change.path!));
-    const from = run[0]!.from === null ? null : commonDirectory(run.map((change) => change.from!));
+    if (count < (isOneAction(run) ? 2 : BURST_FILES_MIN)) continue;
+    const path = commonDirectoryOf(run.map((change) => change.path!));
+    const from = run[0]!.from === null ? null : commonDirectoryOf(run.map((change) => change.from!));
     for (const change of run) merged.set(change, null);
     merged.set(run[0]!, { ...run[0]!, count, path, from, version: null, rows: run.flatMap((change) => change.rows) });
   }
   return singles.flatMap((single) => (merged.has(single) ? (merged.get(single) ?? []) : single));
+}
+
+/** Reports whether these are the page's rows of deletions, or of moves to another directory, as a selection leaves. */
+function isOneAction(run: readonly Burst[]): boolean {
+  const { type, rows } = run[0]!;
+  if (rows[0]!.renamed_from === undefined) return false;
+  return type === 'removed' || run.every(({ path, from }) => from !== null && parentOf(path!) !== parentOf(from));
 }
 
 /**
@@ -83,7 +93,11 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
   /** Indexes of runs: the open one of each user and type, and the one that last changed each path. */
   const open = new Map<string, number>();
   const lastChange = new Map<string, number>();
-  const keyOf = ({ user_id, type, rows }: Burst): string => `${user_id} ${type} ${rows[0]!.visitor_name ?? ''}`;
+  const keyOf = ({ user_id, type, rows, path }: Burst): string => {
+    // The page's moves to another directory are another action, with its own undo.
+    const isMove = type === 'renamed' && rows[0]!.renamed_from !== undefined;
+    return `${user_id} ${type} ${isMove ? parentOf(path!) : (rows[0]!.visitor_name ?? '')}`;
+  };
 
   for (const single of singles) {
     const paths = single.type === 'fetched' ? [] : [single.path, single.from].filter((path) => path !== null);
@@ -156,18 +170,41 @@ const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'res
 function singlesOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
   const singles: Burst<Row>[] = [];
   const pathOf = ({ file_name }: HistoryRow): string | null => (file_name === null ? null : pathOfFileName(file_name));
+  const sources = sourcesOfCopies(rows);
+  const absorbed = new Set(sources.values());
   for (let index = 0; index < rows.length; index++) {
     const row = rows[index]!;
+    if (absorbed.has(row)) continue;
+    const source = sources.get(row);
     const { at, type, user_id, version, revision } = row;
     const rewindTo = revision !== undefined && CHANGES.has(type) ? revision - 1 : null;
     const single = { at, type, user_id, count: 1, path: pathOf(row), from: null, version, rewindTo, rows: [row] };
     if (row.files !== undefined) singles.push({ ...single, count: row.files, path: '' });
     else if (row.by || row.authority) singles.push({ ...single, user_id: row.by ?? user_id, act: actOf(row) });
+    else if (source) singles.push({ ...single, type: 'renamed', from: pathOf(source), rows: [row, source] });
     else if (row.renamed_from) singles.push({ ...single, type: 'renamed', from: row.renamed_from });
     else if (row.renamed_from === null || !isRename(row, rows[index + 1])) singles.push(single);
     else singles.push({ ...single, type: 'renamed', from: single.path, path: pathOf(rows[++index]!) });
   }
   return singles;
+}
+
+/**
+ * Finds the moves that the trackers applied as a copy and a removal, as they do onto a name that has versions.
+ * @returns each copy's removal, which has its log entry, content and name.
+ */
+function sourcesOfCopies<Row extends HistoryRow>(rows: readonly Row[]): Map<Row, Row> {
+  const files = rows.filter((row) => row.content_tag !== undefined && row.renamed_from === null);
+  const keyOf = ({ revision, content_tag, file_name }: Row): string =>
+    `${revision} ${content_tag} ${twinKeyOf(leafName(pathOfFileName(file_name!)))}`;
+  const removals = new Map(files.filter(({ type }) => type === 'removed').map((row) => [keyOf(row), row]));
+  const sources = new Map<Row, Row>();
+  for (const row of files.filter(({ type }) => type === 'published' || type === 'replaced')) {
+    const removal = removals.get(keyOf(row));
+    if (removal) sources.set(row, removal);
+    removals.delete(keyOf(row));
+  }
+  return sources;
 }
 
 function actOf({ type, user_id, by, authority }: HistoryRow): string {
@@ -185,11 +222,4 @@ function actOf({ type, user_id, by, authority }: HistoryRow): string {
 function isRename(first: HistoryRow, second: HistoryRow | undefined): boolean {
   if (first.type !== 'removed' || second?.type !== 'published' || first.revision === undefined) return false;
   return first.revision === second.revision && first.version === second.version && first.file_name !== second.file_name;
-}
-
-function commonDirectory(paths: readonly string[]): string {
-  let directory = parentOf(paths[0]!);
-  for (const path of paths)
-    while (directory !== '' && !path.startsWith(`${directory}/`)) directory = parentOf(directory);
-  return directory;
 }

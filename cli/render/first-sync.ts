@@ -38,7 +38,7 @@ export function firstSyncWarnings(
 /** Describes the names that Windows refuses, and proposes rules for scratch files. The lines are not escaped. */
 export function describeRemarks(
   groupId: string,
-  { not_on_windows, scratch }: TreeRemarks,
+  { not_on_windows, twins, scratch }: TreeRemarks,
   medium: 'terminal' | 'page' = 'terminal',
 ): string[] {
   const lines: string[] = [];
@@ -48,6 +48,13 @@ export function describeRemarks(
       paths.map((path) => `“${path}”`).join(', ') + (count > paths.length ? ` and ${count - paths.length} more` : '');
     lines.push(
       `Windows does not allow ${count === 1 ? 'this name' : 'these names'}: ${names}. Rename ${count === 1 ? 'it' : 'them'} for colleagues who use Windows.`,
+    );
+  }
+  if (twins) {
+    const sets = twins.paths.map((set) => set.map((path) => `“${path}”`).join(' and '));
+    if (twins.count > sets.length) sets.push(`and ${twins.count - sets.length} more`);
+    lines.push(
+      `Windows and macOS cannot hold names that differ only in case: ${sets.join('; ')}. Rename them for colleagues who use those systems.`,
     );
   }
   if (scratch) {

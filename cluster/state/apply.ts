@@ -36,6 +36,7 @@ import { snapshotRules } from './rules/files/tree-snapshots.ts';
 import { appEditRules } from './rules/gateway/app-edits.ts';
 import { appPasswordRules, revokeUnauthorizedAppPasswords } from './rules/gateway/app-passwords.ts';
 import { editRules } from './rules/gateway/edits.ts';
+import { entryEditRules } from './rules/gateway/entry-edits.ts';
 import { followLinkTargets } from './rules/gateway/link-targets.ts';
 import { linkRules, revokeUnauthorizedLinks } from './rules/gateway/links.ts';
 import { spoolRules } from './rules/gateway/spools.ts';
@@ -77,6 +78,7 @@ const RULES: Rules = {
   ...archivingRules,
   ...linkRules,
   ...editRules,
+  ...entryEditRules,
   ...appPasswordRules,
   ...appEditRules,
   ...spoolRules,

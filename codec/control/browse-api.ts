@@ -1,8 +1,9 @@
 // The control API for the page's file manager: listing, searching, changing entries, the trash, Home and History.
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order.ts';
-import { causeEntries } from '../errors.ts';
+import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
+import { selectionSchema } from '../selection.ts';
 import {
   activityPageSchema,
   activityQueryEntries,
@@ -48,6 +49,22 @@ const foundEntrySchema = v.strictObject({ ...groupFields, ...listedEntryEntries 
 /** A search result from any of the user's groups. */
 export type FoundEntry = v.InferOutput<typeof foundEntrySchema>;
 
+const selectionResultSchema = v.strictObject({
+  /** The entries that were moved or deleted, and those for which that was refused or not reached. */
+  done: countSchema,
+  failed: countSchema,
+  /** The first few reasons for `failed`. */
+  errors: v.array(errorWireSchema),
+  /** As for `delete_entry`. */
+  kept: countSchema,
+  /** The entries whose name was taken in the destination: how many of them could replace a file, and the first few. */
+  taken: v.strictObject({ count: countSchema, replaceable: countSchema, names: v.array(v.string()) }),
+});
+/** The outcome of moving or deleting a selection. */
+export type SelectionResult = v.InferOutput<typeof selectionResultSchema>;
+
+const progressSchema = v.strictObject({ done: countSchema, total: countSchema });
+
 const entryFields = { ...groupFields, path: pathTextSchema };
 const placed = v.strictObject({ path: v.string() });
 
@@ -66,9 +83,8 @@ export const browseApi = {
       is_offline: v.boolean(),
     }),
   ),
-  /** This method and the next four change the two-way folder on the disk, which then publishes the change. */
+  /** This method and the next three change the two-way folder on the disk, which then publishes the change. */
   make_directory: change(entryFields),
-  move_entry: change({ ...entryFields, to: pathTextSchema }),
   /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
   add_entry: change(
     { ...entryFields, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) },
@@ -82,11 +98,26 @@ export const browseApi = {
    * Resolves the conflict whose copy is `path`. The losing file is archived; `both` gives the copy an ordinary name.
    */
   resolve_conflict: change({ ...entryFields, keep: v.picklist(['copy', 'original', 'both']) }, placed),
-  /**
-   * Deletes an entry. Anything but a file needs a two-way folder. `kept`: the entries in a directory that do not sync,
-   * and so stay on the disk.
-   */
+  /** This method and the next two change the two-way folder where it has the entry, and otherwise the group. */
+  move_entry: change({ ...entryFields, to: pathTextSchema }),
+  /** `kept`: the entries in a directory that do not sync, and so stay on the disk. */
   delete_entry: change(entryFields, v.strictObject({ kept: countSchema })),
+  /**
+   * Moves a selection into the directory `to`, or deletes it if that is null. It goes on if the caller leaves. With
+   * `ask`, it changes nothing if a name is taken.
+   */
+  edit_selection: {
+    ...change(
+      {
+        ...groupFields,
+        selection: selectionSchema,
+        to: v.nullable(pathTextSchema),
+        if_taken: v.picklist(['ask', 'skip', 'replace', 'keep']),
+      },
+      selectionResultSchema,
+    ),
+    event: progressSchema,
+  },
   /** Lists deletions, newest first. `total` includes rows beyond `limit`. `stored_since`: see `list_deleted`. */
   list_trash: read(
     {
@@ -122,4 +153,15 @@ export const browseApi = {
     { ...changeEntries, dry_run: v.boolean() },
     v.strictObject({ effect: undoEffectSchema, path: v.string() }),
   ),
+  /** Undoes the moves of one line of History, given by log entry. It goes on if the caller leaves. */
+  undo_moves: {
+    ...change(
+      {
+        ...groupFields,
+        entries: v.array(v.strictObject({ log_index: countSchema, at: countSchema, positions: v.array(countSchema) })),
+      },
+      v.pick(selectionResultSchema, ['done', 'failed', 'errors']),
+    ),
+    event: progressSchema,
+  },
 } as const;

@@ -3,6 +3,7 @@
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema, passwordSchema } from '../ids.ts';
+import { selectionSchema } from '../selection.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import type { DownloadRow } from './control-api.ts';
 
@@ -44,7 +45,12 @@ export interface DownloadCheck {
     readonly is_gone: boolean;
     readonly rest_url: string;
   };
+  /** The selected paths that the group does not have, and that the archive therefore lacks. */
+  readonly absent?: readonly string[];
 }
+
+/** The request for a selection as one ZIP archive. Both of the page's servers respond with a `DownloadCheck`. */
+export const archiveRequestSchema = v.strictObject({ group_id: idSchema, selection: selectionSchema });
 
 /**
  * An upload's preflight check, which is needed because browsers hide a response that arrives while they are still

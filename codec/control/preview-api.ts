@@ -8,6 +8,8 @@ import { pathSchema, read } from './control-method.ts';
 const remarksSchema = v.strictObject({
   /** The files and directories with a name that Windows refuses, and the first few. */
   not_on_windows: v.optional(v.strictObject({ count: countSchema, paths: v.array(v.string()) })),
+  /** The sets of paths that differ only in case, and the first few. */
+  twins: v.optional(v.strictObject({ count: countSchema, paths: v.array(v.array(v.string())) })),
   /** Proposed ignore rules for Revit's and AutoCAD's scratch files, and how many files they match. */
   scratch: v.optional(v.strictObject({ files: countSchema, rules: v.array(v.string()) })),
 });

@@ -18,6 +18,8 @@ const activitySchema = v.strictObject({
   /** The entry's current path; null if it is deleted, or the event has no entry. */
   present_path: v.nullable(pathTextSchema),
   is_directory: v.boolean(),
+  /** Equal for files with the same content. Absent for other entries. */
+  content_tag: v.optional(v.string()),
 });
 /** One change in a group's history, with the current path of the entry that it concerns. */
 export type Activity = v.InferOutput<typeof activitySchema>;

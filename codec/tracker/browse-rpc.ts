@@ -58,6 +58,8 @@ export const listedEntryEntries = {
   totals: v.optional(directoryTotalsSchema),
   /** For a directory: Unix ms of the latest change at any depth. Absent if it is not known yet. */
   content_changed_at: v.optional(countSchema),
+  /** Present if the entry is or contains a file or symlink that the caller's role may not change. */
+  is_foreign: v.optional(v.literal(true)),
 };
 const listedEntrySchema = v.strictObject({
   ...listedEntryEntries,

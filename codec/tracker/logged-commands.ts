@@ -26,6 +26,7 @@ import { RULES_SINCE } from '../versions.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 import { archivingEntries, archivingReportSchema } from './archiving-api.ts';
 import { copiesSchema, reportEntries, reportResultSchema } from './copy-reports.ts';
+import { entryEditsSchema } from './entry-edits.ts';
 import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, logoSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
@@ -200,6 +201,14 @@ const daemonCommands = {
   edit_tree: command(
     { ...groupFields, path: groupPathSchema, to: v.nullable(groupPathSchema) },
     { since: RULES_SINCE.gateway },
+  ),
+  /**
+   * Applies the first `count` edits, and perhaps a part of the next. It fails only if the first edit is refused. Repeat
+   * it with the others.
+   */
+  edit_entries: command(
+    { ...groupFields, edits: entryEditsSchema },
+    { since: RULES_SINCE.entryEdits, result: v.strictObject({ count: countSchema }) },
   ),
   /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */
   remove_directory: command(pathFields, {

@@ -3,7 +3,9 @@ import { controlApi } from '../../codec/control/control-api.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import type { Visitor } from '../harness/gateway.ts';
 
-const PATHS = 'login logout session server-name server-code packages preview content download upload'.split(' ');
+const PATHS = 'login logout session server-name server-code packages preview content download archive upload'.split(
+  ' ',
+);
 
 /** Lists each route with its methods, which the gateway names when it refuses another method. */
 export async function listPageRoutes(browser: Visitor): Promise<string[]> {

@@ -1,13 +1,20 @@
 // Previews of a group's files. Other members choose their content, so it is served with a fixed media type and a
 // sandbox, under a random address that opens one version of one file and nothing else: an <img> or a <video> cannot
-// send the page's key.
+// send the page's key. Neither can a download, so a selection's ZIP archive has such an address too.
 
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LRUCache } from 'lru-cache';
+import * as v from 'valibot';
+import { SelectedTree } from '../../../codec/content/selected-tree.ts';
+import { archiveRequestSchema, type DownloadCheck } from '../../../codec/control/page-api.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
+import { leafName } from '../../../codec/group-path.ts';
+import { attachment } from '../../../codec/http/attachment.ts';
 import { PREVIEW_SANDBOX, previewMediaTypeOf } from '../../../codec/http/file-types.ts';
 import { type Servable, sendError, sendFile, servableOf } from '../../../codec/http/send-file.ts';
+import { zipOf } from '../../../codec/http/zip.ts';
+import { pathsOf } from '../../../codec/selection.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { RemoteTree } from '../../read/remote-tree.ts';
 import { findEntry, servableOnDisk } from './content.ts';
@@ -19,6 +26,7 @@ const GRANTS_MAX = 16;
 interface Grant {
   readonly path: string;
   readonly file: Servable;
+  readonly isAttachment?: boolean;
 }
 
 export class Previews {
@@ -26,7 +34,20 @@ export class Previews {
 
   /** Creates a preview URL for the requested file. @throws MtError PATH_NOT_FOUND, NO_SEEDERS */
   async grant(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
-    const grant = await chooseSource(request, daemon, signal);
+    return this.#addressOf(await chooseSource(request, daemon, signal));
+  }
+
+  /** Creates a URL that downloads a selection as one ZIP archive, with the group's present versions. */
+  async grantArchive(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<DownloadCheck> {
+    const { group_id, selection } = v.parse(archiveRequestSchema, request);
+    const { revision } = await daemon.rpc('follow_path', { group_id, path: '', revision: null }, { signal });
+    const tree = new SelectedTree(new RemoteTree(daemon, group_id, revision), pathsOf(selection));
+    const name = leafName(tree.top) || group_id;
+    const file = await zipOf({ tree, directory: await tree.find(tree.top, signal), name }, signal);
+    return { url: this.#addressOf({ path: `${name}.zip`, file, isAttachment: true }), absent: tree.unlisted };
+  }
+
+  #addressOf(grant: Grant): string {
     const token = randomBytes(24).toString('base64url');
     this.#grants.set(token, grant);
     return CONTENT_PREFIX + token;
@@ -37,7 +58,8 @@ export class Previews {
   }
 
   async serve(address: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { path, file } = this.#grants.get(address.slice(CONTENT_PREFIX.length))!;
+    const { path, file, isAttachment } = this.#grants.get(address.slice(CONTENT_PREFIX.length))!;
+    if (isAttachment) response.setHeader('content-disposition', attachment(path));
     response.setHeader('content-security-policy', PREVIEW_SANDBOX).setHeader('content-type', previewMediaTypeOf(path));
     await sendFile(request, response, file).catch((error: unknown) => sendError(response, toMtError(error)));
   }

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { decodeInvitation, isServerCode } from '../../../codec/auth/invitation.ts';
 import { controlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { SELECTION_BYTES_MAX } from '../../../codec/selection.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { revealFile } from '../../../codec/system/desktop/open-file.ts';
 import type { ControlMethod } from '../../client/control-client.ts';
@@ -39,8 +40,8 @@ export interface RouteContext {
 }
 type Route = (request: IncomingMessage, response: ServerResponse, context: RouteContext) => Promise<void>;
 
-/** Requests of the page are small; files come by a route of their own. */
-const BODY_BYTES_MAX = 256 * 1024;
+/** The page's largest requests are selections; files come by a route of their own. */
+const BODY_BYTES_MAX = SELECTION_BYTES_MAX;
 
 const startSchema = v.strictObject({ code: v.optional(v.string()) });
 
@@ -98,6 +99,8 @@ const ROUTES: Readonly<Record<string, Route>> = {
   },
   'POST /preview': async (request, response, { daemon, previews, signal }) =>
     finish(response, { url: await previews.grant(await readJson(request), daemon, signal) }),
+  'POST /archive': async (request, response, { daemon, previews, signal }) =>
+    finish(response, await previews.grantArchive(await readJson(request), daemon, signal)),
   'POST /open-file': async (request, response, { daemon, signal }) => {
     await openDocument(await localPathOfEntry(await readJson(request), daemon, signal));
     finish(response, {});

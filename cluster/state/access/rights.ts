@@ -56,6 +56,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   change_publisher:             [no,          yes,         no,          no,          no],
   remove_directory:             [no,          yes,         no,          no,          byRule],
   edit_tree:                    [no,          yes,         no,          no,          byRule],
+  edit_entries:                 [no,          yes,         no,          no,          byRule],
   upload:                       [no,          yes,         no,          no,          byRule],
   revert:                       [no,          yes,         no,          no,          byRule],
   lock:                         [no,          yes,         no,          no,          byRule],

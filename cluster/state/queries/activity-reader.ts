@@ -11,6 +11,9 @@ import { type PathState, stateOf, stateOfPath } from '../tree/path-history.ts';
 import { type GuestView, guestViewOf } from './guest-view.ts';
 import { describeEvent } from './version-queries.ts';
 
+/** The hex digits of a manifest's hash that tell two contents of one log entry apart. */
+const CONTENT_TAG_LENGTH = 12;
+
 /** A history event, resolved to the entry that it changed. */
 export interface EntryActivity {
   readonly event: HistoryEvent;
@@ -77,6 +80,7 @@ export class ActivityReader {
       renamed_from: from,
       present_path: this.#presentEntry(change)?.path ?? null,
       is_directory,
+      ...(subject?.kind === 'file' && { content_tag: subject.content.slice(0, CONTENT_TAG_LENGTH) }),
     };
   }
 

@@ -4,14 +4,16 @@
 import { type EntryQuery, nameMatcherOf, PageSelector, type Sortable, sortKeyOf } from '../../../codec/entry-order.ts';
 import { searchTermsOf } from '../../../codec/search.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
+import { requireSession } from '../access/guards.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type File } from '../model/entry.ts';
-import type { Group } from '../model/records.ts';
+import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
+import { mayEdit } from '../tree/versions.ts';
 import { directoryDatesOf } from './directory-dates.ts';
 import { allPiecesServable, copiesOf, type GroupParams, type ServablePiecesOf, seedersOnline } from './queries.ts';
 import { totalsOf } from './totals.ts';
@@ -88,8 +90,12 @@ export function browse(
   const { items, hasMore } = selector.page();
   const entries = items.flatMap((place) => state.entries.live(place) ?? []);
   const dates = entries.some(({ kind }) => kind === 'directory') ? directoryDatesOf(state, group) : null;
+  const { user } = requireSession(state, actor).daemon;
   return {
-    entries: entries.map((entry) => describe(state, entry, servablePiecesOf, dates)),
+    entries: entries.map((entry) => ({
+      ...describe(state, entry, servablePiecesOf, dates),
+      ...(isForeign(state, entry, user) && { is_foreign: true as const }),
+    })),
     has_more: hasMore,
     total,
     resume,
@@ -174,6 +180,17 @@ function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: E
   if (kind === 'file')
     return { path, kind, size: content.size, changed_at: Math.max(0, mtime ?? publishedAt), editor: by };
   return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (publisher?.id ?? null) : null };
+}
+
+function isForeign(state: State, entry: Entry, user: User): boolean {
+  const { group, kind, publisher } = entry;
+  if (kind !== 'directory') return publisher !== null && !mayEdit({ group, publisher }, user);
+  const directory = directoryAt(state, entry);
+  const tallies = directory ? state.tallies.of(directory) : [];
+  return tallies.some(
+    ({ kind, owner }) =>
+      (kind === 'file' || kind === 'link') && !mayEdit({ group, publisher: state.users.get(owner)! }, user),
+  );
 }
 
 function describe(

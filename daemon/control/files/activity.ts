@@ -1,11 +1,15 @@
 // Control methods of the page's Home and History. They need no folder, so a gateway offers them too.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { toMtError } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { searchGroups } from '../../folder/browse/search.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
-import { undo } from '../../folder/rewind/undo.ts';
+import { undo, undoAll } from '../../folder/rewind/undo.ts';
 import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { callOptions } from '../base/context.ts';
+
+/** The refusals that a result names. */
+const ERRORS_MAX = 10;
 
 /** Returns the control handlers for recent changes, moves, history, undo, and search across groups. */
 export function activityHandlers(
@@ -18,6 +22,7 @@ export function activityHandlers(
   | 'search_groups'
   | 'list_activity'
   | 'undo_change'
+  | 'undo_moves'
   | 'follow_path'
 > {
   const { client } = context;
@@ -44,6 +49,26 @@ export function activityHandlers(
       const plan = await client.read('plan_undo', { group_id, key, at }, callOptions(rest, signal));
       if (!dry_run) await undo(trackersOfGroup(context, group_id, callOptions(rest)), plan);
       return { effect: plan.effect, path: plan.revert.path };
+    },
+    undo_moves: async ({ group_id, entries, ...rest }, { emit }) => {
+      const wait = callOptions(rest);
+      const changes = entries.flatMap(({ log_index, at, positions }) =>
+        positions.map((position) => ({ group_id, key: { log_index, position }, at })),
+      );
+      const trackers = {
+        ...trackersOfGroup(context, group_id, wait),
+        plan: (change: (typeof changes)[number]) => client.read('plan_undo', change, wait),
+      };
+      let done = 0;
+      const errors = await undoAll(trackers, changes, (count) => {
+        done += count;
+        emit({ done, total: changes.length });
+      }).catch((error: unknown) => [toMtError(error)]);
+      return {
+        done,
+        failed: changes.length - done,
+        errors: errors.slice(0, ERRORS_MAX).map((error) => error.toWire()),
+      };
     },
   };
 }

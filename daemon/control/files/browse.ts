@@ -2,9 +2,7 @@
 import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../codec/group-path.ts';
-import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import type { Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { listEntries } from '../../folder/browse/listing.ts';
 import { restoreTrashRow, TrashLister } from '../../folder/browse/trash.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
@@ -12,9 +10,7 @@ import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { activityHandlers } from './activity.ts';
-
-/** The number of removals in flight. The trackers commit concurrent commands together. */
-const REMOVALS_AT_ONCE = 32;
+import { entryEditHandlers } from './entry-edits.ts';
 
 export function browseHandlers(
   context: ControlContext,
@@ -29,15 +25,13 @@ export function browseHandlers(
     throw new MtError('NO_SUCH_SHARE', `No folder on this computer syncs with ${groupId}`, 'Sync a folder first.');
   };
 
+  const list = ({ group_id, timeout_ms, ...query }: Params<ControlApi, 'list_entries'>, signal?: AbortSignal) =>
+    listEntries(context, group_id, query, callOptions({ timeout_ms }, signal));
+
   return {
-    list_entries: ({ group_id, timeout_ms, ...query }, { signal }) =>
-      listEntries(context, group_id, query, callOptions({ timeout_ms }, signal)),
+    list_entries: (query, { signal }) => list(query, signal),
     make_directory: async ({ group_id, path }) => {
       await (await requireEdits(group_id)).makeDirectory(path);
-      return {};
-    },
-    move_entry: async ({ group_id, path, to }) => {
-      await (await requireEdits(group_id)).move(path, to);
       return {};
     },
     add_entry: async ({ group_id, path, source, existing }) => ({
@@ -50,15 +44,11 @@ export function browseHandlers(
     resolve_conflict: async ({ group_id, path, keep }) => ({
       path: await (await requireEdits(group_id)).resolveConflict(path, keep),
     }),
-
-    delete_entry: async ({ group_id, path, ...rest }) => {
-      const edits = await findEdits(group_id);
-      const { kept, others } = edits ? await edits.delete(path) : { kept: 0, others: [path] };
-      await forEachConcurrently(others, REMOVALS_AT_ONCE, async (other) => {
-        await client.command('remove_file', { group_id, file_name: fileNameOfPath(other) }, callOptions(rest));
-      });
-      return { kept };
-    },
+    ...entryEditHandlers({
+      client,
+      list,
+      editOnDisk: async (groupId, edits) => (await findEdits(groupId))?.apply(edits) ?? null,
+    }),
     ...trashHandlers(context),
     ...activityHandlers(context),
   };

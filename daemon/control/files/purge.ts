@@ -35,7 +35,7 @@ export function purgeHandlers(deps: PurgeDeps): Pick<Handlers<ControlApi>, keyof
   };
 }
 
-export async function removeDirectory(
+async function removeDirectory(
   client: TrackerClient,
   target: Pick<Target, 'group_id' | 'path'>,
   wait: CallSettings,

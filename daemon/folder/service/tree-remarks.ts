@@ -1,5 +1,7 @@
-// Finds what a person should know about a tree before its first sync: names that Windows refuses, and scratch files.
+// Finds what a person should know about a tree before its first sync: names that Windows or macOS cannot hold, and
+// scratch files.
 import type { TreeRemarks } from '../../../codec/control/preview-api.ts';
+import { leafName, parentOf, twinKeyOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 
 const EXAMPLES_MAX = 5;
@@ -20,6 +22,7 @@ const SCRATCH_RULES: Readonly<Record<string, RegExp>> = {
 export function remarksOn(files: readonly { readonly path: string }[]): TreeRemarks {
   const paths = files.map(({ path }) => path);
   const refused = [...new Set(paths.flatMap((path) => refusedPartOf(path) ?? []))];
+  const twins = twinsAmong(paths);
 
   // Many programs write `.bak`, so that rule needs a backup that is next to its drawing.
   const backups = new Set(paths.flatMap((path) => (/\.dwg$/i.test(path) ? `${path.slice(0, -4)}.bak` : [])));
@@ -31,8 +34,20 @@ export function remarksOn(files: readonly { readonly path: string }[]): TreeRema
 
   return {
     ...(refused.length > 0 && { not_on_windows: { count: refused.length, paths: refused.slice(0, EXAMPLES_MAX) } }),
+    ...(twins.length > 0 && {
+      twins: { count: twins.length, paths: twins.slice(0, EXAMPLES_MAX).map((set) => set.slice(0, EXAMPLES_MAX)) },
+    }),
     ...(found.length > 0 && { scratch: { files: scratchCount, rules: found.map(([rule]) => rule) } }),
   };
+}
+
+/** Returns the sets of files and directories whose names in one directory differ only in case. */
+function twinsAmong(files: readonly string[]): string[][] {
+  const paths = new Set<string>();
+  for (const file of files)
+    for (let path = file; path !== '' && !paths.has(path); path = parentOf(path)) paths.add(path);
+  const sets = Map.groupBy(paths, (path) => `${parentOf(path)}/${twinKeyOf(leafName(path))}`);
+  return [...sets.values()].filter(({ length }) => length > 1).map((set) => set.sort());
 }
 
 /** Returns the path up to the first name that Windows refuses, or null. */

@@ -8,13 +8,13 @@ import type { AppEdit, AppStat, AppView, PathPrecondition } from '../../../codec
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { ignoredPathError, ignoreRulesOf } from '../../control/files/group-lookups.ts';
 import type { IgnoreRules } from '../../folder/rules/ignore.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
 import type { GroupTree } from '../../transfers/reader/group-tree.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { RouteContext } from '../http/context.ts';
 import { TIMEOUTS } from '../http/limits.ts';
-import { ignoredPathError, ignoreRulesOf } from '../http/member-api.ts';
 import { gitignoresAbove } from '../http/member-uploads.ts';
 import { Aliases } from './aliases.ts';
 import { DavRefusal } from './refusals.ts';

@@ -1,8 +1,8 @@
 // Decides which of an app's paths are staged instead of published.
 import { leafName } from '../../../codec/group-path.ts';
+import { ignoreRulesOf } from '../../control/files/group-lookups.ts';
 import { isOfficeLockFile } from '../../folder/core/office-names.ts';
 import { isOsMetadataRule, isTemporaryRule } from '../../folder/rules/ignore.ts';
-import { ignoreRulesOf } from '../http/member-api.ts';
 import type { AppAccess } from './app.ts';
 
 const DEFAULT_RULES = ignoreRulesOf({ team: true, rules: [] });

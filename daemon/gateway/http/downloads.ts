@@ -2,11 +2,12 @@
 // sandbox, so that it never runs in the gateway's origin.
 
 import type { ByteSink, FileNode, FileTree, TreeNode } from '../../../codec/content/file-tree.ts';
+import { SelectedTree } from '../../../codec/content/selected-tree.ts';
+import { attachment } from '../../../codec/http/attachment.ts';
 import { PREVIEW_SANDBOX, previewMediaTypeOf } from '../../../codec/http/file-types.ts';
 import { resetConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { Slots } from '../../../codec/service/slots.ts';
-import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
 import type { Bundles } from '../../transfers/reader/bundles.ts';
 import { GroupTree, type GroupTreeOptions } from '../../transfers/reader/group-tree.ts';
@@ -44,6 +45,8 @@ export interface Download {
   readonly node: TreeNode;
   /** The download's file name, without `.zip`. */
   readonly name: string;
+  /** The archive has only these paths, which are below `node`. */
+  readonly only?: readonly string[] | undefined;
   /** The tree lacks files whose names are unknown. */
   readonly isPartial?: boolean;
   /** Throws unless a complete archive is the version that its URL names. */
@@ -178,7 +181,7 @@ export class Downloads {
    * not between files or for the central directory.
    */
   async #sendArchive(exchange: Exchange, download: Download): Promise<void> {
-    const { from, node, name, isPartial, requireUnchanged, onProgress } = download;
+    const { from, node, name, only, isPartial, requireUnchanged, onProgress } = download;
     const { access, groupId } = from;
     const top = { groupId, path: from.root ?? '', revision: from.revision };
     const check = (signal: AbortSignal) => access.paths.findEntry(top, { signal, timeoutMs: TIMEOUTS.recheckMs });
@@ -188,7 +191,13 @@ export class Downloads {
     const small = new SmallFilePrefetcher({ reader: this.#reader, access, groupId, isSpooled });
     const send = () =>
       whileAllowed(exchange, check, async (signal) => {
-        const source: ZipSource = { tree, directory: node, name, isPartial, prefetch: (...all) => small.fetch(...all) };
+        const source: ZipSource = {
+          tree: only ? new SelectedTree(tree, only) : tree,
+          directory: node,
+          name,
+          isPartial,
+          prefetch: (...all) => small.fetch(...all),
+        };
         const archive = await (from.snapshot ? exactArchiveOf({ ...source, tree }, signal) : zipOf(source, signal));
         requireRequestedArchive(archive, exchange.request.url!);
         // A deletion changes a fixed link's archive at the same URL, so only an entity tag identifies the bytes.
@@ -258,12 +267,4 @@ export class Downloads {
 function setContentHeaders({ response }: Exchange, type: string, disposition: string): void {
   response.setHeader('content-type', type).setHeader('content-disposition', disposition);
   response.setHeader('content-security-policy', PREVIEW_SANDBOX);
-}
-
-/** Returns a Content-Disposition value (RFC 6266). Some clients, curl among them, read only the ASCII name. */
-function attachment(name: string): string {
-  const shown = maskBidi(name).toWellFormed();
-  const ascii = shown.replaceAll(/[^\x20-\x7e]|["\\%;]/gu, '_');
-  const encoded = encodeURIComponent(shown).replaceAll(/['()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
-  return `attachment; filename="${ascii}"; filename*=UTF-8''${encoded}`;
 }

@@ -5,9 +5,9 @@ import { MtError } from '../../../codec/errors.ts';
 import { pathProblem } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { callOptions } from '../../control/base/context.ts';
+import { ignoreRulesOf, readGroupSettings } from '../../control/files/group-lookups.ts';
 import { type PurgeDeps, purgeHandlers } from '../../control/files/purge.ts';
 import { resolveRuleChange, ruleListingOf } from '../../control/folders/ignore.ts';
-import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
 type GroupMethod =
   'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'set_link_hidden' | 'preview_purge';

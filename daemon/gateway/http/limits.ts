@@ -85,6 +85,8 @@ export const CONCURRENCY = {
   resumedArchives: { total: 4, each: 1 },
   /** A rewind holds its plan in memory. `each` is for one user. */
   rewinds: { total: 4, each: 2 },
+  /** Requests about a selection, each with a large body and a plan. `each` is for one user. */
+  selections: { total: 16, each: 4 },
   linkUploads: { total: 48, each: 16 },
   memberUploads: { total: 48, each: 16 },
   /** WebDAV requests that write. File managers do not repeat one after 429. */

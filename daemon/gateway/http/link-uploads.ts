@@ -18,13 +18,13 @@ import { LINK_TEXT_LENGTH_MAX, linkTextProblem, normalizeLinkText } from '../../
 import { visitorDirectorySchema } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
+import { ignoreRulesOf } from '../../control/files/group-lookups.ts';
 import type { Sender } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody, whileAllowed } from './exchange.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 import type { LinkVisit } from './link-visit.ts';
-import { ignoreRulesOf } from './member-api.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 
 /** The allowance for a form's overhead: boundaries and headers. */

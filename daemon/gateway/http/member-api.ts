@@ -4,10 +4,9 @@ import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
+import { pathProblem } from '../../../codec/group-path.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
-import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
+import type { Handlers, Params, Result } from '../../../codec/wire/rpc.ts';
 import { conflictOriginalOf } from '../../base/system/conflict-name.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { groupHandlers } from '../../control/accounts/groups.ts';
@@ -15,12 +14,11 @@ import { commandHandlers } from '../../control/base/commands.ts';
 import { callOptions } from '../../control/base/context.ts';
 import { activityHandlers } from '../../control/files/activity.ts';
 import { trashHandlers } from '../../control/files/browse.ts';
-import { removeDirectory } from '../../control/files/purge.ts';
+import { entryEditHandlers } from '../../control/files/entry-edits.ts';
+import { ignoredPathError, ignoreRulesOf, readGroupSettings } from '../../control/files/group-lookups.ts';
 import { snapshotHandlers } from '../../control/files/rewind.ts';
 import { linkHandlers } from '../../control/links/links.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
-import { IgnoreRules } from '../../folder/rules/ignore.ts';
-import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { ProofContext } from '../../transfers/proof/find-copies.ts';
 import { requestProof } from '../../transfers/proof/requester.ts';
 import type { Browser } from '../access/browser.ts';
@@ -31,6 +29,7 @@ const HISTORY_ROWS_MAX = 10_000;
 
 type MemberMethod =
   | `${'list_recent' | 'list_large_deletions' | 'search_groups' | 'list_activity' | 'undo_change' | 'follow_path'}`
+  | `${'edit_selection' | 'undo_moves'}`
   | `${'rewind' | 'snapshot' | 'list_snapshots' | 'remove_snapshot'}`
   | `list_${'groups' | 'members' | 'entries' | 'locks' | 'versions' | 'seeders' | 'trash' | 'links' | 'deliveries'}`
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
@@ -43,13 +42,33 @@ export function memberHandlers({ client, userId, access }: Browser): Pick<Handle
   };
   const { list_groups, list_members } = groupHandlers({ client });
   const { resume_link, allow_links, remove_snapshot } = commandHandlers({ client });
-  const edit = async (group_id: string, path: string, to: string | null, wait: CallSettings) => {
-    const problem = pathProblem(path) ?? pathProblem(to ?? path);
-    if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
-    const isDirectory = to === null || (await findListedEntry(client, group_id, path, wait))?.kind === 'directory';
-    const rule = ignoreRulesOf(await readGroupSettings(client, group_id, wait)).ignoredBy(to ?? path, isDirectory);
-    if (rule !== null) throw ignoredPathError(to ?? path, rule);
-    return await client.command('edit_tree', { group_id, path, to }, wait);
+  const list = async ({ group_id, timeout_ms, ...query }: Params<ControlApi, 'list_entries'>, signal?: AbortSignal) => {
+    const selector = new PageSelector<ListedEntry>(query);
+    let total = 0;
+    let isCut = false;
+    let from: string | null = null;
+    do {
+      const range: Awaited<ReturnType<typeof client.read<'browse'>>> = await client.read(
+        'browse',
+        { group_id, from, ...query },
+        callOptions({ timeout_ms }, signal),
+      );
+      for (const entry of range.entries) selector.add(sortKeyOf(entry, query.order), entry);
+      total += range.total;
+      isCut ||= range.has_more;
+      from = range.resume;
+    } while (from !== null);
+
+    const { items, lastKey, hasMore } = selector.page();
+    const entries = items.map(
+      ({ revision: _revision, ...entry }): EntryRow => ({
+        ...entry,
+        state: conflictOriginalOf(entry.path, entry.file?.publisher) === null ? 'remote' : 'conflict',
+        note: null,
+        local_path: null,
+      }),
+    );
+    return { entries, total, next: hasMore || isCut ? lastKey : null, is_offline: false };
   };
 
   return {
@@ -58,34 +77,7 @@ export function memberHandlers({ client, userId, access }: Browser): Pick<Handle
     resume_link,
     allow_links,
     ...linkHandlers({ client }),
-    list_entries: async ({ group_id, timeout_ms, ...query }, { signal }) => {
-      const selector = new PageSelector<ListedEntry>(query);
-      let total = 0;
-      let isCut = false;
-      let from: string | null = null;
-      do {
-        const range: Awaited<ReturnType<typeof client.read<'browse'>>> = await client.read(
-          'browse',
-          { group_id, from, ...query },
-          callOptions({ timeout_ms }, signal),
-        );
-        for (const entry of range.entries) selector.add(sortKeyOf(entry, query.order), entry);
-        total += range.total;
-        isCut ||= range.has_more;
-        from = range.resume;
-      } while (from !== null);
-
-      const { items, lastKey, hasMore } = selector.page();
-      const entries = items.map(
-        ({ revision: _revision, ...entry }): EntryRow => ({
-          ...entry,
-          state: conflictOriginalOf(entry.path, entry.file?.publisher) === null ? 'remote' : 'conflict',
-          note: null,
-          local_path: null,
-        }),
-      );
-      return { entries, total, next: hasMore || isCut ? lastKey : null, is_offline: false };
-    },
+    list_entries: (query, { signal }) => list(query, signal),
     list_locks: async ({ group_id, ...rest }, { signal }) => ({
       locks: await client.listAll('list_locks', { group_id }, callOptions(rest, signal)),
     }),
@@ -114,37 +106,14 @@ export function memberHandlers({ client, userId, access }: Browser): Pick<Handle
     remove_snapshot,
     rewind: ({ group_id, ...request }, { signal }) =>
       boundedRewind(trackersOfGroup(proof, group_id, callOptions(request, signal)), userId, request),
-    make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, callOptions(rest)),
-    move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, callOptions(rest)),
-    delete_entry: async ({ group_id, path, ...rest }) => {
-      const isDirectory = (await findListedEntry(client, group_id, path, callOptions(rest)))?.kind === 'directory';
-      if (isDirectory) await removeDirectory(client, { group_id, path }, callOptions(rest));
-      else await client.command('remove_file', { group_id, file_name: fileNameOfPath(path) }, callOptions(rest));
-      return { kept: 0 };
+    ...entryEditHandlers({ client, list }),
+    make_directory: async ({ group_id, path, ...rest }) => {
+      const wait = callOptions(rest);
+      const problem = pathProblem(path);
+      if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
+      const rule = ignoreRulesOf(await readGroupSettings(client, group_id, wait)).ignoredBy(path, true);
+      if (rule !== null) throw ignoredPathError(path, rule);
+      return await client.command('edit_tree', { group_id, path, to: null }, wait);
     },
   };
-}
-
-/** Queries the trackers for the entry at a path; undefined if there is none. */
-export async function findListedEntry(client: TrackerClient, group_id: string, path: string, wait: CallSettings) {
-  const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-  return (await client.read('browse', { group_id, from: null, ...query }, wait)).entries[0];
-}
-
-/** Reads a group's settings from the first page of its change feed. */
-export async function readGroupSettings(
-  client: TrackerClient,
-  group_id: string,
-  wait: CallSettings,
-): Promise<GroupSettings> {
-  return (await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait)).settings!;
-}
-
-/** Returns the ignore rules of a member's folder, which would never fetch an ignored path. */
-export function ignoreRulesOf({ team, rules }: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
-  return new IgnoreRules({ mode: 'two-way', isTeam: team, group: rules, local: [], nested: [], isDeep: true });
-}
-
-export function ignoredPathError(path: string, rule: string): MtError {
-  return new MtError('INVALID_NAME', `The group ignores "${path}", by the rule ${rule}`, 'Choose another name.');
 }

@@ -1,24 +1,29 @@
-// The routes of the members' page, below /api/. As at the local page's server, the response to an API call is one JSON
-// line with a `result` or an `error`. Every route but the login, an invitation's description, the server's name and the
-// list of installers needs the session's cookie, and everything but a GET needs the gateway's own origin.
+// The routes of the members' page, below /api/. As at the local page's server, the response to an API call is JSON
+// lines: any number of `event`, then a `result` or an `error`. Every route but the login, an invitation's description,
+// the server's name and the list of installers needs the session's cookie, and everything but a GET needs the gateway's
+// own origin.
 
+import { randomUUID } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import * as v from 'valibot';
 import { encodeServerCode } from '../../../codec/auth/invitation.ts';
 import { versionTagOf } from '../../../codec/content/file-tree.ts';
 import { LOGO_LENGTH_MAX } from '../../../codec/content/logo.ts';
+import { SelectedTree } from '../../../codec/content/selected-tree.ts';
 import { controlApi, type DownloadRow } from '../../../codec/control/control-api.ts';
-import type { DownloadCheck, PageSession } from '../../../codec/control/page-api.ts';
+import { archiveRequestSchema, type DownloadCheck, type PageSession } from '../../../codec/control/page-api.ts';
 import { pathTextSchema } from '../../../codec/entry-order.ts';
 import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { commonDirectoryOf, fileNameOfPath } from '../../../codec/group-path.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { zipOf } from '../../../codec/http/zip.ts';
+import { type Archive, zipOf } from '../../../codec/http/zip.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
+import { type EntrySelection, pathsOf, SELECTION_BYTES_MAX } from '../../../codec/selection.ts';
 import { Slots } from '../../../codec/service/slots.ts';
 import { ownCluster } from '../../control/accounts/invitations.ts';
 import type { Browser } from '../access/browser.ts';
 import { accountHandlers } from './account-api.ts';
-import { IncompleteArchive, partialArchiveUrlOf } from './archives.ts';
+import { IncompleteArchive, partialArchiveUrlOf, versionReplaced } from './archives.ts';
 import type { RouteContext } from './context.ts';
 import { memberDownloaderOf } from './downloads.ts';
 import { errorForMember, logFailure, plainMessageOf, sendError } from './errors.ts';
@@ -34,8 +39,14 @@ import { PurgeRoute, purgeDepsOf } from './purge-route.ts';
 /** How long a finished download stays listed, so that the page's polling sees it once or twice. */
 const FINISHED_MS = 2_500;
 
+/** Beyond this size, the oldest selection's download can no longer resume. */
+const STORED_SELECTIONS_BYTES_MAX = 16 * SELECTION_BYTES_MAX;
+const STORED_SELECTION_OVERHEAD_BYTES = 1_024;
+
+const JSON_LINES = { 'content-type': 'application/x-ndjson' };
+
 const ofEntry = { group_id: idSchema, path: pathTextSchema };
-const downloadSchema = v.object({ ...ofEntry, version: v.optional(numberSchema) });
+const downloadSchema = v.object({ ...ofEntry, version: v.optional(numberSchema), selection: v.optional(v.string()) });
 const contentSchema = v.object({ ...ofEntry, tag: v.string() });
 
 /** A route's handler. @returns the result of an API call, or nothing if it has sent the response itself. */
@@ -44,6 +55,12 @@ type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefine
 export class MemberRoutes {
   readonly #context: RouteContext;
   readonly #apiCalls = new Slots(CONCURRENCY.apiCalls);
+  readonly #selections = new Slots(CONCURRENCY.selections);
+  /** The selections that download URLs name, by user and id. */
+  readonly #selected = new LRUCache<string, EntrySelection>({
+    maxSize: STORED_SELECTIONS_BYTES_MAX,
+    sizeCalculation: (selection) => JSON.stringify(selection).length + STORED_SELECTION_OVERHEAD_BYTES,
+  });
   readonly #uploads: MemberUploads;
   readonly #logins: Logins;
   readonly #purges: PurgeRoute;
@@ -76,6 +93,7 @@ export class MemberRoutes {
     ['GET /api/content', (exchange, browser) => this.#sendPreview(exchange, browser)],
     ['POST /api/ask/read_thumbnail', (exchange, browser) => this.#context.thumbnails.readThumbnail(exchange, browser)],
     ['POST /api/download', (exchange, browser) => this.#checkDownload(exchange, browser)],
+    ['POST /api/archive', (exchange, browser) => this.#checkSelection(exchange, browser)],
     ['GET /api/download', (exchange, browser) => this.#download(exchange, browser)],
     ['POST /api/upload', (exchange, browser) => this.#uploads.check(exchange, browser)],
     ['PUT /api/upload', (exchange, browser) => this.#uploads.put(exchange, browser)],
@@ -148,13 +166,18 @@ export class MemberRoutes {
       exchange.response.setHeader('allow', methods.join(', ').replace('GET', 'GET, HEAD'));
       throw new MtError('USAGE', 'The server does not offer this', 'Reload the page.');
     }
-    const bytesMax = BODY_BYTES_MAX + (method === 'operator_logo' ? LOGO_LENGTH_MAX : 0);
-    const params = {
-      ...(await readJson(exchange, controlApi[method].params, bytesMax)),
-      timeout_ms: TIMEOUTS.trackersMs,
-    };
     const handler = handlers[method] as (...all: unknown[]) => object | Promise<object>;
-    return await this.#apiCalls.use(browser.userId, async () => await handler(params, { signal: exchange.signal }));
+    const call = async (bytesMax: number): Promise<object> => {
+      const params = await readJson(exchange, controlApi[method].params, bytesMax);
+      const context = { signal: exchange.signal, emit: (event: object) => sendEvent(exchange, event) };
+      return await this.#apiCalls.use(
+        browser.userId,
+        async () => await handler({ ...params, timeout_ms: TIMEOUTS.trackersMs }, context),
+      );
+    };
+    if (method === 'edit_selection' || method === 'undo_moves')
+      return await this.#selections.use(browser.userId, () => call(SELECTION_BYTES_MAX));
+    return await call(BODY_BYTES_MAX + (method === 'operator_logo' ? LOGO_LENGTH_MAX : 0));
   };
 
   #sessionOf(browser: Browser | null): PageSession {
@@ -202,10 +225,34 @@ export class MemberRoutes {
     const url = `/api/download?${new URLSearchParams({ group_id, path, ...(version && { version: String(version) }) })}`;
     if (node.kind === 'file') return { url };
     const source = { tree, directory: node, name: nameOf(wanted) };
-    const archive = await this.#apiCalls.use(browser.userId, () => zipOf(source, exchange.signal));
-    if (!archive.missing) return { url };
-    const { count, paths, isGone } = archive.missing;
-    return { url, missing: { count, paths, is_gone: isGone, rest_url: partialArchiveUrlOf(archive, url) } };
+    return checkOf(await this.#apiCalls.use(browser.userId, () => zipOf(source, exchange.signal)), url);
+  }
+
+  /** Measures a selection's archive, and stores the selection, which is too long for a URL. */
+  #checkSelection(exchange: Exchange, browser: Browser): Promise<DownloadCheck> {
+    return this.#selections.use(browser.userId, async () => {
+      const { group_id, selection } = await readJson(exchange, archiveRequestSchema, SELECTION_BYTES_MAX);
+      const paths = pathsOf(selection);
+      const path = commonDirectoryOf(paths);
+      const { tree, node } = await this.#find(exchange, browser, { group_id, path });
+      if (node.kind !== 'directory') throw new MtError('NO_SUCH_FILE', `"${path}" is no longer a folder`);
+      const selected = new SelectedTree(tree, paths);
+      const archive = await zipOf(
+        { tree: selected, directory: node, name: nameOf({ group_id, path }) },
+        exchange.signal,
+      );
+
+      const id = randomUUID();
+      this.#selected.set(`${browser.userId}/${id}`, selection);
+      const url = `/api/download?${new URLSearchParams({ group_id, path, selection: id })}`;
+      return { ...checkOf(archive, url), absent: selected.unlisted };
+    });
+  }
+
+  #selectedPaths({ userId }: Browser, id: string): string[] {
+    const selection = this.#selected.get(`${userId}/${id}`);
+    if (!selection) throw versionReplaced();
+    return pathsOf(selection);
   }
 
   async #grantPreview(exchange: Exchange, browser: Browser): Promise<object> {
@@ -226,7 +273,8 @@ export class MemberRoutes {
 
   async #download(exchange: Exchange, browser: Browser): Promise<undefined> {
     const wanted = validateInput(Object.fromEntries(queryOf(exchange)), downloadSchema);
-    const { group_id, path, version } = wanted;
+    const { group_id, path, version, selection } = wanted;
+    const only = selection === undefined ? undefined : this.#selectedPaths(browser, selection);
     const { from, node } = await this.#find(exchange, browser, wanted);
     if (version !== undefined && node.kind !== 'file') throw new MtError('NO_SUCH_FILE', 'This version is not a file');
 
@@ -261,6 +309,7 @@ export class MemberRoutes {
         from,
         node,
         name: nameOf(wanted),
+        only,
         onProgress,
       });
       row.state = 'complete';
@@ -275,10 +324,25 @@ export class MemberRoutes {
   }
 }
 
+function checkOf(archive: Archive, url: string): DownloadCheck {
+  if (!archive.missing) return { url };
+  const { count, paths, isGone } = archive.missing;
+  return { url, missing: { count, paths, is_gone: isGone, rest_url: partialArchiveUrlOf(archive, url) } };
+}
+
 function nameOf({ group_id, path }: { group_id: string; path: string }): string {
   return path.slice(path.lastIndexOf('/') + 1) || group_id;
 }
 
 function respond({ response }: Exchange, status: number, line: object): void {
-  response.writeHead(status, { 'content-type': 'application/x-ndjson' }).end(`${JSON.stringify(line)}\n`);
+  if (!response.headersSent) response.writeHead(status, JSON_LINES);
+  response.end(`${JSON.stringify(line)}\n`);
+}
+
+/** Sends a line of progress, unless the browser has left or is behind. */
+function sendEvent({ response }: Exchange, event: object): boolean {
+  if (response.destroyed || response.writableNeedDrain) return false;
+  // nginx would otherwise hold the lines back.
+  if (!response.headersSent) response.writeHead(200, { ...JSON_LINES, 'x-accel-buffering': 'no' });
+  return response.write(`${JSON.stringify({ event })}\n`);
 }

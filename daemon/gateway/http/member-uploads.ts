@@ -14,6 +14,12 @@ import { archivedError } from '../../../codec/tracker/archiving-api.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import {
+  findListedEntry,
+  ignoredPathError,
+  ignoreRulesOf,
+  readGroupSettings,
+} from '../../control/files/group-lookups.ts';
 import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import type { Browser } from '../access/browser.ts';
@@ -33,7 +39,6 @@ import {
   whileAllowed,
 } from './exchange.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
-import { findListedEntry, ignoredPathError, ignoreRulesOf, readGroupSettings } from './member-api.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 
 const uploadSchema = v.object({

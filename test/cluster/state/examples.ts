@@ -117,6 +117,7 @@ const PAYLOADS: Payloads = {
   unlock_failed: { link_id: INVITATION, remote: '192.0.2.7', visitor: '198.51.100.1' },
   link_upload: { secret_hash: manifest_hash, name: 'Größe.txt', address: ADDRESS, ...content },
   revoke_link: { ...G, link_id: INVITATION },
+  edit_entries: { ...G, edits: [{ path: 'a', to: 'b', replace: false }] },
   edit_tree: { ...G, path: 'a', to: 'b' },
   upload: {
     ...G,

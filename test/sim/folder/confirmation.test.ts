@@ -583,7 +583,7 @@ for (const diesIn of [0, 3, 4]) {
       bob.write({ 'p/secret.log': 'secret' });
       await sim.rest();
       bob.computer.diesIn = diesIn;
-      bob.computer.command((engine) => engine.edits.delete('p'));
+      bob.computer.command((engine) => engine.edits.apply([{ path: 'p', to: null, replace: false }]));
       await sim.rest();
       await restart(script);
       assert.equal([published(script), named(bob)], [[], ['p/secret.log']]);

@@ -267,7 +267,8 @@ export const USER_ACTIONS = {
       giveUp();
       sim.gitignores.onDeleteOnPage(computer, path);
       sim.onStep.add(giveUp);
-      await engine.edits.delete(path.normalize()).finally(() => sim.onStep.delete(giveUp));
+      const edit = { path: path.normalize(), to: null, replace: false };
+      await engine.edits.apply([edit]).finally(() => sim.onStep.delete(giveUp));
     };
     return !sim.scenario.isAlone && computer.record.mode === 'two-way' && computer.command(work) && '';
   }),

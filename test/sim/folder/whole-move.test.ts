@@ -281,7 +281,7 @@ async function command(script: Script, work: (engine: Engine) => Promise<unknown
 }
 
 const RENAMES: Record<string, (script: Script) => Promise<void>> = {
-  'the file manager': (script) => command(script, ({ edits }) => edits.move('p', 'q')),
+  'the file manager': (script) => command(script, ({ edits }) => edits.apply([{ path: 'p', to: 'q', replace: false }])),
   'another program': (script) => {
     sh(script.ann, 'mv p q');
     return during(script, 300);
@@ -291,7 +291,7 @@ for (const [who, rename] of Object.entries(RENAMES)) {
   play(`the file manager works in a directory that ${who} has just renamed`, () =>
     from('put p/a; put p/s/b', async (script) => {
       await rename(script);
-      await command(script, ({ edits }) => edits.delete('q/a'));
+      await command(script, ({ edits }) => edits.apply([{ path: 'q/a', to: null, replace: false }]));
       assert.is(listing(script.ann), 'q/s/b');
       await command(script, ({ edits }) => edits.makeDirectory('q/new'));
       await script.sim.rest();

@@ -5,11 +5,12 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join as joinPath } from 'node:path';
-import { MtError } from '../../../../codec/errors.ts';
+import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { isBelow, join, leafName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { archivedError } from '../../../../codec/tracker/archiving-api.ts';
+import type { EntryEdit } from '../../../../codec/tracker/entry-edits.ts';
 import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';
 import { fileError, isErrno } from '../../../base/system/disk-error.ts';
 import { hasContent, isOsMetadata, isSame, type Row } from '../../core/entries.ts';
@@ -24,6 +25,12 @@ import { deleteOsMetadata } from '../scan/os-metadata.ts';
 /** How long a change waits for the round that publishes it. Its outcome does not depend on that. */
 const ROUND_MS_MAX = 1_000;
 const WRITE_BITS = 0o222;
+
+/**
+ * What the folder has done with one edit. `kept`: the entries that do not sync, and so stay. `isForGroup`: the edit
+ * concerns entries that are not on the disk, or are another member's, so the trackers must still make it.
+ */
+type EditOutcome = { readonly error: unknown } | { readonly kept: number; readonly isForGroup: boolean };
 
 export class Edits {
   readonly #deps: Deps;
@@ -40,8 +47,26 @@ export class Edits {
     return this.#edit([path], (deps) => deps.workspace.disk.makeDirectory(requireFree(deps, path)));
   }
 
-  move(path: string, to: string): Promise<void> {
-    return this.#edit([path, to], (deps) => move(deps, path, to));
+  /** Moves and deletes entries on the disk. A refusal does not stop the other edits. */
+  apply(edits: readonly EntryEdit[]): Promise<EditOutcome[]> {
+    const paths = edits.flatMap(({ path, to }) => (to === null ? path : [path, to]));
+    return this.#edit(paths, async (deps) => {
+      const outcomes: EditOutcome[] = [];
+      for (const edit of edits) {
+        try {
+          const { path, to } = edit;
+          outcomes.push(
+            to === null ? await remove(deps, path) : { kept: 0, isForGroup: !tryMove(deps, { ...edit, to }) },
+          );
+        } catch (error) {
+          if (!isMtError(error) && !isErrno(error) && !(error instanceof StaleScan)) throw error;
+          outcomes.push({ error: explain(error, edit.path) });
+        }
+        deps.preconditions.reset();
+        await pauseIfDue(deps);
+      }
+      return outcomes;
+    });
   }
 
   /**
@@ -147,49 +172,6 @@ export class Edits {
   }
 
   /**
-   * Deletes an entry and its descendants from the disk, except those that do not sync.
-   * @returns how many stay, and the group's files that this folder cannot delete: they are not on the disk, or are
-   * another member's.
-   */
-  delete(path: string): Promise<{ kept: number; others: string[] }> {
-    return this.#edit([path], async (deps) => {
-      const { trees, disk, policy, clock } = deps.workspace;
-      const outcome = { kept: 0, others: [] as string[] };
-      const rows = [trees.get(path), ...trees.below(path)];
-      if (rows[0]!.state === 'ignored') {
-        throw new MtError(
-          'INVALID_ARGUMENT',
-          `${path} does not sync, so it could not be restored`,
-          'Delete it in your file manager.',
-        );
-      }
-      // A file that is still being debounced or hashed has no known content under which to archive it.
-      const unread = rows.find(({ local }) => local?.kind === 'unsettled' && local.inode !== '');
-      if (unread) throw new StaleScan(unread.path);
-
-      // The user means to delete a directory, and not to publish the files that stay when its .gitignore goes.
-      if (deps.workspace.exclusions.gitignores.disownChangesBelow(path)) await deps.workspace.checkpoint();
-
-      // Children come first, so that a directory can be empty when its turn comes.
-      for (const row of rows.reverse()) {
-        const { local, remote, state } = row;
-        const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
-        if (local?.kind === 'directory') removeIfEmpty(deps, row.path);
-        else if (isOsMetadata(row)) continue;
-        else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
-        else if (hasContent(remote) && (!local || !policy.mayRemove(remote!))) outcome.others.push(row.path);
-        else if (isSynced) discard(deps, row);
-
-        if (!clock.isSliceOver()) continue;
-        disk.release();
-        await clock.pause();
-        deps.preconditions.reset();
-      }
-      return outcome;
-    });
-  }
-
-  /**
    * Runs `work` on a current scan of `paths`. A refusal does not reach the engine, which would restart as after a
    * crash.
    */
@@ -222,6 +204,76 @@ function explain(error: unknown, path: string): unknown {
   if (error instanceof StaleScan)
     return new MtError('VERSION_CONFLICT', `${error.path} is being changed`, 'Try again in a moment.');
   return isErrno(error) ? fileError(error, path) : error;
+}
+
+/** Deletes an entry and its descendants from the disk, except those that do not sync. */
+async function remove(deps: Deps, path: string): Promise<EditOutcome> {
+  const { trees, policy } = deps.workspace;
+  const outcome = { kept: 0, isForGroup: false };
+  const rows = [trees.get(path), ...trees.below(path)];
+  if (rows[0]!.state === 'ignored') {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${path} does not sync, so it could not be restored`,
+      'Delete it in your file manager.',
+    );
+  }
+  // The folder may not have read the entry from the feed yet.
+  if (!rows[0]!.local && !rows[0]!.remote) outcome.isForGroup = true;
+  // A file that is still being debounced or hashed has no known content under which to archive it.
+  const unread = rows.find(({ local }) => local?.kind === 'unsettled' && local.inode !== '');
+  if (unread) throw new StaleScan(unread.path);
+
+  // The user means to delete a directory, and not to publish the files that stay when its .gitignore goes.
+  if (deps.workspace.exclusions.gitignores.disownChangesBelow(path)) await deps.workspace.checkpoint();
+
+  // Children come first, so that a directory can be empty when its turn comes.
+  for (const row of rows.reverse()) {
+    const { local, remote, state } = row;
+    const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
+    if (local?.kind === 'directory') removeIfEmpty(deps, row.path);
+    else if (isOsMetadata(row)) continue;
+    else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
+    else if (remote && (!local || (remote.kind !== 'directory' && !policy.mayRemove(remote))))
+      outcome.isForGroup = true;
+    else if (isSynced) discard(deps, row);
+    await pauseIfDue(deps);
+  }
+  return outcome;
+}
+
+async function pauseIfDue({ workspace: { clock, disk }, preconditions }: Deps): Promise<void> {
+  if (!clock.isSliceOver()) return;
+  disk.release();
+  await clock.pause();
+  preconditions.reset();
+}
+
+/**
+ * Moves an entry on the disk.
+ * @returns false if it is left to the trackers, as when the disk lacks the entry or its destination, or the folder
+ * lacks the right.
+ */
+function tryMove(deps: Deps, { path, to, replace: replaces }: EntryEdit & { readonly to: string }): boolean {
+  const { trees, policy } = deps.workspace;
+  const row = trees.get(path);
+  const target = trees.get(to);
+  const isAbsent = ({ local, remote }: Row): boolean => !local && remote !== null;
+  const isForeign = ({ remote }: Row): boolean => !!remote && remote.kind !== 'directory' && !policy.mayRemove(remote);
+  const needed = [row, ...(parentOf(to) === '' ? [] : [trees.get(parentOf(to))]), ...(replaces ? [target] : [])];
+  if (row.remote && (needed.some(isAbsent) || [row, ...trees.below(path)].some(isForeign))) return false;
+
+  if (replaces && row.local?.kind === 'file' && target.local?.kind === 'file') {
+    // The trackers replace a file in one step, which History shows as a move. A folder would publish two changes.
+    if ([row, target].every(({ state, local, base }) => state === 'synced' && isSame(local, base?.local))) return false;
+    if (target.state === 'ignored')
+      throw new MtError('FORBIDDEN', `${to} does not sync, so it could not be restored`, 'Keep both files instead.');
+    if (target.remote && !policy.mayEdit(target.remote)) throw forbidden(deps, target);
+    // The source may be gone, and the target must not be archived in vain.
+    requireLocal(deps, path);
+    replace(deps, deps.workspace.diskPath(path), to);
+  } else move(deps, path, to);
+  return true;
 }
 
 function move(deps: Deps, path: string, to: string): void {

@@ -100,6 +100,7 @@ const WRITES: { readonly [T in CommandType]?: (project: Project) => object[] } =
   remove_directory: () => [{}],
   change_publisher: () => [{ user_id: 'cat' }],
   edit_tree: () => [{}, { path: 'new', to: null }],
+  edit_entries: () => ['moved', null].map((to) => ({ edits: [{ path: 'plan', to, replace: false }] })),
   upload: () => [NEW],
   revert: ({ bob, revision }) => [
     { reverts: [{ path: 'plan', expect: bob.at('plan')!.revision, revision, from: null }] },

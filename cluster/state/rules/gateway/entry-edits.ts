@@ -1,0 +1,61 @@
+// The command `edit_entries`: moves and deletes the entries that a user has selected on the page. It applies a bounded
+// prefix of its edits, so the caller repeats it with the rest.
+import { isMtError, MtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import type { EntryEdit } from '../../../../codec/tracker/entry-edits.ts';
+import { requireUnlocked } from '../../access/access.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { JOB_ROWS_PER_COMMAND } from '../../base/limits.ts';
+import type { File } from '../../model/entry.ts';
+import type { Group } from '../../model/records.ts';
+import { isInFolder } from '../../tree/folders.ts';
+import { fileRules, requireCallerInGroup } from '../files/files.ts';
+import { removalRules } from '../files/remove-directory.ts';
+import { applyEdit, editRules, moveOnto } from './edits.ts';
+
+/** An edit of a file costs 1. */
+const COST_MAX = JOB_ROWS_PER_COMMAND / 2;
+/** The least cost of a directory, whose edit reads its tallies and the group's locks. */
+const DIRECTORY_COST = COST_MAX / 10;
+
+export const entryEditRules = {
+  edit_entries(tx, { group_id, edits }) {
+    const { group } = requireCallerInGroup(tx, group_id);
+    let count = 0;
+    for (let cost = 0; count < edits.length && cost < COST_MAX; ) {
+      try {
+        const step = applyEntryEdit(tx, group, edits[count]!);
+        cost += step.cost;
+        if (step.isDone) count++;
+      } catch (error) {
+        // A refused edit has changed nothing. It is the first of the next command, which then fails with its error.
+        if (cost === 0 || !isMtError(error)) throw error;
+        break;
+      }
+    }
+    return { count };
+  },
+} satisfies Partial<Rules>;
+
+function applyEntryEdit(tx: Transaction, group: Group, { path, to, replace }: EntryEdit) {
+  const { entries } = tx.state;
+  const group_id = group.id;
+  const entry = entries.at(group, path);
+  if (!entry) throw new MtError('NO_SUCH_FILE', `"${path}" is no longer in ${group_id}`);
+  const isDirectory = entry.kind === 'directory';
+
+  if (to !== null) {
+    const isOntoFile = replace && to !== path && entry.kind === 'file' && entries.at(group, to)?.kind === 'file';
+    if (isOntoFile && isInFolder(entry)) moveOnto(tx, entry as File, to);
+    else editRules.edit_tree(tx, { group_id, path, to });
+  } else if (isDirectory) {
+    const { files, done } = removalRules.remove_directory(tx, { group_id, path });
+    return { cost: done ? DIRECTORY_COST + files : COST_MAX, isDone: done };
+  } else if (entry.kind === 'file') {
+    requireUnlocked(entry, tx.session().daemon.user);
+    fileRules.remove_file(tx, { group_id, file_name: fileNameOfPath(path) });
+  } else {
+    applyEdit(tx, group, { op: 'remove', path, expect: entry.pathRevision });
+  }
+  return { cost: isDirectory ? DIRECTORY_COST : 1, isDone: true };
+}

@@ -1,0 +1,31 @@
+// The entries that a user has selected on the page. Names are grouped by directory, so that thousands fit one request.
+import * as v from 'valibot';
+import { pathTextSchema } from './entry-order.ts';
+import { join, leafName, parentOf } from './group-path.ts';
+
+/** The size limit of a request with a selection, as JSON. It also fits one frame of the control socket. */
+export const SELECTION_BYTES_MAX = 480 * 1024;
+
+const namesSchema = v.pipe(v.array(pathTextSchema), v.nonEmpty());
+export const selectionSchema = v.pipe(
+  v.array(v.strictObject({ directory: pathTextSchema, names: namesSchema })),
+  v.nonEmpty(),
+);
+export type EntrySelection = v.InferOutput<typeof selectionSchema>;
+
+export function selectionOf(paths: readonly string[]): EntrySelection {
+  const names = new Map<string, string[]>(paths.map((path) => [parentOf(path), []]));
+  for (const path of paths) names.get(parentOf(path))!.push(leafName(path));
+  return [...names].map(([directory, names]) => ({ directory, names }));
+}
+
+/** Returns the selected paths, except those inside a selected directory, which a search may list too. */
+export function pathsOf(selection: EntrySelection): string[] {
+  const paths = new Set(selection.flatMap(({ directory, names }) => names.map((name) => join(directory, name))));
+  return [...paths].filter((path) => !isWithin(parentOf(path), paths));
+}
+
+/** Reports whether the path or one of its directories is among `roots`. */
+export function isWithin(path: string, roots: ReadonlySet<string>): boolean {
+  return path !== '' && (roots.has(path) || isWithin(parentOf(path), roots));
+}

@@ -1,0 +1,29 @@
+// What a change that passes no folder must look up at the trackers: an entry, and the group's ignore rules.
+import { MtError } from '../../../codec/errors.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { IgnoreRules } from '../../folder/rules/ignore.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+
+/** Queries the trackers for the entry at a path; undefined if there is none. */
+export async function findListedEntry(client: TrackerClient, group_id: string, path: string, wait: CallSettings) {
+  const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
+  return (await client.read('browse', { group_id, from: null, ...query }, wait)).entries[0];
+}
+
+/** Reads a group's settings from the first page of its change feed. */
+export async function readGroupSettings(
+  client: TrackerClient,
+  group_id: string,
+  wait: CallSettings,
+): Promise<GroupSettings> {
+  return (await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait)).settings!;
+}
+
+/** Returns the ignore rules of a member's folder, which would never fetch an ignored path. */
+export function ignoreRulesOf({ team, rules }: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
+  return new IgnoreRules({ mode: 'two-way', isTeam: team, group: rules, local: [], nested: [], isDeep: true });
+}
+
+export function ignoredPathError(path: string, rule: string): MtError {
+  return new MtError('INVALID_NAME', `The group ignores "${path}", by the rule ${rule}`, 'Choose another name.');
+}
