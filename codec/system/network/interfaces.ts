@@ -12,6 +12,7 @@ import { MINUTE_MS } from '../../time.ts';
 import { type Lan, ROUTER_ID_LENGTH } from '../../tracker/reach.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { type Route, readRoutes, readRoutesNow } from './routes.ts';
+import { readDefaultSource, readTransientHosts } from './source-address.ts';
 
 /** How long the list of interfaces is cached. Reading it takes milliseconds on Windows. */
 const CACHE_MS = 2_000;
@@ -48,7 +49,7 @@ export interface OwnAddress {
   readonly host: string;
   readonly prefixLength: number;
   readonly kind: InterfaceKind;
-  /** Its interface's preferred route through a router. */
+  /** Its interface's preferred route to other networks. */
   readonly route: Route | null;
 }
 
@@ -155,11 +156,28 @@ export function ownHosts(): string[] {
   return routableAddresses().map(({ host }) => host);
 }
 
-/** Returns `routableAddresses` once the routes are known. For a choice that lasts, such as a server's address. */
+/** Returns the addresses for a choice that lasts, such as a server's, the best first. It waits for the routes. */
 export async function readRoutableAddresses(): Promise<OwnAddress[]> {
   currentAddresses(0);
   await cached.routed;
-  return routableAddresses(cached.addresses);
+  const addresses = routableAddresses(cached.addresses);
+  const source = await readDefaultSource(isIPv4(addresses[0]?.host ?? '0.0.0.0') ? 'udp4' : 'udp6');
+  return rankForServer(addresses, { source, transient: readTransientHosts() });
+}
+
+/**
+ * Puts the kernel's source address first, with two exceptions. A transient address is replaced by a lasting one of its
+ * subnet, and a VPN that has taken the default route does not replace the network that it runs over.
+ */
+export function rankForServer(
+  addresses: readonly OwnAddress[],
+  { source, transient }: { source: string | null; transient: readonly string[] },
+): OwnAddress[] {
+  const lasting = addresses.filter(({ host }) => !transient.includes(host));
+  const usable = lasting.some(({ kind }) => kind !== 'bridge') ? lasting : [...addresses];
+  const chosen = usable.find(({ host }) => host === source) ?? usable.find((own) => source && isInSubnet(source, own));
+  const isOverlay = chosen?.kind === 'tunnel' && usable.some(({ kind, route }) => kind === 'physical' && route);
+  return chosen && !isOverlay ? [chosen, ...usable.filter((own) => own !== chosen)] : usable;
 }
 
 /** Reports whether another computer with this address would be on a physical network of this one. */

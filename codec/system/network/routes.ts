@@ -1,4 +1,5 @@
-// Reads the routes that lead to a router, and the routers' hardware addresses, on each operating system.
+// Reads the routes that lead to a router, and the routers' hardware addresses, on each operating system. On Linux, a
+// default route counts without a router too.
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -11,12 +12,14 @@ const run = promisify(execFile);
 const PROGRAM_MS_MAX = 5_000;
 /** The flag RTF_GATEWAY in Linux's tables. */
 const TO_ROUTER = 2;
+/** The flag RTF_REJECT, of a route such as `unreachable default`. */
+const REJECTS = 0x200;
 const IPV4 = /^\d+(\.\d+){3}$/;
 
 export interface Route {
   /** The interface's name. On Windows, its address. */
   readonly device: string;
-  /** The router's IPv4 address; null for an IPv6 route. */
+  /** The router's IPv4 address; null for an IPv6 route, and if there is no router. */
   readonly router: string | null;
   /** null if the neighbour cache lacks it. */
   readonly routerMac: string | null;
@@ -79,9 +82,12 @@ export function parseRoutes(system: System, { routes, ipv6Routes = '', neighbour
 const ROW_PARSERS: Record<System, (columns: string[]) => Row | []> = {
   // /proc/net/route, whose addresses are in hex, in host byte order.
   linux: ([device = '', , gateway = '', flags = '', , , metric, mask]) => {
-    if (!(Number.parseInt(flags, 16) & TO_ROUTER) || !/^[\dA-F]{8}$/.test(gateway)) return [];
+    if (!/^[\dA-F]{8}$/.test(gateway)) return [];
+    const bits = Number.parseInt(flags, 16);
+    const isDefault = mask === '00000000' && !(bits & REJECTS);
+    if (!(bits & TO_ROUTER)) return isDefault ? { device, router: null, isDefault, metric: Number(metric) } : [];
     const router = new Uint8Array(Uint32Array.of(Number.parseInt(gateway, 16)).buffer).join('.');
-    return { device, router, isDefault: mask === '00000000', metric: Number(metric) };
+    return { device, router, isDefault, metric: Number(metric) };
   },
   // netstat lists the preferred route first. Before macOS 10.15, two counts precede the interface.
   macos: ([destination, router = '', flags = '', ...rest]) => {

@@ -10,6 +10,7 @@ import {
   isOnLocalNetwork,
   type OwnAddress,
   ownLan,
+  rankForServer,
 } from '../../../../codec/system/network/interfaces.ts';
 import type { Route } from '../../../../codec/system/network/routes.ts';
 import { netnsRefusal, withNetns } from '../../../harness/netns.ts';
@@ -136,6 +137,51 @@ test("a container that announces its host's address reports no network", () => {
   assert.is(lanOf({ cidr: '172.18.0.2/16', route: {} }, null, '192.168.1.5'), null);
   assert.ok(lanOf(LAN, null, '198.51.100.7'));
 });
+
+test("a server takes the kernel's source, unless it is temporary or a VPN's over a routed network", () => {
+  const first = (addresses: OwnAddress[], source: string, transient: string[] = []) =>
+    rankForServer(addresses, { source, transient })[0]!.host;
+  const storage = { name: 'eth1', cidr: '10.9.0.5/24' };
+  assert.is(first(computer(LAN, storage), '10.9.0.5'), '10.9.0.5');
+  assert.is(first(computer(LAN, { ...VPN, route: {} }), '10.8.0.5'), '192.168.1.5');
+  assert.is(first(computer(storage, { ...VPN, route: {} }), '10.8.0.5'), '10.8.0.5');
+  const ipv6 = ['2001:db8::abcd', 'fd00::5', '2001:db8::5'].map((host, at) => ({
+    name: `eth${at}`,
+    cidr: `${host}/64`,
+  }));
+  assert.is(first(computer(...ipv6), '2001:db8::abcd', ['2001:db8::abcd']), '2001:db8::5');
+});
+
+const NETWORKS = {
+  'a default route without a router': [
+    '10.2.0.5',
+    'ip addr add 10.1.0.5/24 dev a; ip addr add 10.2.0.5/24 dev b; ip route add default dev b',
+  ],
+  'a default route with a source': [
+    '10.2.0.6',
+    `ip addr add 10.2.0.5/24 dev b; ip addr add 10.2.0.6/24 dev b; ip route add default via 10.2.0.1 src 10.2.0.6`,
+  ],
+  'a temporary IPv6 address': [
+    '2001:db8::5',
+    `echo 2 > /proc/sys/net/ipv6/conf/b/use_tempaddr; echo 0 > /proc/sys/net/ipv6/conf/b/accept_dad
+    ip addr add fd00::5/64 dev a nodad; ip addr add 2001:db8::5/64 dev b nodad mngtmpaddr; ip -6 route add default dev b
+    ip addr show dev b | grep -q 'global temporary'`,
+  ],
+};
+for (const [name, [expected, setUp]] of Object.entries(NETWORKS)) {
+  testOrSkip(test, `a server finds its address with ${name}`, netnsRefusal(), () =>
+    withNetns([], async (netns) => {
+      const module = JSON.stringify(import.meta.resolve('../../../../codec/system/network/interfaces.ts'));
+      // A device is listed only once its carrier is up.
+      const print = `const { readRoutableAddresses } = await import(${module});
+        while (!os.networkInterfaces().b) await timers.promises.setTimeout(10);
+        console.log((await readRoutableAddresses())[0].host);`;
+      const script = `ip link add name a up type veth peer name b; ip link set dev b up; ${setUp}; exec "$@"`;
+      const command = ['netns', 'exec', netns, 'sh', '-ec', script, 'sh', process.execPath, '-e', print];
+      assert.is(execFileSync('ip', command, { encoding: 'utf8', timeout: 60_000 }).trim(), expected);
+    }),
+  );
+}
 
 const whyNoDevices = netnsRefusal() ?? (existsSync('/dev/net/tun') ? null : 'there is no /dev/net/tun');
 testOrSkip(test, "Linux's devices are classified by type and route, whatever their names", whyNoDevices, () =>
