@@ -12,7 +12,9 @@ import {
 } from '../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
-import { idSchema, requireId, similarUserError } from '../../codec/ids.ts';
+import { idSchema, printable, requireId, similarUserError } from '../../codec/ids.ts';
+import { ID_LENGTH_MAX } from '../../codec/limits.ts';
+import { foldLetters } from '../../codec/search.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
 import {
@@ -50,6 +52,7 @@ type Opened = Result<ControlApi, 'open_invitation'>;
 
 const CODE_UNUSED =
   "You were logged in already, so the code was not used. If it is for an operator's app, run mt logout, and then this command again.";
+const NAME_PROMPT = 'Your name here';
 const SCRIPT_ON_SERVER =
   'On the server, a script creates an account with mt trackerd users add <user_id>, and then runs mt login <user_id>. Both take --password-stdin.';
 
@@ -112,7 +115,8 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const invitation = text === null ? null : decodeInvitation(text);
     const code = text === null ? null : extractInvitation(text);
     const cluster = invitation ?? (await ownCluster(process.env));
-    const typedName = args.user_id === undefined ? undefined : requireId('user', args.user_id);
+    const mayAsk = this.canAsk && !fromStdin;
+    const typedName = args.user_id === undefined ? undefined : await this.#correctName(args.user_id, mayAsk);
 
     const here = await this.#userHere(cluster, flags['data-dir']);
     // There are three kinds of code. An invitation admits an account, a login code replaces the second factor of an
@@ -273,6 +277,14 @@ It starts the daemon, creates your account and makes you a member of the invitat
     return status.user_id;
   }
 
+  /** Returns a valid user name. It proposes one for an invalid name, and prompts again. @throws MtError INVALID_NAME */
+  async #correctName(typed: string, mayAsk: boolean): Promise<string> {
+    if (v.is(idSchema, typed) || !mayAsk) return requireId('user', typed);
+    const reason = typed.includes('@') ? 'is an e-mail address, not a user name' : 'cannot be a user name';
+    this.warning(`"${printable(typed)}" ${reason}. Use letters (a-z), digits, dots, hyphens and underscores.`);
+    return await this.#correctName(await askLine(NAME_PROMPT, nameFrom(typed), this.signal), true);
+  }
+
   /**
    * Reads the user's name and password, prompting where needed.
    * @param known the password, if it came with the code.
@@ -284,7 +296,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     source: { argument: string | undefined; fromStdin: boolean },
     isLogin: boolean,
   ) {
-    const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
+    const user_id = name ?? (await this.#correctName(await askLine(NAME_PROMPT, suggestedName(), this.signal), true));
     const found = await this.rpc('find_user', { user_id });
     if (found.user_id === null && found.similar !== null) throw similarUserError(user_id, found.similar);
     const isNew = !found.user_id;
@@ -301,6 +313,13 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const asking = { ...source, isNew, userId: user_id, noInput: this.globals['no-input'], signal: this.signal };
     return { user_id, password: known ?? (await readPassword(prompt, asking)) };
   }
+}
+
+/** Derives a user name from an e-mail address or a full name, such as `zoe.li` from `Zoë Li`. */
+function nameFrom(typed: string): string | undefined {
+  const [local = ''] = typed.replace(/.*</, '').split(/[@+]/);
+  const words = foldLetters(local).match(/[a-z\d][\w-]*/g) ?? [];
+  return words.join('.').slice(0, ID_LENGTH_MAX) || undefined;
 }
 
 /** The system's user name, if it is a valid user id. */

@@ -99,7 +99,8 @@ test(
     await asked.shows('The code: ');
     asked.type(`Hello,\r${again.code}\rBye\r`);
     for (const [question, answer] of [
-      ['Your name here', 'cy'],
+      ['Your name here', 'Cy+mt@example.org'],
+      ['Your name here [cy]', ''],
       ['A password for cy', 'one password'],
       ['Repeat', 'two'],
     ]) {
