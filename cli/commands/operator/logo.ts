@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { LOGO_BYTES_MAX, logoProblem } from '../../../codec/content/logo.ts';
+import { LOGO_BYTES_MAX, newLogoProblem } from '../../../codec/content/logo.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { printable } from '../../../codec/ids.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
@@ -34,7 +34,7 @@ async function readLogo(path: string): Promise<string> {
     throw new MtError('INVALID_ARGUMENT', `The file "${printable(path)}" ${reason}`);
   });
   const logo = bytes.toString('base64');
-  const problem = logoProblem(logo);
+  const problem = newLogoProblem(logo);
   if (problem === null) return logo;
   throw new MtError('INVALID_ARGUMENT', problem, 'Export it as a PNG image about 400 pixels wide.');
 }

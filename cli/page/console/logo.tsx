@@ -1,7 +1,7 @@
 // Sets the firm's logo, which the pages of links show.
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { LOGO_BYTES_MAX, logoProblem, logoTypeOf } from '../../../codec/content/logo.ts';
+import { LOGO_BYTES_MAX, logoTypeOf, newLogoProblem } from '../../../codec/content/logo.ts';
 import { rpc } from '../api/server.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -16,7 +16,7 @@ function LogoDialog({ onClose }: { onClose: () => void }): JSX.Element {
     const head = input.files?.[0]?.slice(0, LOGO_BYTES_MAX + 1) ?? new Blob();
     const bytes = new Uint8Array(await head.arrayBuffer().catch(() => new ArrayBuffer(0)));
     const logo = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
-    input.setCustomValidity(logoProblem(logo) ?? '');
+    input.setCustomValidity(newLogoProblem(logo) ?? '');
     setChosen(input.reportValidity() ? logo : null);
   };
   const save = async (logo: string | null): Promise<void> => {
