@@ -124,11 +124,23 @@ export class PageSelector<T> {
   }
 
   #compare(a: Ranked<unknown>, b: Ranked<unknown>): number {
-    if (a.key.is_directory !== b.key.is_directory) return a.key.is_directory ? -1 : 1;
-    const order =
-      compare(a.key.value, b.key.value) || compareNaturally(a.name, b.name) || compare(a.key.path, b.key.path);
-    return this.#sign * order;
+    return compareRanked(a, b, this.#sign);
   }
+}
+
+/** Sorts the entries of one directory as a listing by name does. */
+export function sortedByName<T extends Pick<Sortable, 'path' | 'kind'>>(entries: readonly T[]): T[] {
+  return entries
+    .map((entry) => ranked({ path: entry.path, is_directory: entry.kind === 'directory', value: 0 }, entry))
+    .sort((a, b) => compareRanked(a, b, 1))
+    .map(({ item }) => item);
+}
+
+function compareRanked(a: Ranked<unknown>, b: Ranked<unknown>, sign: 1 | -1): number {
+  if (a.key.is_directory !== b.key.is_directory) return a.key.is_directory ? -1 : 1;
+  const order =
+    compare(a.key.value, b.key.value) || compareNaturally(a.name, b.name) || compare(a.key.path, b.key.path);
+  return sign * order;
 }
 
 function ranked<T>(key: SortKey, item: T, leaf = key.path.slice(key.path.lastIndexOf('/') + 1)): Ranked<T> {

@@ -1,6 +1,7 @@
 // Serves a link's content: the pages of its files and directories, and their bytes.
 import { posix } from 'node:path';
 import { contentGoneError, type TreeNode } from '../../../codec/content/file-tree.ts';
+import { sortedByName } from '../../../codec/entry-order.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { versionSegmentOf, versionUrlOf } from '../../../codec/http/version-address.ts';
 import { type Archive, zipOf } from '../../../codec/http/zip.ts';
@@ -11,8 +12,12 @@ import type { Download, Downloads, TreeChoice } from './downloads.ts';
 import { type Exchange, isResuming, queryOf } from './exchange.ts';
 import { TIMEOUTS } from './limits.ts';
 import { linkTargetOf, trimmedAddressOf } from './link-address.ts';
-import { directoryPage, filePage, sendPage } from './link-pages.ts';
+import { directoryPage, filePage, type ListedPage, sendPage } from './link-pages.ts';
 import type { LinkVisit } from './link-visit.ts';
+
+const ENTRIES_PER_PAGE = 1_000;
+/** Bounds the work of one request. A larger directory is sorted in parts of about this many entries. */
+const SORTED_ENTRIES_MAX = 10_000;
 
 /** Responds to a link's visitor with the page or the bytes of the requested file or directory. */
 export async function serveContent(context: RouteContext, visit: LinkVisit, access: ReadAccess): Promise<void> {
@@ -112,12 +117,29 @@ async function sendArchiveVersion(
 }
 
 /**
- * Lists one page of a directory, from the name in the query on. A cursor has the full path in the group, so only its
- * last name is exposed.
+ * Lists one page of a directory, in the order of the members' page. The trackers list by code point, so the gateway
+ * reads the entries from the query's name `from` on, sorts them, and leaves out the first `skip`. A cursor has the full
+ * path in the group, so only its last name is exposed.
  */
-async function listed(downloads: Downloads, exchange: Exchange, from: TreeChoice, path: string) {
-  const first = (queryOf(exchange).get('from') ?? '').slice(0, 255).replaceAll('/', '').toWellFormed();
-  const cursor = first === '' ? null : { revision: from.revision!, from: first };
-  const { next, ...page } = await downloads.treeOf(from).list(path, cursor, exchange.signal);
-  return { ...page, next: next && posix.basename(next.from) };
+async function listed(downloads: Downloads, exchange: Exchange, choice: TreeChoice, path: string): Promise<ListedPage> {
+  const query = queryOf(exchange);
+  const from = (query.get('from') ?? '').slice(0, 255).replaceAll('/', '').toWellFormed();
+  const skip = Number(/^\d{1,9}$/.exec(query.get('skip') ?? '')?.[0] ?? 0);
+
+  const tree = downloads.treeOf(choice);
+  const all: TreeNode[] = [];
+  const leftOut = { hidden: 0, deleted: 0 };
+  let cursor = from === '' ? null : { revision: choice.revision!, from };
+  do {
+    const page = await tree.list(path, cursor, exchange.signal);
+    all.push(...page.nodes);
+    leftOut.hidden += page.left_out?.hidden ?? 0;
+    leftOut.deleted += page.left_out?.deleted ?? 0;
+    cursor = page.next;
+  } while (cursor !== null && all.length < SORTED_ENTRIES_MAX);
+
+  const end = skip + ENTRIES_PER_PAGE;
+  const nextPart = cursor && { from: posix.basename(cursor.from), skip: '0' };
+  const next = end < all.length ? { from, skip: String(end) } : nextPart;
+  return { nodes: sortedByName(all).slice(skip, end), leftOut, next: next && new URLSearchParams(next) };
 }

@@ -2,7 +2,7 @@
 // else of the group.
 
 import { posix } from 'node:path';
-import { describeLeftOut, type FileNode, type TreeNode, type TreePage } from '../../../codec/content/file-tree.ts';
+import { describeLeftOut, type FileNode, type LeftOut, type TreeNode } from '../../../codec/content/file-tree.ts';
 import { FILE_ICONS, fileKindOf } from '../../../codec/http/file-icons.ts';
 import { isViewable } from '../../../codec/http/file-types.ts';
 import { isMostlyPictures, mayHaveThumbnail } from '../../../codec/http/pictures.ts';
@@ -25,6 +25,14 @@ interface LinkLocation {
   readonly path: string;
   /** Returns the URL of a node's bytes, in the version that the page shows. */
   readonly urlOf: (node: TreeNode) => string;
+}
+
+/** One page of a directory's sorted entries. */
+export interface ListedPage {
+  readonly nodes: readonly TreeNode[];
+  readonly leftOut: LeftOut;
+  /** The query of the next page. */
+  readonly next: URLSearchParams | null;
 }
 
 /** Sends an HTML page, and resolves once the response has closed. */
@@ -85,7 +93,7 @@ ${isViewable(name) && html`<a hidden data-view="${name}" data-open="${String(ope
 export function directoryPage(
   location: LinkLocation,
   directory: TreeNode,
-  { nodes, next, left_out }: Omit<TreePage, 'next'> & { next: string | null },
+  { nodes, next, leftOut }: ListedPage,
 ): Markup {
   const { link, path } = location;
   const top = link.title ?? link.names?.group ?? location.top;
@@ -95,9 +103,7 @@ export function directoryPage(
     .map((name, depth) => html`<a href="${hrefOf(location, names.slice(0, depth).join('/'))}">${name}</a>`);
 
   const isGrid = isMostlyPictures(nodes);
-  const rows = nodes
-    .toSorted((a, b) => Number(a.kind === 'file') - Number(b.kind === 'file'))
-    .map((node) => (isGrid ? tileOf(location, node) : rowOf(location, node)));
+  const rows = nodes.map((node) => (isGrid ? tileOf(location, node) : rowOf(location, node)));
 
   return page(
     names.at(-1) ?? top,
@@ -105,8 +111,8 @@ export function directoryPage(
 ${link.is_partial && html`<p class="problem">${OLD_LINK_MESSAGE}.</p>`}
 <a class="button" href="${location.urlOf(directory)}">Download all as ZIP</a>
 ${rows.length > 0 ? html`<ul class="${isGrid ? 'grid' : 'files'}">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
-${left_out !== undefined && html`<p class="quiet" id="left-out">${describeLeftOut(left_out)}</p>`}
-${next !== null && html`<a href="${hrefOf(location, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
+${leftOut.hidden + leftOut.deleted > 0 && html`<p class="quiet" id="left-out">${describeLeftOut(leftOut)}</p>`}
+${next !== null && html`<a href="${hrefOf(location, path)}?${String(next)}">More files</a>`}`,
     firmOf(link),
   );
 }

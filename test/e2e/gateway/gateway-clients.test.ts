@@ -232,11 +232,13 @@ runSideBySide('clients of the gateway', [
       const link = await linkTo(a, 'item');
       const saved = scene.bob.path(`${a.group}.zip`);
       const first = (await visitor.send(link.page)).text;
-      const second = (await visitor.send(/href="([^"]+)">More files/.exec(first)![1]!)).text;
+      const second = (await visitor.send(/href="([^"]+)">More files/.exec(first)![1]!.replace('&#38;', '&'))).text;
       assert.equal(
         [first, second].map((page) => page.split('<li>').length - 1),
         [1_000, 101],
       );
+      const names = [...(first + second).matchAll(/data-view="([^"]+)"/g)].map(([, name]) => name!);
+      assert.equal(names, names.toSorted(new Intl.Collator('en', { numeric: true }).compare));
       assert.is((await a.ok<{ entries: unknown[] }>('ls', 'item')).entries.length, 1_101);
       await visitor.curl('-f', '-o', saved, link.bytes);
       assert.is((await runTool('unzip', ['-q', saved, '-d', `${saved}.d`])).code, 0);
