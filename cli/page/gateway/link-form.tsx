@@ -1,7 +1,9 @@
 // The script of an upload link's page. The form works without it. With it, a drop zone takes the form's place, and
 // files and directories go through the upload queue.
+import { signal } from '@preact/signals';
 import { type JSX, render } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { plural } from '../../render/numbers.ts';
 import { RequestError } from '../api/server.ts';
 import {
   type DroppedItem,
@@ -19,10 +21,11 @@ import { loadTus, TusTask } from '../transfers/tus.ts';
 import { useDrop } from '../transfers/use-drop.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { maskBidiInViews } from '../widgets/mask-bidi.ts';
-import { Delivery, type Outcome, recall, remember } from './delivery.ts';
+import { Deliveries, type Delivery, type Outcome, recall, remember } from './delivery.ts';
 
 const EMPTY_DIRECTORY: Skip = { skipped: 'This folder is empty.' };
-const ARRIVED: Skip = { skipped: 'It arrived earlier.' };
+/** The task of a file that arrived before a reload. It counts as uploaded. */
+const ARRIVED: Task = { send: async () => undefined };
 const HIDDEN: Skip = { skipped: 'This link takes no hidden files or folders.' };
 /** Matches a hidden entry of a dropped directory, such as `.git` or Word's lock file. */
 const HIDDEN_IN_DIRECTORY = /\/(\.|~\$)/;
@@ -31,6 +34,9 @@ const form = document.querySelector('form')!;
 const endpoint = form.dataset.endpoint!;
 const nameField = form.querySelector<HTMLInputElement>('[name=visitor_name]')!;
 const NAME_KEY = 'visitor name';
+const deliveries = new Deliveries(endpoint);
+/** The deliveries that a reload has cut off, until they continue. */
+const interrupted = signal(deliveries.unfinished);
 
 function UploadPage(): JSX.Element {
   const { isOver, listeners } = useDrop(send);
@@ -44,6 +50,11 @@ function UploadPage(): JSX.Element {
 
   return (
     <>
+      {interrupted.value.map((delivery) => (
+        <p key={delivery.listing.key} class="problem" role="status">
+          {describeInterruption(delivery)}
+        </p>
+      ))}
       <div class="drop-zone">
         <Icon name="cloud" />
         <p>Drop files or a folder here</p>
@@ -56,6 +67,15 @@ function UploadPage(): JSX.Element {
       {isOver && <div class="drop-here">Drop files or a folder to upload them</div>}
     </>
   );
+}
+
+function describeInterruption(delivery: Delivery): string {
+  const { directory } = delivery.listing;
+  const arrivedCount = delivery.count('arrived');
+  const progress = `${arrivedCount} of ${plural(arrivedCount + delivery.count('pending'), 'file')}`;
+  return directory === ''
+    ? `Your upload was interrupted after ${progress}. Drop or choose the same files again, and it continues.`
+    : `Your upload of “${directory}” was interrupted after ${progress}. Drop or choose that folder again, and it continues.`;
 }
 
 function Picker({ text, isForDirectory }: { text: string; isForDirectory: boolean }): JSX.Element {
@@ -81,7 +101,7 @@ function Picker({ text, isForDirectory }: { text: string; isForDirectory: boolea
 
 function send(items: readonly DroppedItem[]): void {
   document.getElementById('room')?.remove();
-  // A delivery is recognised by its list of files, which a picker returns in any order.
+  // A picker returns the files in any order.
   enqueue(
     items.toSorted((a, b) => (a.path < b.path ? -1 : 1)),
     planDrop,
@@ -97,19 +117,17 @@ async function planDrop(items: readonly DroppedItem[]): Promise<(Task | Skip)[]>
     else files.push({ path: item.path, content: item.content as File, at });
   }
 
-  const deliveries: Delivery[] = [];
+  const ofDrop: Delivery[] = [];
   const forgetIfComplete = (): void => {
-    if (deliveries.every(({ isComplete }) => isComplete)) for (const delivery of deliveries) delivery.forget();
+    if (ofDrop.every(({ isComplete }) => isComplete)) deliveries.forget(ofDrop);
   };
-  for (const [directory, some] of groupBy(files, ({ path }) => path.slice(0, path.indexOf('/') + 1))) {
-    const delivery = await Delivery.of(endpoint, some, randomId());
-    deliveries.push(delivery);
-    for (const [index, { path, content, at }] of some.entries()) {
-      const metadata = {
-        filename: path,
-        key: `${delivery.key}-${index}`,
-        ...(directory && { directory_key: delivery.key }),
-      };
+  for (const [directory, some] of groupBy(files, ({ path }) => path.substring(0, path.indexOf('/')))) {
+    const { delivery, indexes } = deliveries.add(directory, some, randomId());
+    const { key } = delivery.listing;
+    ofDrop.push(delivery);
+    for (const [position, { path, content, at }] of some.entries()) {
+      const index = indexes[position]!;
+      const metadata = { filename: path, key: `${key}-${index}`, ...(directory && { directory_key: key }) };
       const task = taskOf(content, metadata, (outcome) => {
         delivery.mark(index, outcome);
         forgetIfComplete();
@@ -117,6 +135,7 @@ async function planDrop(items: readonly DroppedItem[]): Promise<(Task | Skip)[]>
       plans.set(at, delivery.hasArrived(index) ? ARRIVED : task);
     }
   }
+  interrupted.value = interrupted.value.filter((delivery) => !ofDrop.includes(delivery));
   forgetIfComplete();
   return items.map((_, at) => plans.get(at)!);
 }

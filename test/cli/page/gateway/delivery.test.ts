@@ -1,7 +1,7 @@
 // Which drops continue a visitor's upload. A map stands for the tab's session storage.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Delivery } from '../../../../cli/page/gateway/delivery.ts';
+import { Deliveries } from '../../../../cli/page/gateway/delivery.ts';
 import { safety } from '../../../harness/safety.ts';
 
 const test = suite("a visitor's delivery");
@@ -16,25 +16,41 @@ function openTab(): void {
   Object.defineProperty(globalThis, 'sessionStorage', { value, configurable: true });
 }
 
-function drop(newKey: string, { link = '/d/1', path = 'd/b', text = 'b', lastModified = 1 } = {}): Promise<Delivery> {
-  const first = { path: 'd/a', content: new File(['a'], 'a', { lastModified: 1 }) };
-  return Delivery.of(link, [first, { path, content: new File([text], 'b', { lastModified }) }], newKey);
+/** Drops files on a page that was just loaded. Each is a name in `d`, optionally with a colon and its text. */
+function drop(newKey: string, names: readonly string[], { link = '/d/1', lastModified = 1 } = {}) {
+  const files = names.map((described) => {
+    const [name, text = ''] = described.split(':');
+    return { path: `d/${name}`, content: new File([text], name!, { lastModified }) };
+  });
+  const { delivery, indexes } = new Deliveries(link).add('d', files, newKey);
+  return { delivery, key: delivery.listing.key, indexes, arrived: indexes.map((index) => delivery.hasArrived(index)) };
 }
 
-test('only the same files, through the same link and in the same tab, continue it', async () => {
+test('a directory continues with a file more, less or changed, and each file keeps its index', () => {
   openTab();
-  const first = await drop('first');
-  first.mark(0, 'arrived');
-  first.mark(1, 'skipped');
-  const again = await drop('new');
-  assert.equal([again.key, again.hasArrived(0), again.hasArrived(1)], ['first', true, false]);
+  drop('first', ['b', 'c', 'd']).delivery.mark(0, 'arrived');
+  const more = drop('new', ['a', 'b', 'c', 'd']);
+  safety.equal([more.key, more.indexes, more.arrived], ['first', [3, 0, 1, 2], [false, true, false, false]]);
 
-  for (const difference of [{ link: '/d/2' }, { path: 'd/c' }, { text: 'bb' }, { lastModified: 2 }]) {
-    const other = await drop('new', difference);
-    safety.equal([other.key, other.hasArrived(0)], ['new', false], JSON.stringify(difference));
-  }
+  const changed = drop('new', ['b:edited', 'c']);
+  safety.equal([changed.key, changed.indexes, changed.arrived], ['first', [4, 1], [false, false]]);
+  assert.is(new Deliveries('/d/1').unfinished.length, 1);
+  for (const index of changed.indexes) changed.delivery.mark(index, 'arrived');
+  assert.is(new Deliveries('/d/1').unfinished.length, 0);
+});
+
+test('a directory without a common file, through another link or in another tab begins anew', () => {
   openTab();
-  safety.is((await drop('new')).key, 'new');
+  drop('first', ['a', 'b']).delivery.mark(0, 'arrived');
+  const others = [
+    drop('1', ['a'], { link: '/d/2' }),
+    drop('2', ['c']),
+    drop('3', ['a:other']),
+    drop('4', ['a'], { lastModified: 2 }),
+  ];
+  openTab();
+  others.push(drop('5', ['a']));
+  for (const [at, { key, arrived }] of others.entries()) safety.equal([key, arrived], [String(at + 1), [false]]);
 });
 
 test.run();
