@@ -36,6 +36,8 @@ import { escapeForTerminal } from '../render/escape.ts';
 import {
   audienceOf,
   describeDownloads,
+  describeEndedLinks,
+  describeExposedUploads,
   describeIgnoredUploads,
   describeLeftOutFiles,
   describeLink,
@@ -149,7 +151,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       helpValue: 'LINK_ID',
       exclusive: ['allow', 'resume', 'revoke', 'extend'],
     }),
-    yes: Flags.boolean({ description: 'Do not ask before --resume' }),
+    yes: Flags.boolean({ description: 'Do not ask before --resume or --allow, or before a link that exposes uploads' }),
     allow: Flags.string({
       description: "Who may make links in the group. The others' links end",
       options: linkMakersSchema.options,
@@ -184,7 +186,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
     if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
     if (flags.extend !== undefined) return await this.#extend(group_id, linkIdOf(group_id, flags.extend), flags.days!);
-    if (flags.allow !== undefined) return await this.#allow(group_id, flags.allow as LinkMakers);
+    if (flags.allow !== undefined) return await this.#allow(group_id, flags.allow as LinkMakers, flags.yes);
     if (args.path === undefined) return await this.#list(group_id);
     await this.#create(group_id, args.path, flags);
   }
@@ -192,6 +194,8 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   async #create(group_id: string, typedPath: string, flags: LinkFlags): Promise<void> {
     const terms = termsOf(flags);
     const { path } = await this.readPath(group_id, typedPath, { allowTop: true });
+    const { links } = await this.rpc('list_links', { group_id });
+    await this.#confirmIf(describeExposedUploads({ path, ...terms }, links), 'Make the link?', flags.yes);
     const password = flags['password-stdin'] ? await this.#readPassword() : null;
     const request = { group_id, path, password, ...terms, timeout_ms: this.timeoutMs };
     const link = await this.rpc('create_link', request, { unbounded: true });
@@ -212,6 +216,10 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     if (terms.mode === 'fixed' && terms.life_ms > VERSION_RETENTION_MS) {
       this.warning('a file that is changed leaves this link 30 days later. --newest follows changes.');
     }
+  }
+
+  async #confirmIf(warning: string | null, question: string, isConfirmed: boolean): Promise<void> {
+    if (warning) await this.confirm([escapeForTerminal(warning)], question, { mayAsk: this.canAsk && !isConfirmed });
   }
 
   /**
@@ -319,7 +327,10 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.done(json, `The link ${link_id} works again. Its visitors can ${effect}.`);
   }
 
-  async #allow(group_id: string, allow: LinkMakers): Promise<void> {
+  async #allow(group_id: string, allow: LinkMakers, isConfirmed: boolean): Promise<void> {
+    const { links } = await this.rpc('list_links', { group_id });
+    const { members } = await this.rpc('list_members', { group_id });
+    await this.#confirmIf(describeEndedLinks(allow, links, members), 'Change the setting?', isConfirmed);
     await this.rpc('allow_links', { group_id, allow });
     this.done({ group_id, allow }, `${LINK_MAKER_LABELS[allow]} may make links in ${group_id} now.`);
   }

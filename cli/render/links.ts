@@ -2,7 +2,7 @@
 
 import type { CreatedLink, Disclosure, IgnoredUpload } from '../../codec/control/link-control.ts';
 import { describeVisitor } from '../../codec/text/link-text.ts';
-import type { LinkMakers, LinkRow, LinkSuspension } from '../../codec/tracker/link-api.ts';
+import type { LinkMakers, LinkMode, LinkRow, LinkSuspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 
 /** The label for each setting of who may create public links. */
@@ -50,6 +50,46 @@ export function describeLinkProblem({
     return `${partly_checked ? 'at least ' : ''}${filesText(deleted_files)} deleted, and left out`;
   if (gone_files === 0) return incomplete ? 'changed files are gone' : null;
   return `${partly_checked || incomplete ? 'at least ' : ''}${filesText(gone_files)} gone`;
+}
+
+/** Says how many links a new setting of who may make them would end. @returns null if it ends none. */
+export function describeEndedLinks(
+  allow: LinkMakers,
+  links: readonly LinkRow[],
+  members: readonly { readonly user_id: string; readonly role?: string | undefined }[],
+): string | null {
+  const managers = new Set(
+    members.flatMap(({ user_id, role }) => (role === 'owner' || role === 'admin' ? user_id : [])),
+  );
+  const { length } = links.filter(
+    ({ user_id }) => allow === 'nobody' || (allow === 'admins' && !managers.has(user_id)),
+  );
+  if (length === 0) return null;
+  return `${length === 1 ? '1 link stops' : `${length} links stop`} working for good. Changing the setting back does not undo that.`;
+}
+
+/**
+ * Warns that visitors' uploads would be visible through a download link, if this link joined the others. The result
+ * contains untrusted paths. @returns null if they would not.
+ */
+export function describeExposedUploads(
+  { path, mode, hidden = false }: { path: string; mode: LinkMode; hidden?: boolean | undefined },
+  links: readonly LinkRow[],
+): string | null {
+  if (mode === 'upload') {
+    const outer = links.find((link) => link.newest && isShownBy(link.path, path, link.shows_hidden));
+    if (!outer) return null;
+    return `${outer.path || 'The whole group'} has a download link, so its visitors will see the uploaded files.`;
+  }
+  const inner = links.find((link) => link.upload && isShownBy(path, link.path, hidden));
+  if (!inner || (mode === 'fixed' && inner.received?.files === 0)) return null;
+  return `${inner.path || 'The whole group'} has an upload link, whose visitors may have been told that no other visitor sees their files. This link shows them.`;
+}
+
+/** Reports whether a link to `root` shows a path. */
+function isShownBy(root: string, path: string, showsHidden = false): boolean {
+  const below = root === '' ? `/${path}` : path.slice(root.length);
+  return (root === '' || `${path}/`.startsWith(`${root}/`)) && (showsHidden || !below.includes('/.'));
 }
 
 /** Describes the uploads that an ignore rule keeps out of the folder. The result contains untrusted paths and rules. */

@@ -21,6 +21,7 @@ import { ProgressLine } from '../widgets/progress-line.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { EntryActions, NewFolderButton } from './entry-actions.tsx';
 import { type Sorting, SortMenu, Tile } from './grid.tsx';
+import { LinkButton } from './links.tsx';
 import { lockedBy } from './locks.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
 import { CopiesBadge, SpaceButtons, withSortedDirectories } from './space.tsx';
@@ -133,6 +134,7 @@ export function FileManager(props: FileManagerProps) {
             </label>
             <SortMenu sorting={sorting} onSort={setSorting} />
             {canEdit && !isStopped && <NewFolderButton groupId={groupId} directory={directory} />}
+            {directory !== '' && <LinkButton groupId={groupId} entry={{ path: directory, kind: 'directory' }} isOpen />}
             {hasPictures && (
               <button
                 type="button"

@@ -19,6 +19,8 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import {
   audienceOf,
   describeDownloads,
+  describeEndedLinks,
+  describeExposedUploads,
   describeLeftOutFiles,
   describeLink,
   describeLinkProblem,
@@ -38,6 +40,7 @@ import { manages, userId } from '../state/page-state.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
+import { choose } from '../widgets/question.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
@@ -51,6 +54,7 @@ const GB_BYTES = 2 ** 30;
 /** Keeps the limit in bytes a safe integer. */
 const GB_MAX = 1_000_000;
 const KEPT_FOR_30_DAYS = 'If a file is changed, this link offers the old version for only 30 more days.';
+const SHOWS_HIDDEN = 'Anybody who has this link will be able to read its hidden files, such as .env.';
 const MODES: Readonly<Record<LinkMode, string>> = {
   fixed: 'Download it as it is now',
   newest: 'Download its newest version',
@@ -63,28 +67,40 @@ export function useLinks(groupId: Id) {
   return isGuest.value ? { ...query, data: null } : query;
 }
 
+interface LinkButtonProps {
+  readonly groupId: Id;
+  readonly entry: Pick<EntryRow, 'path' | 'kind'>;
+  /** The entry is the directory that the page lists. */
+  readonly isOpen?: boolean;
+}
+
 /** The "Make a link" button. It is shown only to those who may create links, once a gateway runs. */
-export function LinkButton({ groupId, entry }: { groupId: Id; entry: Pick<EntryRow, 'path' | 'kind'> }) {
+export function LinkButton({ groupId, entry, isOpen }: LinkButtonProps) {
   const { data } = useLinks(groupId);
   if (!data?.may_link || data.gateway_url === null || entry.kind === 'link') return null;
+  const inToolbar = {
+    label: 'Make a link to this folder',
+    text: (
+      <>
+        <Icon name="cloud" />
+        <span class="if-wide">Make a link</span>
+      </>
+    ),
+  };
   return (
-    <DialogButton text="Make a link">
+    <DialogButton {...(isOpen ? inToolbar : { text: 'Make a link' })}>
       {(close) => <LinkDialog groupId={groupId} entry={entry} onClose={close} />}
     </DialogButton>
   );
 }
 
-function LinkDialog({
-  groupId,
-  entry,
-  onClose,
-}: {
-  groupId: Id;
-  entry: Pick<EntryRow, 'path' | 'kind'>;
-  onClose: () => void;
-}) {
-  const isLive = entry.kind === 'directory';
-  const [mode, setMode] = useState<LinkMode>(isLive ? 'newest' : 'fixed');
+/** Asks whether to proceed despite a warning. Without one, it agrees at once. */
+async function agreesTo(warning: string | null, title: string, action: string): Promise<boolean> {
+  return warning === null || (await choose(title, warning, [action, 'Go back'])) === action;
+}
+
+function LinkDialog({ groupId, entry, onClose }: LinkButtonProps & { onClose: () => void }) {
+  const [mode, setMode] = useState<LinkMode>(entry.kind === 'directory' ? 'newest' : 'fixed');
   const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
   const [showsHidden, setShowsHidden] = useState(false);
   const [title, setTitle] = useState('');
@@ -102,12 +118,13 @@ function LinkDialog({
     const hidden = showsHidden && mode !== 'upload';
     const terms = { mode, hidden, life_ms: Number(days) * DAY_MS, password: password || null };
     const texts = { title: normalizeLinkText('title', title), note: normalizeLinkText('note', note) };
-    const live = isLive && mode !== 'fixed' && { live: true as const };
-    await attempt(async () =>
-      setMade(
-        await rpc('create_link', { group_id: groupId, path: entry.path, ...terms, ...texts, ...live, ...limits }),
-      ),
-    );
+    const live = mode !== 'fixed' && { live: true as const };
+    const request = { group_id: groupId, path: entry.path, ...terms, ...texts, ...live, ...limits };
+    await attempt(async () => {
+      const { links } = await rpc('list_links', { group_id: groupId });
+      if (await agreesTo(describeExposedUploads(request, links), 'Visitors will see uploads', 'Create it anyway'))
+        setMade(await rpc('create_link', request));
+    });
   });
 
   const modes = Object.entries(MODES).filter(([choice]) => choice !== 'upload' || entry.kind === 'directory');
@@ -230,16 +247,13 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
     attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
-  const setHidden = (link_id: string, hidden: boolean) =>
-    attempt(
-      () => rpc('set_link_hidden', { group_id, link_id, hidden }),
-      `The link now ${hidden ? 'shows' : 'leaves out'} hidden files.`,
-    ).then(refresh);
-  const allow = (makers: LinkMakers) =>
-    attempt(
-      () => rpc('allow_links', { group_id, allow: makers }),
-      `${LINK_MAKER_LABELS[makers]} may make links now.`,
-    ).then(refresh);
+  const setHidden = async (link_id: string, hidden: boolean) => {
+    if (await agreesTo(hidden ? SHOWS_HIDDEN : null, 'Show hidden files', 'Show them')) {
+      const notice = `The link now ${hidden ? 'shows' : 'leaves out'} hidden files.`;
+      await attempt(() => rpc('set_link_hidden', { group_id, link_id, hidden }), notice);
+    }
+    await refresh();
+  };
 
   return (
     <div class="links">
@@ -248,7 +262,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
           <h2>No links</h2>
           <p class="quiet">
             {data.may_link
-              ? 'Select a file or a folder, and choose “Make a link”.'
+              ? 'Open or select a file or a folder, and choose “Make a link”.'
               : `${LINK_MAKER_LABELS[data.allow]} may make links.`}
           </p>
         </div>
@@ -294,19 +308,47 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
           </li>
         ))}
       </ul>
-      {manages(group_id) && (
-        <label>
-          Who may make links (links by anybody else stop working)
-          <select value={data.allow} onChange={({ currentTarget }) => allow(currentTarget.value as LinkMakers)}>
-            {Object.entries(LINK_MAKER_LABELS).map(([makers, text]) => (
-              <option key={makers} value={makers}>
-                {text}
-              </option>
-            ))}
-          </select>
-        </label>
-      )}
+      {manages(group_id) && <MakersSetting groupId={group_id} allow={data.allow} onChanged={refresh} />}
     </div>
+  );
+}
+
+interface MakersProps {
+  readonly groupId: Id;
+  readonly allow: LinkMakers;
+  readonly onChanged: () => Promise<void>;
+}
+
+/** Sets who may make links. An arrow key changes the value too, so it asks before any link ends. */
+function MakersSetting({ groupId: group_id, allow, onChanged }: MakersProps) {
+  /** The choice that is being confirmed or saved. */
+  const [wanted, setWanted] = useState<LinkMakers | null>(null);
+  const change = async (makers: LinkMakers) => {
+    if (wanted !== null) return;
+    setWanted(makers);
+    await attempt(async () => {
+      const { links } = await rpc('list_links', { group_id });
+      const { members } = await rpc('list_members', { group_id });
+      const title = `${LINK_MAKER_LABELS[makers]} may make links`;
+      if (!(await agreesTo(describeEndedLinks(makers, links, members), `${title}?`, 'End the links'))) return;
+      await rpc('allow_links', { group_id, allow: makers });
+      showNotice(`${title} now.`);
+    });
+    await onChanged();
+    setWanted(null);
+  };
+
+  return (
+    <label>
+      Who may make links
+      <select value={wanted ?? allow} onChange={({ currentTarget }) => change(currentTarget.value as LinkMakers)}>
+        {Object.entries(LINK_MAKER_LABELS).map(([makers, text]) => (
+          <option key={makers} value={makers}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
   );
 }
 

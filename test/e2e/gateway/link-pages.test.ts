@@ -82,7 +82,8 @@ testCase("the operator's logo is on a link's page, and an ended link names the f
   writeFileSync(ann.path('fake.png'), '<svg xmlns="http://www.w3.org/2000/svg"/>');
   writeFileSync(ann.path('large.png'), Buffer.concat([blackPng(160, 48)], LOGO_BYTES_MAX + 1));
   writeFileSync(ann.path('logo.png'), Buffer.concat([blackPng(160, 48)], LOGO_BYTES_MAX));
-  for (const name of ['fake.png', 'large.png', 'missing.png'])
+  writeFileSync(ann.path('cut.png'), blackPng(160, 48).subarray(0, 70));
+  for (const name of ['fake.png', 'large.png', 'cut.png', 'missing.png'])
     await ann.fails('INVALID_ARGUMENT', 'operator', 'logo', ann.path(name));
   await ann.ok('operator', 'logo', ann.path('logo.png'));
 
@@ -186,14 +187,19 @@ testCase("a directory continues after a reload, apart from another visitor's, an
   await heading(other, '3 of 4 uploaded, 1 skipped');
 
   assert.is(await page.getByLabel('Your name').inputValue(), ' <i>Eva</i> ');
+  await page.getByText('Your upload of “Shoot” was interrupted after 1 of 3 files').waitFor();
+  await inspectWidths(page, 'interrupted');
   await page.getByLabel('Your name').fill('<i>Eva</i> Lind');
+  source.remove('d.txt');
+  source.write({ '0.txt': '0' });
   await pickDirectory(page, source.path(''));
-  await heading(page, '2 of 4 uploaded, 2 skipped');
+  await heading(page, '3 of 4 uploaded, 1 skipped');
+  assert.is(await page.getByText('was interrupted').count(), 0);
   await inspectWidths(page, 'continued');
   assert.equal(offsets, [0, 8 * MIB, 8 * MIB]);
   safety.equal(await listed('in'), ['in/Shoot', 'in/Shoot (2)']);
-  for (const top of await listed('in'))
-    safety.equal(await listed(top), [`${top}/a.txt`, `${top}/c.bin`, `${top}/d.txt`]);
+  safety.equal(await listed('in/Shoot'), ['in/Shoot/0.txt', 'in/Shoot/a.txt', 'in/Shoot/c.bin']);
+  safety.equal(await listed('in/Shoot (2)'), ['in/Shoot (2)/a.txt', 'in/Shoot (2)/c.bin', 'in/Shoot (2)/d.txt']);
   safety.ok((await member.send(downloadPath('lab', 'in/Shoot/c.bin'))).body.equals(readFileSync(large)));
 
   // A complete delivery is not continued.
@@ -269,10 +275,71 @@ testCase('a link leaves out hidden files, unless they are ticked in the dialog o
 
   await page.goto('/#/group/lab/links');
   await page.getByRole('listitem').filter({ hasText: 'Visible' }).getByLabel('Show hidden files').click();
+  await click(page, 'Show them');
   await page.getByText('The link now shows hidden files.').waitFor();
   await inspectWidths(page, 'hidden-list');
   await page.goto(plain);
   await page.getByText('.env').waitFor();
+});
+
+testCase('an arrow key on who may make links ends none without a question', async () => {
+  await ann.ok('create_group', 'shop', '--team');
+  for (const title of ['One', 'Two']) await ann.ok('link', 'shop', '/', '--title', title);
+  const count = async () => (await ann.ok<{ links: unknown[] }>('link', 'shop')).links.length;
+  const page = await newPage({ isMember: true });
+  await page.goto('/#/group/shop/links');
+  const setting = page.getByLabel('Who may make links');
+  await setting.selectOption('admins');
+  await page.getByText('Only the owner and admins may make links now.').waitFor();
+  await until('the question appears', async () => {
+    await setting.press('ArrowDown');
+    return await page.getByText('2 links stop working for good').isVisible();
+  });
+  await inspectWidths(page, 'allow');
+  await click(page, 'Go back');
+  await until('the setting is back', async () => (await setting.inputValue()) === 'admins');
+  safety.is(await count(), 2);
+  await setting.selectOption('nobody');
+  await click(page, 'End the links');
+  await heading(page, 'No links');
+  assert.is(await count(), 0);
+});
+
+testCase("a link to a file's newest version follows it and its parent", async () => {
+  await member.upload('lab', 'draft/offer.txt', 'the offer');
+  const page = await newPage({ isMember: true });
+  await page.goto('/#/group/lab/files/draft');
+  await page.getByLabel('Select draft/offer.txt').check();
+  await click(page, 'Make a link');
+  await page.getByLabel('Visitors can').selectOption('newest');
+  await click(page, 'Create link');
+  const bytes = new URL(await page.getByLabel('Address of the link').inputValue()).pathname.replace('/s/', '/d/');
+  for (const [path, to] of [
+    ['draft/offer.txt', 'draft/final.txt'],
+    ['draft', 'sent'],
+  ]) {
+    await member.ask('move_entry', { group_id: 'lab', path, to });
+    assert.is((await gateway.visitor().send(bytes)).text, 'the offer');
+  }
+  assert.equal(await listed('sent'), ['sent/final.txt']);
+});
+
+testCase('an open directory makes a link, and asks about an upload link inside a download link', async () => {
+  await member.upload('lab', 'client/inbox/a.txt', 'a');
+  await link('client', '--live');
+  const page = await newPage({ isMember: true });
+  await page.goto('/#/group/lab/files/client/inbox');
+  await page.getByRole('button', { name: 'Make a link to this folder' }).waitFor();
+  await inspectWidths(page, 'open-directory');
+  await click(page, 'Make a link to this folder');
+  await page.getByLabel('Visitors can').selectOption('upload');
+  await click(page, 'Create link');
+  await page.getByText('client has a download link, so its visitors will see the uploaded files.').waitFor();
+  await inspectWidths(page, 'exposed');
+  await click(page, 'Create it anyway');
+  await page.getByLabel('Address of the link').waitFor();
+  assert.match((await ann.mt('link', 'lab', 'client')).stderr, 'It shows');
+  assert.match((await ann.mt('link', 'lab', 'client', '--newest')).stderr, 'client/inbox has an upload link');
 });
 
 testCase("a purge names an item's version that stays, and takes it once that is ticked", async () => {
