@@ -14,7 +14,7 @@ const MIB = 1024 * KIB;
 const SINGLE_READS_MAX = 3;
 /** A walk earns this multiple of the bytes that it reads, and a fixed amount for each file. That bounds the waste. */
 const CREDIT = { factor: 4, fileBytes: 256 * KIB };
-/** How far a walk fetches ahead. Its memory also holds files that it has passed over. */
+/** How far a walk fetches ahead. Its memory also holds files that it has skipped. */
 const WINDOW = { bytes: 32 * MIB, files: 1_024 };
 const MEMORY_BYTES_MAX = 48 * MIB;
 /** What a waiting file costs beyond its bytes. */
