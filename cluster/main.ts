@@ -7,12 +7,14 @@ import type { NumberedTracker } from '../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { orNull } from '../codec/or-null.ts';
+import { AWAITS_ENTRY, isServerClosed } from '../codec/service/closed-server.ts';
 import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { IS_SUPERVISED, reportToSupervisor } from '../codec/service/supervised.ts';
 import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
+import { readClosedMark } from '../codec/system/files/closed-mark.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { guardOutput, printAnswer } from '../codec/system/process/output.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
@@ -75,6 +77,8 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   if (!listen) throw noSuchTracker(args, info.addresses.length);
   const key = loadClusterKey(args.clusterKey, info, args.dataDir);
   const unlock = lockDataDir(args, info.addresses.length);
+  requireSupervisorIfClosed(args.dataDir);
+  reportToSupervisor({ tracker_dir: args.dataDir });
   noteKey(args, log);
   const fatal = exitOnUncaught(log, 'the tracker cannot go on');
   holdYoungGeneration();
@@ -113,7 +117,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
       reporter?.onEvents(events);
       reportRegistrationChanges(events);
     },
-    onRelayed: relay?.accept,
+    onRelayed: relay ? (socket, host) => (isServerClosed() ? socket.destroy() : relay.accept(socket, host)) : undefined,
   });
   returnMemoryWhenIdle(() => clearCaches(supervisor));
 
@@ -151,6 +155,16 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   reportToSupervisor({ version: VERSION });
   reportToSupervisor({ ready: true, has_groups: hasGroups, cluster_id: tracker.clusterId!, former_url });
   await notifySystemd(log, 'READY=1');
+}
+
+/** Refuses a closed server's data to a separate tracker, which would admit everybody. */
+function requireSupervisorIfClosed(dataDir: string): void {
+  if (AWAITS_ENTRY || readClosedMark(dataDir) === null) return;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `The data in ${dataDir} belongs to a closed server`,
+    'Run mt server start, and then mt server open.',
+  );
 }
 
 function noSuchTracker({ trackerInfoShown, number }: TrackerArguments, count: number): MtError {

@@ -8,6 +8,7 @@ import type { TlsIdentity } from '../codec/auth/identity.ts';
 import { STORE_PORT_DEFAULT } from '../codec/control/supervision.ts';
 import { MtError } from '../codec/errors.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
+import { reportToSupervisor } from '../codec/service/supervised.ts';
 import { serverSecretPaths } from '../codec/system/files/key-backups.ts';
 import { MINUTE_MS } from '../codec/time.ts';
 import packageJson from '../package.json' with { type: 'json' };
@@ -83,6 +84,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
   };
   try {
     const identity = await loadIdentity(dataDir.files.identity);
+    reportToSupervisor({ own_key: identity.fingerprint });
     const db = openDaemonDatabase(dataDir.files.store);
     closers.push(() => db.close());
     const settings = new SettingsTable(db);

@@ -29,6 +29,7 @@ const serverFields = {
 const runningServerFields = {
   ...serverFields,
   version: v.string(),
+  is_closed: v.boolean(),
   other_addresses: v.optional(texts),
   gateway_port: countOrNull,
   certificate_until: v.optional(countOrNull),
@@ -96,6 +97,7 @@ export const SERVER_ANSWERS = {
     steps: texts,
     warning: v.optional(v.string()),
   }),
+  'server open': v.strictObject({ was_closed: v.boolean(), is_new_timeline: v.boolean() }),
   'server mark': v.strictObject({ backup_dir: v.string() }),
   'server renew': v.strictObject({ domain: v.string(), valid_until: countSchema }),
 

@@ -559,6 +559,9 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   earlier_backup: 'The path that the warning `EARLIER_BACKUP` names; otherwise null',
   'disk_free, disk_size': "In bytes, of the store's disk, or else the tracker's; null if unknown",
   'server backup.last_backup_at, offsite check.checked_at, valid_until, stored_at': 'Unix ms',
+  is_closed: 'Whether members are kept out until `mt server open`',
+  was_closed: 'False if it was open already',
+  is_new_timeline: 'Whether the changes that only the log archive has were left out',
   'server mark.backup_dir': 'The directory of the daily backups',
   'server backup.spooled':
     'The uploads, as `GROUP/PATH`, that only the gateway may have; null if they could not be listed',

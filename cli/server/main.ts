@@ -2,7 +2,7 @@
 // secret.
 
 import * as v from 'valibot';
-import { toMtError } from '../../codec/errors.ts';
+import { MtError, toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { keepStderrRotated } from '../../codec/system/files/log-rotation.ts';
 import { onReloadSignal, onStopSignal } from '../../codec/system/process/signals.ts';
@@ -20,13 +20,37 @@ async function main({ output, ...own }: Launch): Promise<void> {
   const requested = output === 'parent' ? null : takeRequestedLaunch();
   const wanted = requested ?? own;
   const { options } = wanted;
-  const supervisor = new Supervisor(wanted, output !== 'parent');
+  const isForeground = output !== 'parent';
+  let supervisor = new Supervisor(wanted, isForeground);
 
   let isStarted = false;
   let isStopping = false;
   const stop = (): void => {
     isStopping = true;
     void supervisor.stop(isStarted).then(() => process.exit(0));
+  };
+
+  const open = async (isConfirmed: boolean): Promise<void> => {
+    const { closure } = supervisor;
+    if (!isStarted) throw new MtError('NEEDS_ATTENTION', 'The server is still starting', 'Try again in a moment.');
+    if (!closure.isAhead) return await closure.open();
+    if (!isConfirmed) throw new MtError('NEEDS_ATTENTION', 'The log archive has changes that this server lacks');
+
+    // A new timeline needs a stopped tracker. This process stays, since a container would end with it.
+    isStarted = false;
+    await supervisor.stop(false);
+    try {
+      await closure.open();
+    } finally {
+      if (!isStopping) await startAgain();
+    }
+  };
+
+  const startAgain = async (): Promise<void> => {
+    supervisor = new Supervisor(wanted, isForeground);
+    await supervisor.start(false).finally(() => {
+      isStarted = true;
+    });
   };
 
   const reportOutcome = (outcome: LaunchOutcome): void => {
@@ -45,7 +69,7 @@ async function main({ output, ...own }: Launch): Promise<void> {
   onStopSignal(stop);
   onReloadSignal(() => supervisor.reload());
   try {
-    await supervisor.start(await claimSocket({ status: () => supervisor.status(), stop }));
+    await supervisor.start(await claimSocket({ status: () => supervisor.status(), stop, open }));
     isStarted = true;
     const status = withLocalWarnings(supervisor.status());
     reportOutcome({ status, text: supervisor.readyText(status) });

@@ -6,9 +6,16 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../codec/backoff.ts';
-import { type ProgramReport, SUPERVISED_VARIABLE, type SupervisorRequests } from '../../codec/control/supervision.ts';
+import {
+  AWAITS_ENTRY_VARIABLE,
+  type ProgramReport,
+  SUPERVISED_VARIABLE,
+  type SupervisorNotice,
+  type SupervisorRequests,
+} from '../../codec/control/supervision.ts';
 import { type ErrorCode, MtError, toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
+import type { Closure } from './closure.ts';
 import { logFile } from './files.ts';
 import { log, openLog } from './log.ts';
 import { mtArguments } from './run-mt.ts';
@@ -51,6 +58,8 @@ export interface ProgramSpec<Name extends string = ProgramName> {
   readonly words: () => string[];
   readonly env: NodeJS.ProcessEnv;
   readonly isForeground: boolean;
+  /** Decides whom the program admits. */
+  readonly closure: Pick<Closure, 'follow' | 'onReport'>;
   readonly onReport: (report: ProgramReport) => void;
   /** Reports whether a listen address is currently missing. Programs report that as a bad option. */
   readonly lacksAddress: () => boolean;
@@ -131,6 +140,11 @@ export class Program<Name extends string = ProgramName> {
     if (this.#status.state === 'running') this.#child?.kill('SIGHUP');
   }
 
+  /** Sends a notice to the program's current process, if there is one. */
+  notify(notice: SupervisorNotice): void {
+    if (this.#child?.stdin?.writable) this.#child.stdin.write(`${JSON.stringify({ notice })}\n`);
+  }
+
   async #supervise({ busyUntilMs, retries }: Start): Promise<void> {
     const { signal } = this.#stopping;
     const { name } = this.#spec;
@@ -174,6 +188,7 @@ export class Program<Name extends string = ProgramName> {
     const found = ended.failure && BUSY.includes(ended.failure.code) ? await this.#spec.adopt?.() : null;
     if (!found || this.#stopping.signal.aborted) return ended;
     this.#adopted = found;
+    this.#spec.closure.onReport({ own_key: found.key });
     this.#spec.onReport({ daemon_key: found.key });
     this.#update({ version: found.version });
     this.#onReady(found.pid);
@@ -183,7 +198,7 @@ export class Program<Name extends string = ProgramName> {
   }
 
   #run(): Promise<{ failure: MtError | null; how: string }> {
-    const { name, words, env, isForeground, onReport } = this.#spec;
+    const { name, words, env, isForeground, closure, onReport } = this.#spec;
     const logFd = isForeground ? null : openLog(name);
     let child: ChildProcess;
     try {
@@ -191,7 +206,7 @@ export class Program<Name extends string = ProgramName> {
         // Ctrl-C then reaches only the supervisor, which stops the programs in order.
         detached: true,
         windowsHide: true,
-        env: { ...env, [SUPERVISED_VARIABLE]: '1' },
+        env: { ...env, [SUPERVISED_VARIABLE]: '1', [AWAITS_ENTRY_VARIABLE]: '1' },
         stdio: ['pipe', 'pipe', logFd ?? (isForeground ? 'inherit' : 'ignore')],
       });
     } catch (error) {
@@ -204,10 +219,13 @@ export class Program<Name extends string = ProgramName> {
     let failure: MtError | null = null;
     let rest = '';
     child.stdin?.on('error', () => {});
+    const unfollow = closure.follow((entry) => this.notify({ entry }));
+    child.once('close', unfollow);
     child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       const lines = (rest + text).split('\n');
       rest = lines.pop()!;
       for (const report of lines.flatMap((line) => orNull(() => JSON.parse(line) as ProgramReport) ?? [])) {
+        closure.onReport(report);
         onReport(report);
         if (report.question) void this.#respond(child, report.question);
         this.#warnings = { ...this.#warnings, ...report.warnings };

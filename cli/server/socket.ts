@@ -1,11 +1,12 @@
-// The supervisor's lock and socket. A connection gets the status as one line, and may send `stop`.
+// The supervisor's lock and socket. A connection gets the status as one line, and may send `stop`, `open` or
+// `open yes`. The response to the last two is one more line: `{}` or `{ error }`.
 // cli/bin/mt-healthcheck.cjs reads that line too.
 
 import { once } from 'node:events';
 import { openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { type ErrorWire, isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import { errnoOf } from '../../codec/system/base/errno.ts';
@@ -22,9 +23,13 @@ const LOCK_FILE = 'lock.sqlite';
 const SUFFIX = '.sock';
 const RESPONSE_MS_MAX = 10_000;
 
+type SocketRequest = 'stop' | 'open' | 'open yes';
+
 interface SocketHandlers {
   status(): ServerStatus;
   stop(): void;
+  /** @throws MtError */
+  open(isConfirmed: boolean): Promise<void>;
 }
 
 /**
@@ -48,12 +53,24 @@ export async function claimSocket(served: SocketHandlers): Promise<boolean> {
   stale.forEach(remove);
 
   const server = createServer((socket) => {
-    socket.on('error', () => {}).on('data', (bytes) => bytes.includes('stop') && served.stop());
+    socket.on('error', () => {});
+    socket.on('data', (bytes) => {
+      if (bytes.includes('stop')) served.stop();
+      else if (bytes.includes('open')) void respond(socket, served.open(bytes.includes('yes')));
+    });
     socket.write(`${JSON.stringify(served.status())}\n`);
   });
   await listen(server, own);
 
   return stale.length > 0;
+}
+
+async function respond(socket: Socket, work: Promise<void>): Promise<void> {
+  const outcome = await work.then(
+    () => ({}),
+    (error: unknown) => ({ error: toMtError(error).toWire() }),
+  );
+  socket.end(`${JSON.stringify(outcome)}\n`);
 }
 
 /** Takes the supervisor's lock. A holder that reports no status is starting or exiting, so it is waited for. */
@@ -96,18 +113,27 @@ export function serverRunningError({ pid }: ServerStatus): MtError {
  * @throws MtError TIMEOUT
  */
 export async function querySupervisor(request?: 'stop'): Promise<ServerStatus | null> {
+  const [status] = await converse(request);
+  return (status as ServerStatus | undefined) ?? null;
+}
+
+/** Requests the running supervisor to open the server, and waits until it has. @throws MtError */
+export async function requestOpening({ isConfirmed }: { isConfirmed: boolean }): Promise<void> {
+  const [, outcome] = (await converse(isConfirmed ? 'open yes' : 'open')) as [unknown, { error?: ErrorWire }?];
+  if (!outcome) throw new MtError('INTERRUPTED', 'The server has stopped', 'Start it, and see: mt server status');
+  if (outcome.error) throw MtError.fromWire(outcome.error);
+}
+
+/** Returns the lines of the supervisor that has a status; none if no supervisor has. */
+async function converse(request?: SocketRequest): Promise<unknown[]> {
   const responses = await Promise.all(socketNames().map((name) => querySocket(name, request)));
-  return responses.find(isStatus) ?? null;
+  return responses.find(([status]) => status) ?? [];
 }
 
-function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus {
-  return answer !== 'dead' && answer !== null;
-}
-
-/** Queries one socket. @returns null if its supervisor has no status yet, or 'dead' if nothing responds. */
-function querySocket(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dead'> {
+/** Queries one socket, and returns the parsed lines. The first is null if its supervisor has no status yet. */
+function querySocket(name: string, request?: SocketRequest): Promise<unknown[]> {
   const address = orNull(() => (HAS_PIPES ? readPipeFile(join(serverDir(), name)).name : addressOf(name)));
-  if (address === null) return Promise.resolve('dead');
+  if (address === null) return Promise.resolve([]);
 
   return new Promise((resolve, reject) => {
     const socket: Socket = connect({ path: address, timeout: RESPONSE_MS_MAX }).setEncoding('utf8');
@@ -127,12 +153,16 @@ function querySocket(name: string, request?: 'stop'): Promise<ServerStatus | nul
     });
 
     socket.on('data', (text: string) => {
+      const hadStatus = received.includes('\n');
       received += text;
-      if (!received.endsWith('\n')) return;
+      if (hadStatus || !received.endsWith('\n')) return;
       if (request && received !== 'null\n') socket.setTimeout(0).write(request);
       else socket.destroy();
     });
-    socket.on('close', () => resolve(received.endsWith('\n') ? (JSON.parse(received) as ServerStatus | null) : 'dead'));
+    socket.on('close', () => {
+      const lines = received.split('\n').slice(0, -1);
+      resolve(lines.map((line) => JSON.parse(line)));
+    });
   });
 }
 

@@ -66,6 +66,8 @@ export interface ServerStatus extends Pick<Health, 'undo_days' | 'undo_since'> {
   /** The supervisor's process id. */
   readonly pid: number | null;
   readonly version: string;
+  /** Whether only the server's own programs are admitted, until `mt server open`. */
+  readonly is_closed: boolean;
   readonly programs: readonly ProgramStatus[];
   readonly store: StoreStatus | null;
   /** The team groups, once the tracker has reported them. store-warnings.ts replaces them with its warnings. */

@@ -122,7 +122,7 @@ export async function retireStore(isConfirmed: boolean): Promise<void> {
   removeDocument('store');
 }
 
-interface StoreSpec extends Pick<ProgramSpec, 'env' | 'isForeground'> {
+interface StoreSpec extends Pick<ProgramSpec, 'env' | 'isForeground' | 'closure'> {
   /** The store's directory, or the address of its bucket. */
   readonly path: string;
   /** Returns the bucket's settings; null for a directory. */
@@ -142,13 +142,14 @@ export class Store {
   #refusal: ProgramReport['store_refusal'];
 
   constructor(spec: StoreSpec) {
-    const { path, bucket, socket, env, isForeground } = spec;
+    const { path, bucket, socket, env, isForeground, closure } = spec;
     this.#spec = spec;
     this.#program = new Program({
       name: 'store',
       words: () => ['peerd', defaultTrackerInfoPath(process.env), `--data-dir=${storeDataDir()}`, `--socket=${socket}`],
       env: { ...env, [STORE_VARIABLE]: bucket ? defaultStoreDirectory() : path, [BUCKET_VARIABLE]: bucket ? '1' : '' },
       isForeground,
+      closure,
       lacksAddress: () => false,
       onReport: (report) => this.#onReport(report),
       respond: async (question) => (question === 'store_bucket' ? bucket!() : this.#makeCode()),

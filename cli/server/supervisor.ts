@@ -14,6 +14,7 @@ import { VERSION } from '../client/version.ts';
 import { adoptDaemon } from './adopt-daemon.ts';
 import { seriesOf } from './backup-names.ts';
 import { BackupSchedule, noteAccessChanged } from './backup-schedule.ts';
+import { Closure } from './closure.ts';
 import type { Launch, ServerOptions } from './documents.ts';
 import { noteFounding, noteSeries } from './earlier-backups.ts';
 import {
@@ -59,6 +60,7 @@ const NETWORK_CHECK_MS = 500;
 const GATEWAY_CHECK_MS = 3_000;
 
 export class Supervisor {
+  readonly closure = new Closure();
   readonly #options: ServerOptions;
   readonly #programs: Record<ProgramName, Program>;
   readonly #store: Store | null;
@@ -93,6 +95,7 @@ export class Supervisor {
         words,
         env: { ...environment(), ...reachVariables(options), [UNDO_DAYS_VARIABLE]: String(undoDays) },
         isForeground,
+        closure: this.closure,
         lacksAddress: () => lacksListenAddress(options, ownAddresses()),
         onReport: (report) => this.#onReport(report),
         ...more,
@@ -119,6 +122,7 @@ export class Supervisor {
             socket: storeSocketOf(options),
             env: { ...process.env, [UNDO_DAYS_VARIABLE]: String(options['undo-days'] ?? '') },
             isForeground,
+            closure: this.closure,
             beside: () => this.#reported.daemon_key,
           });
 
@@ -245,6 +249,7 @@ export class Supervisor {
       self_signed: file === undefined ? null : { file, fingerprint: fingerprint! },
       pid: process.pid,
       version: VERSION,
+      is_closed: this.closure.isClosed,
       programs: programs.map((program) =>
         program.name === 'gateway' && program.state === 'running'
           ? { ...program, message: this.#certificateMessage() }
@@ -254,6 +259,7 @@ export class Supervisor {
       undo_days: this.#store && undoDaysIn(this.#options),
       team_groups: this.#reported.team_groups,
       warnings: [
+        ...this.closure.warnings,
         ...this.#watch.warnings(this.#certificateMessage() !== null),
         ...PROGRAM_NAMES.flatMap((name) => this.#programs[name].warnings).filter(
           ({ code }) => code !== 'PASSWORD_ONLY' || isPublic(this.#options, url),

@@ -57,6 +57,8 @@ export const recover: Subcommand = {
       'data-dir': { type: 'string' },
       before: { type: 'string' },
       yes: { type: 'boolean' },
+      // For `mt server open`.
+      json: { type: 'boolean' },
     });
     const [infoFile, numberText, ...more] = positionals;
     if (infoFile === undefined || numberText === undefined || more.length > 0) {
@@ -70,10 +72,11 @@ export const recover: Subcommand = {
     const found = await withArchive(dataDir, (archive) => inspectForRecovery(archive, dataDir, before));
     const planned = planNewCluster(number, info, found);
 
+    const print = (text: string): boolean => values.json === true || process.stdout.write(text);
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
     try {
-      process.stdout.write(formatPlan(dataDir, number, planned, found));
-      if (found.warning) process.stdout.write(`${found.warning}\n`);
+      print(formatPlan(dataDir, number, planned, found));
+      if (found.warning) print(`${found.warning}\n`);
       if (!values.yes) await confirmRecovery();
       if (found.isRebuilt) quarantineState(dataDir);
       foundNewCluster(dataDir, planned, before === undefined ? undefined : { before, membership: found.membership });
@@ -81,6 +84,7 @@ export const recover: Subcommand = {
       unlock();
     }
 
+    if (values.json) return void process.stdout.write(`${JSON.stringify({ cluster_id: planned.clusterId })}\n`);
     const option = values['data-dir'] ? ` --data-dir ${shellWord(dataDir)}` : '';
     for (const line of [...found.accessSteps, ...suspensionLines(found)]) process.stdout.write(`${line}\n`);
     process.stdout.write(

@@ -15,6 +15,7 @@ interface WarningKind {
 const KINDS: Readonly<Record<string, WarningKind>> = {
   HEALTH_UNKNOWN: { title: 'The server’s health is unknown', topic: 'server/the-servers-health' },
   NOT_RUNNING: { title: 'A program of the server does not run', topic: 'server/options-and-status' },
+  SERVER_CLOSED: { title: 'The server is closed to members', topic: 'backup/a-server-that-is-closed' },
   EARLIER_BACKUP: { title: 'The server has started without its data', topic: 'backup/a-server-that-starts-empty' },
   OFFSITE: { title: 'The off-site copy has failed or is incomplete', topic: 'backup/checking-that-it-works' },
   OFFSITE_DROPPED: {

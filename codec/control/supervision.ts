@@ -11,6 +11,9 @@ export const SUPERVISED_VARIABLE = 'MT_SUPERVISED';
 /** For the tracker: `true` after --tunnel, `false` after --no-tunnel, and otherwise empty. */
 export const TUNNEL_VARIABLE = 'MT_SUPERVISED_TUNNEL';
 
+/** Set if the program must admit nobody until the supervisor has sent an `Entry`. */
+export const AWAITS_ENTRY_VARIABLE = 'MT_SUPERVISED_ENTRY';
+
 /** The environment variable that makes a daemon the server's store. Its value is the top folder. */
 export const STORE_VARIABLE = 'MT_SUPERVISED_STORE';
 /** Set beside it if the store is in a bucket. The store then requests the settings, and has no top folder. */
@@ -49,6 +52,19 @@ export interface SupervisorRequests {
 }
 export type SupervisorResponse<Q extends keyof SupervisorRequests> =
   { readonly result: SupervisorRequests[Q] } | { readonly error: ErrorWire };
+
+/** Whom the server's programs admit. */
+export interface Entry {
+  /** If set, only `own_keys` and the cluster key are admitted. */
+  readonly is_closed: boolean;
+  /** The fingerprints of the server's daemon, gateway and store. */
+  readonly own_keys: readonly string[];
+}
+
+/** What the supervisor sends without a request, as one line on the program's stdin: `{ notice }`. */
+export interface SupervisorNotice {
+  readonly entry?: Entry;
+}
 
 /** One JSON line that a child process writes to the supervisor of `mt server`. */
 export interface ProgramReport {
@@ -91,6 +107,10 @@ export interface ProgramReport {
   readonly team_groups?: TeamGroups;
   /** From a member's daemon: the fingerprint of its key. */
   readonly daemon_key?: string;
+  /** From a daemon, the gateway and the store, before they dial the tracker: the fingerprint of their key. */
+  readonly own_key?: string;
+  /** From the tracker, before it listens: its data directory. */
+  readonly tracker_dir?: string;
   /** A request to the supervisor. A program has at most one outstanding. */
   readonly question?: keyof SupervisorRequests;
   /**

@@ -1,9 +1,10 @@
 // A program's side of codec/control/supervision.ts.
-import { once } from 'node:events';
-import { createInterface, type Interface } from 'node:readline';
+import { EventEmitter, once } from 'node:events';
+import { createInterface } from 'node:readline';
 import {
   type ProgramReport,
   SUPERVISED_VARIABLE,
+  type SupervisorNotice,
   type SupervisorRequests,
   type SupervisorResponse,
 } from '../control/supervision.ts';
@@ -18,7 +19,26 @@ export function reportToSupervisor(report: ProgramReport): void {
   if (IS_SUPERVISED) process.stdout.write(`${JSON.stringify(report)}\n`);
 }
 
-let responses: Interface | undefined;
+const received = new EventEmitter();
+let isReading = false;
+
+/** Starts to read the supervisor's responses and notices. Until then they wait in the pipe. */
+function readStdin(): void {
+  if (isReading) return;
+  isReading = true;
+  createInterface({ input: process.stdin })
+    .on('error', () => {})
+    .on('line', (line) => {
+      const message = JSON.parse(line) as { notice?: SupervisorNotice };
+      if (message.notice) received.emit('notice', message.notice);
+      else received.emit('response', message);
+    });
+}
+
+/** Calls `handler` for each notice. Register it before the first request and before `onSupervisorGone`. */
+export function onSupervisorNotice(handler: (notice: SupervisorNotice) => void): void {
+  received.on('notice', handler);
+}
 
 /**
  * Sends a request to this program's supervisor, and returns the result. Only one request may be outstanding.
@@ -27,14 +47,16 @@ let responses: Interface | undefined;
 export async function requestFromSupervisor<Q extends keyof SupervisorRequests>(
   question: Q,
 ): Promise<SupervisorRequests[Q]> {
-  responses ??= createInterface({ input: process.stdin });
+  readStdin();
   reportToSupervisor({ question });
-  const response = JSON.parse((await once(responses, 'line'))[0]) as SupervisorResponse<Q>;
+  const response = (await once(received, 'response'))[0] as SupervisorResponse<Q>;
   if ('error' in response) throw MtError.fromWire(response.error);
   return response.result;
 }
 
 /** Calls `stop` when the supervisor requests a stop, or has died. */
 export function onSupervisorGone(stop: () => void): void {
-  if (IS_SUPERVISED) process.stdin.on('error', stop).on('end', stop).resume();
+  if (!IS_SUPERVISED) return;
+  process.stdin.on('error', stop).on('end', stop);
+  readStdin();
 }

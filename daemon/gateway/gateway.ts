@@ -13,6 +13,7 @@ import { certificateProblems } from '../../codec/auth/certificate-problems.ts';
 import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import { GATEWAY_PEER_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { formatAddress } from '../../codec/ids.ts';
+import { onServerClosed } from '../../codec/service/closed-server.ts';
 import { IS_SUPERVISED, reportToSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/default-paths.ts';
 import type { PackageDirectory } from '../../codec/system/packages/package-directory.ts';
@@ -97,6 +98,7 @@ export async function startGateway(
   const files = gatewayFiles(args.dataDir);
   const dataDir = openDataDir(args.dataDir);
   const identity = await loadIdentity(files.identity);
+  reportToSupervisor({ own_key: identity.fingerprint });
   const host = await publicHostOf(args, trackerInfo.addresses);
   const renewer = args.acme && new Renewer(args.acme, args.dataDir, log);
   const selfSigned = new SelfSignedCertificate({ directory: args.dataDir, host });
@@ -154,6 +156,7 @@ export async function startGateway(
 
   if (IS_SUPERVISED) server.serveTunnel(new Tunnel(ownServerDir(process.env)));
 
+  const unfollow = onServerClosed(() => server.disconnectAll());
   const closing = new AbortController();
   const setCertificate = (renewed: Certificate): void => {
     server.setCertificate(renewed);
@@ -197,6 +200,7 @@ export async function startGateway(
     reloadCertificate: () => reloader?.reload({ isForced: true }),
     close: async () => {
       closing.abort();
+      unfollow();
       server.close();
       reader.close();
       decoding.close();

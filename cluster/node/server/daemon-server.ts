@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls';
 import { MtError } from '../../../codec/errors.ts';
 import { plainHost } from '../../../codec/ids.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
+import { isShutOut, onServerClosed } from '../../../codec/service/closed-server.ts';
 import {
   daemonHelloSchema,
   type TrackerApi,
@@ -84,9 +85,11 @@ export interface DaemonServerOptions {
 export class DaemonServer {
   readonly #options: DaemonServerOptions;
   #isClosed = false;
-  readonly #connections = new Set<DaemonConnection>();
+  /** The fingerprint of each connection's key. */
+  readonly #connections = new Map<DaemonConnection, string>();
   readonly #fairCalls = new FairCalls();
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
+  readonly #unfollow = onServerClosed(() => this.#disconnectMembers());
 
   constructor(options: DaemonServerOptions) {
     this.#options = options;
@@ -103,6 +106,7 @@ export class DaemonServer {
   accept(socket: TLSSocket, fingerprint: string, known: () => void, visitor?: string): void {
     // Its handshake was under way when the tracker began to stop.
     if (this.#isClosed || this.#options.isStale()) return void socket.destroy();
+    if (isShutOut(fingerprint)) return void socket.destroy();
 
     const remote = addressGroup(visitor ?? socket.remoteAddress ?? 'unknown');
     const seen = visitor
@@ -127,7 +131,7 @@ export class DaemonServer {
       fairCalls: this.#fairCalls,
     });
 
-    this.#connections.add(connection);
+    this.#connections.set(connection, fingerprint);
     connection.ready.then(known, () => {});
     connection.closed.then(() => this.#connections.delete(connection));
   }
@@ -135,11 +139,17 @@ export class DaemonServer {
   close(): void {
     this.#isClosed = true;
     clearInterval(this.#timer);
+    this.#unfollow();
     this.disconnectAll('The tracker is stopping');
   }
 
   disconnectAll(reason: string): void {
-    for (const connection of this.#connections) connection.close(new MtError('CLOSED', reason));
+    for (const connection of this.#connections.keys()) connection.close(new MtError('CLOSED', reason));
+  }
+
+  #disconnectMembers(): void {
+    for (const [connection, fingerprint] of this.#connections)
+      if (isShutOut(fingerprint)) connection.close(new MtError('CLOSED', 'The server is closed'));
   }
 
   #check(): void {
@@ -150,9 +160,9 @@ export class DaemonServer {
   /** Bounds the memory of unsent responses by closing the connections that have the most. */
   #boundUnsent(): void {
     let total = 0;
-    for (const { duplex } of this.#connections) total += duplex.writableLength;
+    for (const { duplex } of this.#connections.keys()) total += duplex.writableLength;
     if (total <= UNSENT_BYTES_MAX) return;
-    const unsent = [...this.#connections].map((connection) => ({
+    const unsent = [...this.#connections.keys()].map((connection) => ({
       connection,
       bytes: connection.duplex.writableLength,
     }));

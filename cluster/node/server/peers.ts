@@ -1,6 +1,7 @@
 // Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, whom a fetch should
 // prefer, and reports of banned peers.
 
+import { isShutOut } from '../../../codec/service/closed-server.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { isSharer, mayUseGroup, requireSessionInfo, ticketBearerStatus } from '../../state/lookups.ts';
 import { findFile } from '../../state/queries/locating.ts';
@@ -16,9 +17,11 @@ const checkBearers: Handler<'check_holders'> = async (
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   requireSession(state, { fingerprint, session });
-  const standings = holders.map((bearer) =>
-    mayUseGroup(state, bearer.group_id, { fingerprint, session }) ? ticketBearerStatus(state, bearer) : 'left',
-  );
+  const standings = holders.map((bearer) => {
+    // A daemon that `mt server` has adopted gets no notice that the server is closed.
+    if (isShutOut(bearer.fingerprint)) return 'logged_out' as const;
+    return mayUseGroup(state, bearer.group_id, { fingerprint, session }) ? ticketBearerStatus(state, bearer) : 'left';
+  });
   return { standings };
 };
 

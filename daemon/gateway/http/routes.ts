@@ -13,6 +13,7 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
+import { isServerClosed } from '../../../codec/service/closed-server.ts';
 import { Slots } from '../../../codec/service/slots.ts';
 import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { RouteContext } from './context.ts';
@@ -55,6 +56,7 @@ export function makeRouter(
     if (exchange.isForwardedInClear && !isLoopback(hostname)) {
       throw new MtError('FORBIDDEN', 'The gateway answers only over HTTPS', `Open it at ${parts.url}`);
     }
+    if (isServerClosed() && path !== '/healthz') throw new MtError('CLOSED', 'The server is closed');
     if (path.startsWith('/api/')) return await members.serve(exchange);
     if (/^\/[sdf]\//.test(path)) return await links.serve(exchange);
     if (path.startsWith('/logo/')) return await logo.serve(exchange);

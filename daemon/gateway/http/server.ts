@@ -160,6 +160,10 @@ export class HttpServer {
   close(): void {
     this.#timer.stop();
     this.#server.close();
+    this.disconnectAll();
+  }
+
+  disconnectAll(): void {
     for (const { socket } of this.#connections.values()) socket.destroy();
   }
 

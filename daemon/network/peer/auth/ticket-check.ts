@@ -4,6 +4,7 @@ import type { KeyObject } from 'node:crypto';
 import { type Grant, type Ticket, verifyBatchTicket, verifyTicket } from '../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
+import { isShutOut } from '../../../../codec/service/closed-server.ts';
 import { contentsDigest } from '../../../../codec/tracker/batch.ts';
 import { sameBytes } from '../../../base/system/same-bytes.ts';
 import type { IdentityPort } from '../../flow/ports.ts';
@@ -78,7 +79,8 @@ export class TicketCheck {
   closeIfExpired(connection: PeerConnection, groupId: string): void {
     const { ticket } = connection;
     if (!ticket) return;
-    if (this.#identity.nowMs() > ticket.expiresAtMs)
+    if (isShutOut(connection.fingerprint)) connection.close(new MtError('FORBIDDEN', 'The server is closed'));
+    else if (this.#identity.nowMs() > ticket.expiresAtMs)
       connection.close(new MtError('FORBIDDEN', 'The ticket has expired'));
     else if (this.#isOutdated(groupId, ticket.epoch))
       connection.close(new MtError('FORBIDDEN', 'The ticket is of an older epoch of the group'));
@@ -111,4 +113,6 @@ export class TicketCheck {
 function requireMatch(ticket: Grant, { groupId, fingerprint }: Expected, isForContent: boolean): void {
   if (ticket.group_id !== groupId || !isForContent) throw new MtError('FORBIDDEN', 'The ticket is for another file');
   if (ticket.fingerprint !== fingerprint) throw new MtError('FORBIDDEN', 'The ticket was given to another daemon');
+  // A ticket from before a restore is still signed validly, although its bearer may have been removed since.
+  if (isShutOut(fingerprint)) throw new MtError('FORBIDDEN', 'The server is closed');
 }

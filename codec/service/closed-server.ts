@@ -1,0 +1,34 @@
+// Whom a program of `mt server` admits. While the server is closed, those are only its own programs, known by their
+// keys. Addresses do not count, because a proxy or the tunnel makes every member look local.
+import { AWAITS_ENTRY_VARIABLE, type Entry } from '../control/supervision.ts';
+import { IS_SUPERVISED, onSupervisorNotice } from './supervised.ts';
+
+/** Whether a supervisor decides whom this program admits. Until its first notice, that is nobody. */
+export const AWAITS_ENTRY = IS_SUPERVISED && process.env[AWAITS_ENTRY_VARIABLE] === '1';
+
+let entry: Entry = { is_closed: AWAITS_ENTRY, own_keys: [] };
+const closeListeners = new Set<() => void>();
+
+onSupervisorNotice((notice) => notice.entry && setEntry(notice.entry));
+
+/** Applies the supervisor's decision to this process. */
+export function setEntry(next: Entry): void {
+  const isClosing = next.is_closed && !entry.is_closed;
+  entry = next;
+  if (isClosing) for (const listener of closeListeners) listener();
+}
+
+export function isServerClosed(): boolean {
+  return entry.is_closed;
+}
+
+/** Reports whether the server is closed to the daemon with this key. */
+export function isShutOut(fingerprint: string): boolean {
+  return entry.is_closed && !entry.own_keys.includes(fingerprint);
+}
+
+/** Calls `listener` whenever the open server closes. @returns a function that ends the calls. */
+export function onServerClosed(listener: () => void): () => void {
+  closeListeners.add(listener);
+  return () => void closeListeners.delete(listener);
+}
