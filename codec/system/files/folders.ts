@@ -43,11 +43,13 @@ export function openFiles(): OpenFiles | null {
   for (const fdPath of otherProcessFdPaths()) {
     // proc_pid_fdinfo(5). Unlike stat, it queries no file system, which might hang or be served by this very process.
     // `ino` needs Linux 5.14.
-    const info = orNull(() => readFileSync(fdPath.replace('/fd/', '/fdinfo/'), 'latin1')) ?? '';
+    const info = orNull(() => readFileSync(fdPath.replace('/fd/', '/fdinfo/'), 'utf8')) ?? '';
     const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(fdPath, { bigint: true }).ino));
     const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
     const handle = { fdPath, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
-    if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
+    if (inode === null) continue;
+    if (!byInode.has(inode)) byInode.set(inode, []);
+    byInode.get(inode)!.push(handle);
   }
 
   const find: OpenFiles['find'] = ({ dev, ino }) => {

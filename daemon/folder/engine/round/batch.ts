@@ -126,12 +126,12 @@ class Batch {
     for (const { path } of rows) {
       if (this.#followers || this.#isOver) break;
       if (workspace.trees.get(path).state === state) this.#reconcile(path);
-      if (workspace.clock.isSliceOver()) await this.#pause();
+      if (workspace.inUse.isSliceOver()) await this.#pause();
     }
     for (const path of this.#followers ?? []) {
       if (this.#isOver) break;
       if (workspace.trees.get(path).state === 'dirty') this.#reconcile(path);
-      if (workspace.clock.isSliceOver()) await this.#pause();
+      if (workspace.inUse.isSliceOver()) await this.#pause();
     }
   }
 

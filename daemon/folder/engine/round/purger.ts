@@ -32,7 +32,7 @@ export async function deletePurged(deps: Deps): Promise<void> {
 /** Deletes the purged ones among these archived files. @returns the purged files that are still there. */
 async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promise<ArchivedFile[]> {
   const { workspace, archive, destroyer } = deps;
-  const { disk, trackers, inUse, archived, clock } = workspace;
+  const { disk, trackers, inUse, archived } = workspace;
   disk.release();
   const items = files.map(({ path, local }) => itemOf(path, local.content));
   const verdicts = await trackers.checkPurged(items);
@@ -53,7 +53,7 @@ async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promis
     const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(deps, file, partly.get(file) ?? []);
     if (isReady) destroyer.destroy(file, { listing: UNKNOWN, isPurged: true });
     workspace.relyOn(archive.diskPathOf(file));
-    if (!clock.isSliceOver()) continue;
+    if (!inUse.isSliceOver()) continue;
     await workspace.pause();
     inUse.reset();
   }
