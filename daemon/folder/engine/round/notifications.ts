@@ -1,17 +1,19 @@
-// Paces the trackers' notifications of new revisions. While they come faster than the folder applies them, it reads the
-// feed twice a second, because a round for 50 files costs little more than a round for one. It only delays.
+// Paces the trackers' notifications of new revisions. During a stream of them, a folder reads the feed once a second:
+// a round for 50 files costs little more than a round for one, and each round ends with a report, which is a log entry.
+// It only delays.
 
 import type { Clock } from '../../ports/clock.ts';
 
-/** This many revisions are a stream: in a row while the folder is busy, or within one period. */
+/** This many revisions are a stream: within one period, or in a row while the folder is busy. */
 const STREAM_REVISIONS = 6;
-const PERIOD_MS = 500;
+const PERIOD_MS = 1_000;
 
 export class NotificationPacer {
   readonly #clock: Clock;
   readonly #deliver: (revision: number) => void;
   #revision = -1;
   #count = 0;
+  #countedSinceMs = 0;
   #isStream = false;
 
   constructor(clock: Clock, deliver: (revision: number) => void) {
@@ -24,7 +26,8 @@ export class NotificationPacer {
    * @param isBusy the folder is still applying earlier changes.
    */
   add(revision: number, isBusy: boolean): void {
-    if (!isBusy && !this.#isStream) this.#count = 0;
+    const isPeriodOver = this.#clock.monotonicMs() - this.#countedSinceMs >= PERIOD_MS;
+    if (isPeriodOver && !isBusy && !this.#isStream) this.#restartCount();
     if (revision !== this.#revision) this.#count++;
     this.#revision = revision;
     if (!this.#isStream) this.#release();
@@ -34,7 +37,12 @@ export class NotificationPacer {
     this.#deliver(this.#revision);
     this.#isStream = this.#count >= STREAM_REVISIONS;
     if (!this.#isStream) return;
+    this.#restartCount();
+    this.#clock.at(this.#countedSinceMs + PERIOD_MS, () => this.#release());
+  }
+
+  #restartCount(): void {
     this.#count = 0;
-    this.#clock.at(this.#clock.monotonicMs() + PERIOD_MS, () => this.#release());
+    this.#countedSinceMs = this.#clock.monotonicMs();
   }
 }

@@ -7,12 +7,16 @@ const test = suite('notifications');
 
 function paced() {
   const [delivered, timers]: [number[], (() => void)[]] = [[], []];
-  const clock = { monotonicMs: () => 0, at: (_: number, run: () => void) => timers.push(run) };
+  let nowMs = 0;
+  const clock = { monotonicMs: () => nowMs, at: (_: number, run: () => void) => timers.push(run) };
   const notifications = new NotificationPacer(clock as never, (revision) => delivered.push(revision));
   let revision = 0;
   return {
-    add(count: number, isBusy: boolean): number[] {
-      for (let left = count; left > 0; left--) notifications.add(++revision, isBusy);
+    add(count: number, isBusy: boolean, apartMs = 0): number[] {
+      for (let left = count; left > 0; left--) {
+        nowMs += apartMs;
+        notifications.add(++revision, isBusy);
+      }
       return delivered.splice(0);
     },
     endPeriod(): number[] {
@@ -22,8 +26,12 @@ function paced() {
   };
 }
 
-test('a folder that keeps up gets each revision at once', () => {
-  assert.is(paced().add(50, false).length, 50);
+test('a folder that keeps up gets each of five revisions a second at once', () => {
+  assert.is(paced().add(50, false, 200).length, 50);
+});
+
+test('faster revisions are a stream although the folder keeps up, and so are slower ones while it is busy', () => {
+  assert.equal([paced().add(50, false, 50).length, paced().add(50, true, 500).length], [6, 6]);
 });
 
 test('a stream is delivered once in each period, until it slows down', () => {
