@@ -220,10 +220,9 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
   if (policy.ignoredBy(source.path, local.kind === 'directory') !== null) return null;
   if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
 
-  // A symlink's target may mean another place after a move. A keeper renames no local edit, and a directory may contain
-  // one.
+  // A symlink's target may mean another place after a move. A keeper renames no local edit.
   if (remote.kind === 'link') return null;
-  if (policy.mode === 'receive' && (remote.kind === 'directory' || !isSame(local, base.local))) return null;
+  if (policy.mode === 'receive' && !isSame(local, base.local)) return null;
   return { op: 'rename', from: source.path };
 }
 

@@ -171,6 +171,9 @@ runSideBySide('folder departures', [
       await b.ok('keep', b.root);
       await settle(await a.sync(), b);
       chmodSync(b.path('private'), 0o750);
+      // A file of its own keeps the keeper from renaming the whole directory.
+      b.write({ 'private/own': 'own' });
+      await settle(b);
       a.rename('private', 'renamed');
       await settle(a, b);
       assert.is(statSync(b.path('renamed')).mode & 0o007, 0);

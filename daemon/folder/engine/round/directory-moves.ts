@@ -2,9 +2,9 @@
 // create that path, and the directory would end as two. This file only decides the order: the reconciler decides each
 // step, and a directory that cannot move now is reconciled like any other row.
 //
-// Such a directory moves file by file, and leaves its ignored files and its ACL behind. That happens at a keeper, when
-// the user may not rename some of its files, and when two directories swap names. In a swap, the permission bits stay
-// with the names.
+// Such a directory moves file by file, and leaves its ignored files and its ACL behind. That happens when it has a
+// keeper's own change, when the user may not rename some of its files, and when two directories swap names. In a swap,
+// the permission bits stay with the names.
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';

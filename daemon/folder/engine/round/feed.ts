@@ -148,7 +148,7 @@ function adoptSettings({ db: { progress } }: Workspace, settings: GroupSettings)
 function mayTakeWholeMove({ db, record, fullScan, isDetached }: Workspace): boolean {
   const { isRemoteExact, cursor, revision, intent, firstScan } = db.progress;
   if (!isRemoteExact || !cursor || revision === 0 || intent || firstScan) return false;
-  return record.isActive && record.mode === 'two-way' && !record.isPaused && !fullScan.isRunning && !isDetached;
+  return record.isActive && record.mode !== 'send' && !record.isPaused && !fullScan.isRunning && !isDetached;
 }
 
 /**
