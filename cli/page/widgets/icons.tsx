@@ -5,6 +5,7 @@ import { FILE_ICONS } from '../../../codec/http/file-icons.ts';
 const PATHS = {
   ...FILE_ICONS,
   newFolder: 'M2.500 4h5L9 6h8.500v10.500h-15zM10 9v4.500M7.800 11.200h4.400',
+  uploadFolder: 'M2.500 4h5L9 6h8.500v10.500h-15zM10 14V9M7.800 11l2.200-2.200 2.200 2.200',
   sort: 'M3 5h14M3 10h9M3 15h4',
   clock: 'M10 17a7 7 0 1 0 0-14 7 7 0 0 0 0 14zM10 6v4l2.500 2',
   group:
