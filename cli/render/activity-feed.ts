@@ -7,6 +7,8 @@ import { type Burst, burstsOf, type HistoryRow, PAUSE_MS_MAX } from './bursts.ts
 const LINES_PER_STEP = 40;
 const FIRST_CALLS_MAX = 8;
 const FURTHER_CALLS_MAX = 40;
+/** The steps that reach the start of the largest selection's line. */
+const WHOLE_STEPS_MAX = 5;
 /** The feed reloads after this many polled rows, so that an open page does not grow. */
 const POLLED_ROWS_MAX = 2_000;
 
@@ -56,6 +58,16 @@ export class ActivityFeed {
       this.#stepCount++;
       return this.#load(this.#loaded);
     });
+  }
+
+  /** Returns a line with all of its rows, after reading as many older pages as that takes. */
+  async whole(line: FeedLine): Promise<FeedLine> {
+    const { key } = line.rows.at(-1)!;
+    const isLast = (row: Activity): boolean => row.key.log_index === key.log_index && row.key.position === key.position;
+    let whole = line;
+    for (let step = 0; whole.isCut && step < WHOLE_STEPS_MAX; step++)
+      whole = (await this.showOlder()).lines.find(({ rows }) => rows.some(isLast)) ?? whole;
+    return whole;
   }
 
   #serialized(work: () => Promise<void>): Promise<FeedState> {

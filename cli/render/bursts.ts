@@ -156,6 +156,9 @@ function describeChange(burst: Burst, isCut: boolean, verbs: typeof VERBS): stri
   return `${isAboutLink ? verb.replace('a link', 'links') : verb} ${files}${path === '' ? '' : ` in ${path}/`}`;
 }
 
+/** The page's verbs, where those of `mt history` differ from the page's buttons. */
+export const PAGE_VERBS = { published: 'uploaded', replaced: 'changed', removed: 'deleted' } as const;
+
 const VERBS: Partial<Record<Burst['type'], string>> = {
   lost: 'left with the last copy of',
   owner_changed: 'owns the group now',
@@ -165,7 +168,15 @@ const VERBS: Partial<Record<Burst['type'], string>> = {
   received: 'received through a link',
   publisher_changed: 'now looks after',
 };
-const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
+/** The events that change a file. */
+export const CHANGES: ReadonlySet<HistoryType> = new Set([
+  'published',
+  'replaced',
+  'restored',
+  'removed',
+  'received',
+  'lost',
+]);
 
 function singlesOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
   const singles: Burst<Row>[] = [];

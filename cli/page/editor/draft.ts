@@ -2,20 +2,23 @@
 // lose it. A save names the version that it replaces by its SHA-1, because an unpublished file has no revision.
 import { computed, type Signal, signal } from '@preact/signals';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { numberedPath } from '../../../codec/group-path.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { burstsOf, CHANGES, describeBurst, PAGE_VERBS } from '../../render/bursts.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { RequestError, rpc, STOPPED, UNREACHABLE } from '../api/server.ts';
 import { directoryQuery, reloadListings } from '../state/listing.ts';
+import { personName } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
-import { numberedPath } from '../transfers/compare.ts';
 import { sha1Of } from '../transfers/sha1.ts';
 import { saveInFolder } from '../transfers/to-computer.ts';
 import { saveAtGateway } from '../transfers/to-gateway.ts';
 import { decodeText, ENCODINGS } from '../viewer/formats/text.ts';
 import { readBytes, TEXT_BYTES_MAX, type ViewedFile } from '../viewer/source.tsx';
+import { formatWhen } from '../widgets/when.ts';
 import { reinterpret } from './reinterpret.ts';
 import { encodeEdit, parseTextFile, type TextFile, type Unencodable } from './text-file.ts';
 
@@ -127,7 +130,7 @@ export class Draft {
       const isSaved = (await this.#replace(bytes)) || ((await this.#followMoves()) && (await this.#replace(bytes)));
       if (!isSaved)
         throw refusalError(
-          `${name} was changed, moved or deleted while you were editing it`,
+          `${name} was changed, moved or deleted while you were editing it${await this.#describeLastChange()}`,
           'Save your text as a copy to keep it.',
         );
     } catch (error) {
@@ -187,6 +190,17 @@ export class Draft {
       }
     }
     return false;
+  }
+
+  /** Returns the end of a sentence that says who has changed the file, and how; '' if that is unknown. */
+  async #describeLastChange(): Promise<string> {
+    const entry = await this.#find(this.path).catch(() => undefined);
+    if (entry?.state === 'pending') return ': it has a newer edit, on this computer or on its way here';
+    const query = { group_id: this.groupId, user_id: null, directory: this.path, before: null, after: null };
+    const { rows = [] } = (await rpc('list_activity', query).catch(() => null)) ?? {};
+    const row = rows.find((change) => CHANGES.has(change.type));
+    if (!row || row.key.log_index <= ((await this.#revision) ?? 0)) return '';
+    return `: ${personName(row.user_id)} ${describeBurst(burstsOf([row])[0]!, false, PAGE_VERBS)} (${formatWhen(row.at)})`;
   }
 
   /** Updates `path`. @returns whether it has changed. */

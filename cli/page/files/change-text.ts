@@ -2,9 +2,6 @@
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import { lastNameOf } from '../../render/paths.ts';
 
-/** The page's verbs, where those of `mt history` differ from the page's buttons. */
-export const PAGE_VERBS = { published: 'uploaded', replaced: 'changed', removed: 'deleted' } as const;
-
 const ACTION_LABELS: Partial<Record<Activity['type'], string>> = {
   published: 'Uploaded by',
   replaced: 'Changed by',

@@ -12,7 +12,7 @@ import { groups } from '../state/page-state.ts';
 import { Banner, DismissButton } from '../widgets/banners.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
-import { directoryHref } from './files.tsx';
+import { directoryHref } from './entry-anchor.tsx';
 
 const REFRESH_MS = 15_000;
 /** Earlier deliveries are shown once these are dismissed. */

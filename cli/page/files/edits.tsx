@@ -1,9 +1,10 @@
 // The setting for who may change a group's files: their publishers, or every member.
 
 import type { Id } from '../../../codec/ids.ts';
+import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
 import { useQuery } from '../state/live.tsx';
-import { manages, userId } from '../state/page-state.ts';
+import { isArchived, isServerDown, manages, userId } from '../state/page-state.ts';
 import { attempt } from '../widgets/notices.tsx';
 
 const REFRESH_MS = 5_000;
@@ -17,10 +18,15 @@ export function useMayChange(groupId: Id): (publisher: string | null | undefined
   return (publisher) => isManager || data?.everyone_edits === true || publisher === userId.value;
 }
 
-/** Polls the user's role in a group. Returns undefined until it is known. */
-export function useRole(groupId: Id): string | undefined {
-  const { data } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
-  return data?.members.find(({ user_id }) => user_id === userId.value)?.role;
+/**
+ * Polls whether the user's role lets them change any of a group's files. Without trackers, `mt web` assumes so,
+ * since its folder works offline.
+ */
+export function useMayWrite(groupId: Id): boolean {
+  const { data, problem } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
+  if (isArchived(groupId)) return false;
+  if (data === null) return !isGateway && (problem !== null || isServerDown.value);
+  return data.members.some(({ user_id, role }) => user_id === userId.value && role !== 'reader');
 }
 
 interface EditsProps {

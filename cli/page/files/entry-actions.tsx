@@ -1,25 +1,33 @@
-// New folder, rename, move and delete.
+// New folder, download, rename, move and delete.
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { plural } from '../../render/numbers.ts';
+import { isWithin, pathsOf, selectionOf } from '../../../codec/selection.ts';
+import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { childOf, fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
-import { groupName } from '../state/names.ts';
-import { isArchived } from '../state/page-state.ts';
+import { groupName, personName } from '../state/names.ts';
+import { userId } from '../state/page-state.ts';
 import { download } from '../transfers/fetching.ts';
-import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
+import { downloadArchive, downloadInBrowser } from '../transfers/gateway-transfers.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt, showNotice } from '../widgets/notices.tsx';
+import { attempt } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
 import { LinkButton } from './links.tsx';
+import { confirmName } from './name-check.ts';
+import { describePaths, editSelection, runningEdit } from './selection-edits.tsx';
 
 export function NewFolderButton({ groupId, directory }: { groupId: Id; directory: string }) {
-  const create = (name: string) => rpc('make_directory', { group_id: groupId, path: childOf(directory, name) });
+  const create = async (name: string): Promise<boolean> => {
+    const path = childOf(directory, name);
+    if (!(await confirmName(groupId, path, null))) return false;
+    await rpc('make_directory', { group_id: groupId, path });
+    return true;
+  };
   return (
     <DialogButton
       text={
@@ -37,83 +45,73 @@ export function NewFolderButton({ groupId, directory }: { groupId: Id; directory
 interface ActionsProps {
   readonly groupId: Id;
   readonly entries: readonly EntryRow[];
+  /** Whether entries can be renamed and moved here. */
   readonly canEdit: boolean;
+  /** Whether the user's role may change any files of the group. */
+  readonly mayWrite: boolean;
+  readonly locks: readonly LockRow[];
   readonly onDone: () => void;
 }
 
 /** The buttons that act on the selected files and directories, such as rename, move and delete. */
-export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: ActionsProps) {
+export function EntryActions({ groupId: group_id, entries, canEdit, mayWrite, locks, onDone }: ActionsProps) {
   const [dialog, setDialog] = useState<'rename' | 'move' | null>(null);
-  // A search may select a directory together with its descendants.
-  const paths = entries
-    .map(({ path }) => path)
-    .filter((path, _, all) => !all.some((other) => path.startsWith(`${other}/`)));
+  const paths = pathsOf(selectionOf(entries.map(({ path }) => path)));
   const first = paths[0]!;
-  const what = paths.length === 1 ? lastNameOf(first) : plural(paths.length, 'item');
+  const what = describePaths(paths);
+  const obstacle = mayWrite ? obstacleOf(entries, paths, locks) : null;
+  const mayChange = mayWrite && obstacle === null && runningEdit.value === null;
 
-  const forEach = async (work: (path: string) => Promise<unknown>, done: string) => {
-    const isDone = await attempt(async () => {
-      for (const path of paths) await work(path);
-    }, done);
-    reloadListings();
-    if (isDone) onDone();
+  const edit = async (to: string | null) => {
+    setDialog(null);
+    if (await editSelection(group_id, paths, to)) onDone();
+  };
+  const rename = async (name: string): Promise<boolean> => {
+    const to = childOf(parentOf(first), name);
+    if (!(await confirmName(group_id, to, first))) return false;
+    await rpc('move_entry', { group_id, path: first, to });
+    return true;
   };
 
-  const moveTo = (directory: string) =>
-    forEach(async (path) => {
-      if (parentOf(path) !== directory)
-        await rpc('move_entry', { group_id, path, to: childOf(directory, lastNameOf(path)) });
-    }, `Moved ${what}.`);
-
-  const remove = () =>
-    forEach(async (path) => {
-      const { kept } = await rpc('delete_entry', { group_id, path });
-      if (kept > 0)
-        showNotice(
-          `${path} stays on this computer, because it contains ${plural(kept, 'item that does', 'items that do')} not sync.`,
-        );
-    }, `Deleted ${what}.`);
-
-  const canDownload = isGateway || (!canEdit && entries.every(({ file, state }) => file && state === 'remote'));
-  const canDelete =
-    canEdit || (!isGateway && !isArchived(group_id) && entries.every(({ kind }) => kind !== 'directory'));
-  const saveAll = async () => {
-    for (const path of paths) {
-      if (!isGateway) await download({ group_id, file_name: fileNameOf(path), version: null });
-      else if (!(await downloadInBrowser(group_id, path))) return;
-    }
+  // `mt web` fetches a single file through the daemon, and only if no folder would.
+  const { file, kind, state } = entries[0]!;
+  const isArchive = entries.length > 1 || (!isGateway && kind === 'directory' && state !== 'ignored');
+  const canDownload = isArchive || isGateway || (!canEdit && file !== null && state === 'remote');
+  const save = async () => {
+    if (isArchive) return (await downloadArchive(group_id, paths)) && onDone();
+    if (isGateway) return (await downloadInBrowser(group_id, first)) && onDone();
+    await download({ group_id, file_name: fileNameOf(first), version: null });
     onDone();
   };
-  const rename = (name: string) => rpc('move_entry', { group_id, path: first, to: childOf(parentOf(first), name) });
+  const saving = useSubmit(save);
 
   return (
     <>
       {canDownload && (
-        <button type="button" class="quiet-button" onClick={saveAll}>
+        <button type="button" class="quiet-button" disabled={saving.isBusy} onClick={saving.submit}>
           Download
         </button>
       )}
       {entries.length === 1 && <LinkButton groupId={group_id} entry={entries[0]!} />}
-      {canEdit && paths.length === 1 && (
+      {mayChange && canEdit && paths.length === 1 && (
         <button type="button" class="quiet-button" onClick={() => setDialog('rename')}>
           Rename
         </button>
       )}
-      {canEdit && (
+      {mayChange && canEdit && (
         <button type="button" class="quiet-button" onClick={() => setDialog('move')}>
           Move
         </button>
       )}
-      {canDelete ? (
+      {mayChange && (
         <ConfirmButton
           action="Delete"
           of={what}
-          onYes={remove}
+          onYes={() => edit(null)}
           question={`Delete ${what} for everybody in ${groupName(group_id)}? You can restore the group’s files from the Trash.`}
         />
-      ) : (
-        !isGateway && <span class="quiet">To rename, move or delete folders, sync this group with your computer.</span>
       )}
+      {obstacle !== null && <span class="quiet">{obstacle}</span>}
       {dialog === 'rename' && (
         <NameDialog
           title={`Rename ${what}`}
@@ -124,24 +122,38 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
         />
       )}
       {dialog === 'move' && (
-        <MoveDialog groupId={group_id} what={what} moved={paths} onMove={moveTo} onClose={() => setDialog(null)} />
+        <MoveDialog groupId={group_id} what={what} moved={paths} onMove={edit} onClose={() => setDialog(null)} />
       )}
     </>
   );
+}
+
+/** Returns why the trackers would refuse to move or delete these entries, or null. */
+function obstacleOf(entries: readonly EntryRow[], paths: readonly string[], locks: readonly LockRow[]): string | null {
+  const foreign = entries.filter(({ is_foreign }) => is_foreign).map(({ path }) => path);
+  if (foreign.length > 0)
+    return `You may not change ${describePaths(foreign)}, because in this group members change only their own files.`;
+  const roots = new Set(paths);
+  const lock = locks.find(({ path, user_id }) => user_id !== userId.value && isWithin(path, roots));
+  // The other entries of a larger selection can be changed, and its result names the locked ones.
+  return lock && paths.length === 1 ? `${personName(lock.user_id)} has locked ${lastNameOf(lock.path)}.` : null;
 }
 
 interface NameProps {
   readonly title: string;
   readonly action: string;
   readonly name: string;
-  readonly onName: (name: string) => Promise<unknown>;
+  /** @returns false if the user wants another name. */
+  readonly onName: (name: string) => Promise<boolean>;
   readonly onClose: () => void;
 }
 
 function NameDialog({ title, action, name: before, onName, onClose }: NameProps) {
   const [name, setName] = useState(before);
   const submit = async () => {
-    if (name === before || (await attempt(() => onName(name.trim().normalize())))) onClose();
+    await attempt(async () => {
+      if (name === before || (await onName(name.trim().normalize()))) onClose();
+    });
     reloadListings();
   };
   return (
@@ -165,13 +177,13 @@ interface MoveProps {
   readonly groupId: Id;
   readonly what: string;
   readonly moved: readonly string[];
-  readonly onMove: (directory: string) => Promise<void>;
+  readonly onMove: (directory: string) => void;
   readonly onClose: () => void;
 }
 
 function MoveDialog({ groupId, what, moved, onMove, onClose }: MoveProps) {
   const [directory, setDirectory] = useState(parentOf(moved[0]!));
-  const { isBusy, submit } = useSubmit(() => onMove(directory));
+  const isThere = moved.every((path) => parentOf(path) === directory);
   return (
     <Dialog title={`Move ${what}`} onClose={onClose}>
       <p>
@@ -179,7 +191,7 @@ function MoveDialog({ groupId, what, moved, onMove, onClose }: MoveProps) {
       </p>
       <DirectoryChooser groupId={groupId} directory={directory} onChoose={setDirectory} without={moved} />
       <footer>
-        <button type="button" disabled={isBusy} onClick={submit}>
+        <button type="button" disabled={isThere} onClick={() => onMove(directory)}>
           Move here
         </button>
       </footer>

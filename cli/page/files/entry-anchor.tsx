@@ -2,9 +2,12 @@
 import type { ComponentChildren, JSX } from 'preact';
 import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
-import { localGroups } from '../state/page-state.ts';
-import { directoryHref } from './files.tsx';
+import { hrefTo, localGroups } from '../state/page-state.ts';
 import { OpenFile, openFile } from './open-file.tsx';
+
+export function directoryHref(groupId: Id, directory: string): string {
+  return hrefTo('group', groupId, 'files', ...directory.split('/').filter(Boolean));
+}
 
 interface EntryAnchorProps {
   readonly groupId: Id;

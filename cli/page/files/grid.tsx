@@ -44,12 +44,14 @@ interface TileProps {
   /** A directory's URL; null for a file. */
   readonly href: string | null;
   readonly onOpen: () => void;
+  /** Its row in the virtual list. */
+  readonly rowIndex: number;
   /** Shown in the tile's corners. */
   readonly children: ComponentChildren;
 }
 
 /** One entry in the grid view: its thumbnail and name. */
-export function Tile({ groupId, entry, href, onOpen, children }: TileProps) {
+export function Tile({ groupId, entry, href, onOpen, rowIndex, children }: TileProps) {
   const face = (
     <>
       <Thumbnail groupId={groupId} entry={entry} />
@@ -57,7 +59,7 @@ export function Tile({ groupId, entry, href, onOpen, children }: TileProps) {
     </>
   );
   return (
-    <li class="tile" title={lastNameOf(entry.path)}>
+    <li class="tile" title={lastNameOf(entry.path)} data-index={rowIndex}>
       {href === null ? (
         <button type="button" onClick={onOpen}>
           {face}

@@ -1,16 +1,16 @@
 // One line of a group's history: a single change, or a burst that opens to show its changes.
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import type { FeedLine } from '../../render/activity-feed.ts';
-import { type Burst, burstsOf, describeBurst, fromVisitor } from '../../render/bursts.ts';
+import { type Burst, burstsOf, describeBurst, fromVisitor, PAGE_VERBS } from '../../render/bursts.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
 import { personName } from '../state/names.ts';
+import { remembered } from '../state/view-memory.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
-import { actionLabelOf, PAGE_VERBS } from './change-text.ts';
+import { actionLabelOf } from './change-text.ts';
 import { EntryAnchor } from './entry-anchor.tsx';
 import { EntryLabel } from './entry-label.tsx';
 import { isUndoable } from './undo.tsx';
@@ -22,6 +22,8 @@ interface LineProps {
   readonly line: FeedLine;
   /** null for a reader. */
   readonly actions: {
+    /** Whether the user's role may change what that user has changed. */
+    readonly mayUndo: (userId: string) => boolean;
     readonly undo: (line: FeedLine, label: string) => void;
     readonly rewind: (revision: number, label: string) => void;
   } | null;
@@ -33,9 +35,13 @@ export function activityKeyOf({ key }: Activity): string {
 }
 
 export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element {
-  const [shownCount, setShownCount] = useState(0);
   const { rows, rewindTo, isCut, at } = line;
   const isBurst = rows.length > 1;
+  const shown = remembered(`files of ${groupId} ${activityKeyOf(rows[0]!)}`, () => 0);
+  const shownCount = shown.value;
+  const setShownCount = (count: number): void => {
+    shown.value = count;
+  };
   const label = `${personName(line.user_id)} ${describeBurst(line, isCut, PAGE_VERBS)}`;
 
   return (
@@ -60,7 +66,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
         </time>
         {actions && (
           <span class="change-actions">
-            {isUndoable(line) && (
+            {isUndoable(line) && actions.mayUndo(line.user_id) && (
               <button
                 type="button"
                 class="link"

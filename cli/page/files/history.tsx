@@ -1,16 +1,18 @@
 // What happened in a group, newest first, with filters by person and by folder.
 import type { JSX } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { ActivityFeed, type FeedLine, type FeedState } from '../../render/activity-feed.ts';
 import { RequestError, rpc } from '../api/server.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { personName } from '../state/names.ts';
-import { isArchived, isInBanner, startPolling, userId } from '../state/page-state.ts';
+import { isInBanner, startPolling } from '../state/page-state.ts';
+import { remembered } from '../state/view-memory.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
+import { useMayChange, useMayWrite } from './edits.tsx';
 import { OpenedFile } from './entry-anchor.tsx';
 import { activityKeyOf, HistoryLine } from './history-line.tsx';
 import { RewindDialog, Snapshots } from './rewind.tsx';
@@ -19,15 +21,17 @@ import { UndoDialog } from './undo.tsx';
 const HISTORY_MS = 5_000;
 
 export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
-  const [person, setPerson] = useState('');
-  const [directory, setDirectory] = useState('');
+  const filter = remembered(`filter of ${groupId}`, () => ({ person: '', directory: '' }));
+  const { person, directory } = filter.value;
+  const setFilter = (change: Partial<typeof filter.value>): void => {
+    filter.value = { ...filter.value, ...change };
+  };
   const [showsSnapshots, setShowsSnapshots] = useState(false);
   /** The users seen in the history, including former members. */
   const [authors, setAuthors] = useState<readonly string[]>([]);
 
   const members = useQuery('list_members', { group_id: groupId }, HISTORY_MS).data?.members ?? [];
-  const canEdit =
-    !isArchived(groupId) && members.some(({ user_id, role }) => user_id === userId.value && role !== 'reader');
+  const canEdit = useMayWrite(groupId);
   const people = [...new Set([...members.map(({ user_id }) => user_id), ...authors])];
 
   const folder = (
@@ -39,7 +43,11 @@ export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
   return (
     <>
       <div class="history-tools">
-        <select aria-label="Changes by" value={person} onChange={({ currentTarget }) => setPerson(currentTarget.value)}>
+        <select
+          aria-label="Changes by"
+          value={person}
+          onChange={({ currentTarget }) => setFilter({ person: currentTarget.value })}
+        >
           <option value="">Everybody</option>
           {people
             .sort((a, b) => personName(a).localeCompare(personName(b)))
@@ -50,7 +58,14 @@ export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
             ))}
         </select>
         <DialogButton text={folder} label={`Changes in: ${directory || 'All folders'}`}>
-          {(close) => <FolderFilter groupId={groupId} first={directory} onChoose={setDirectory} onClose={close} />}
+          {(close) => (
+            <FolderFilter
+              groupId={groupId}
+              first={directory}
+              onChoose={(chosen) => setFilter({ directory: chosen })}
+              onClose={close}
+            />
+          )}
         </DialogButton>
         <button
           type="button"
@@ -90,10 +105,14 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
   // A dialog belongs to no line, because new events may merge that line into a burst.
   const [dialog, setDialog] = useState<JSX.Element | null>(null);
 
-  const feed = useMemo(
-    () =>
-      new ActivityFeed((range) => rpc('list_activity', { group_id: groupId, user_id: person, directory, ...range })),
-    [],
+  const mayUndo = useMayChange(groupId);
+  // The feed keeps the older pages that it has read, which the position after Back needs.
+  const [feed] = useState(
+    remembered(
+      `feed of ${groupId} ${person} ${directory}`,
+      () =>
+        new ActivityFeed((range) => rpc('list_activity', { group_id: groupId, user_id: person, directory, ...range })),
+    ).value,
   );
   const show = async (loading: Promise<FeedState>): Promise<void> => {
     try {
@@ -115,8 +134,9 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
     void show(feed.refresh());
   };
   const actions = {
+    mayUndo,
     undo: (line: FeedLine, label: string) =>
-      setDialog(<UndoDialog groupId={groupId} line={line} label={label} onClose={close} />),
+      setDialog(<UndoDialog groupId={groupId} line={line} feed={feed} label={label} onClose={close} />),
     rewind: (revision: number, label: string) =>
       setDialog(
         <RewindDialog

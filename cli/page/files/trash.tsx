@@ -8,10 +8,11 @@ import { lastNameOf } from '../../render/paths.ts';
 import { rpc } from '../api/server.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { personName } from '../state/names.ts';
-import { groups, isArchived } from '../state/page-state.ts';
+import { groups } from '../state/page-state.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
+import { useMayWrite } from './edits.tsx';
 import { PurgeDialog } from './purge.tsx';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
 
@@ -63,6 +64,7 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
   // The dialog belongs to no row, because its row may leave the list while it is open.
   const [chosen, setChosen] = useState<TrashRow | null>(null);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
+  const mayWrite = useMayWrite(groupId);
   const query = { group_id: groupId, limit, inside, partial_total: true };
   const { data, problem, refresh } = useQuery('list_trash', query, REFRESH_MS);
 
@@ -102,15 +104,17 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
               </span>
             </span>
             <div class="actions">
-              <button
-                type="button"
-                class="quiet-button"
-                disabled={isBusy || isArchived(groupId)}
-                aria-label={`Restore ${row.path}`}
-                onClick={() => restore(row)}
-              >
-                Restore
-              </button>
+              {mayWrite && (
+                <button
+                  type="button"
+                  class="quiet-button"
+                  disabled={isBusy}
+                  aria-label={`Restore ${row.path}`}
+                  onClick={() => restore(row)}
+                >
+                  Restore
+                </button>
+              )}
               {isOwner && (
                 <button
                   type="button"

@@ -3,14 +3,16 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { UndoPlan } from '../../../codec/tracker/activity-rpc.ts';
-import { type FeedLine, restoreWarningsOf } from '../../render/activity-feed.ts';
+import { type ActivityFeed, type FeedLine, restoreWarningsOf } from '../../render/activity-feed.ts';
 import { plural } from '../../render/numbers.ts';
 import { type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { personName } from '../state/names.ts';
+import { groupBy } from '../transfers/group-by.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { EditProgress, explainLostResponse, failureOf } from './selection-edits.tsx';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
 
 const MESSAGES: Readonly<Record<UndoPlan['effect'], (path: string) => { preview: string; done: string }>> = {
@@ -37,26 +39,32 @@ interface Prepared {
   readonly apply: () => Promise<string>;
 }
 
-/** Reports whether a line is one change to an entry, or a burst of deletions, as of a directory. */
+/** Reports whether a line is one change to an entry, or a burst of deletions or moves, as of a selection. */
 export function isUndoable({ rows, type }: FeedLine): boolean {
-  if (rows.length > 1) return type === 'removed';
+  if (rows.length > 1) return type === 'removed' || type === 'renamed';
   return ['published', 'replaced', 'restored', 'removed', 'received'].includes(rows[0]!.type);
 }
 
 interface UndoProps {
   readonly groupId: Id;
   readonly line: FeedLine;
+  readonly feed: ActivityFeed;
   /** The line's sentence. */
   readonly label: string;
   readonly onClose: () => void;
 }
 
-export function UndoDialog({ groupId, line, label, onClose }: UndoProps): JSX.Element {
+export function UndoDialog({ groupId, line, feed, label, onClose }: UndoProps): JSX.Element {
   const [prepared, setPrepared] = useState<Prepared | null>(null);
   const [problem, setProblem] = useState<RequestError | null>(null);
-  const prepare = line.rows.length > 1 ? prepareRestore : prepareChange;
+  const [progress, setProgress] = useState({ done: 0, total: 0 });
+  const prepare = async (): Promise<Prepared> => {
+    if (line.rows.length === 1) return prepareChange(groupId, line);
+    const whole = await feed.whole(line);
+    return line.type === 'removed' ? prepareRestore(groupId, whole) : prepareMoves(groupId, whole, setProgress);
+  };
 
-  useEffect(() => void prepare(groupId, line).then(setPrepared, setProblem), []);
+  useEffect(() => void prepare().then(setPrepared, setProblem), []);
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
       showNotice(await prepared!.apply());
@@ -70,6 +78,7 @@ export function UndoDialog({ groupId, line, label, onClose }: UndoProps): JSX.El
       <div class="wraps" aria-live="polite">
         {prepared === null ? <Loading problem={problem} /> : <p>{prepared.preview}</p>}
       </div>
+      {isBusy && line.rows.length > 1 && <EditProgress text="Undoing it" {...progress} />}
       {prepared !== null && (
         <footer>
           <button type="button" disabled={isBusy} onClick={submit}>
@@ -90,6 +99,28 @@ async function prepareChange(group_id: Id, { rows }: FeedLine): Promise<Prepared
     return MESSAGES[effect](path).done;
   };
   return { preview: MESSAGES[planned.effect](planned.path).preview, apply };
+}
+
+function prepareMoves(
+  group_id: Id,
+  { rows, count, isCut }: FeedLine,
+  onEvent: (progress: { done: number; total: number }) => void,
+): Prepared {
+  const entries = [...groupBy(rows, ({ key }) => key.log_index)].map(([log_index, changes]) => ({
+    log_index,
+    at: changes[0]!.at,
+    positions: changes.map(({ key }) => key.position),
+  }));
+  const what = plural(count, 'item');
+  const apply = async (): Promise<string> => {
+    const result = await rpc('undo_moves', { group_id, entries }, { onEvent }).catch(explainLostResponse);
+    if (result.failed > 0) throw failureOf(`Undid ${result.done} of ${plural(rows.length, 'change')}.`, result);
+    return `Moved ${what} back.`;
+  };
+  const sentences = [`This moves ${what} back for everybody. It overwrites no later change.`];
+  if (rows.some(({ type }) => type === 'replaced')) sentences.push('The files that they replaced return.');
+  if (isCut) sentences.push('The move may have begun before this line.');
+  return { preview: sentences.join(' '), apply };
 }
 
 /**

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
 import { request, rpc } from '../api/server.ts';
-import { directoryHref } from '../files/files.tsx';
+import { directoryHref } from '../files/entry-anchor.tsx';
 import { useLinks } from '../files/links.tsx';
 import { navigate, refreshGroups } from '../state/page-state.ts';
 import { Banner } from '../widgets/banners.tsx';

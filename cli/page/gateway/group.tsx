@@ -2,7 +2,7 @@
 import { useRef } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { pathOf } from '../../render/paths.ts';
-import { useRole } from '../files/edits.tsx';
+import { useMayWrite } from '../files/edits.tsx';
 import { FileManager } from '../files/files.tsx';
 import { HistoryView } from '../files/history.tsx';
 import { LinksView } from '../files/links.tsx';
@@ -14,7 +14,7 @@ import { groupName } from '../state/names.ts';
 import { isGuest } from '../state/operator.ts';
 import { currentRoute, downloads, isArchived, isNonMember, manages, requestCounts } from '../state/page-state.ts';
 import { SendersLine } from '../transfers/senders-line.tsx';
-import { sendPicked, useGroupDrop } from '../transfers/share.tsx';
+import { sendPicked, UploadFolderButton, useGroupDrop } from '../transfers/share.tsx';
 import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
@@ -24,13 +24,14 @@ export function GatewayGroup({ groupId }: { groupId: Id }) {
   const [, , tab = 'files', ...names] = currentRoute.value;
   const target = { groupId, directory: names.join('/') };
   const drop = useGroupDrop(target);
-  const canEdit = useRole(groupId) !== 'reader' && !isArchived(groupId);
+  const canEdit = useMayWrite(groupId);
   const pick = () => picker.current!.click();
 
   if (isNonMember(groupId)) return <NotMember groupId={groupId} />;
   return (
-    <section class="group" {...drop.listeners}>
+    <section class="group" {...(canEdit && drop.listeners)}>
       <GroupHead groupId={groupId}>
+        {canEdit && <UploadFolderButton target={target} />}
         {canEdit && (
           <button type="button" onClick={pick}>
             <Icon name="plus" />
@@ -55,7 +56,9 @@ export function GatewayGroup({ groupId }: { groupId: Id }) {
         {!isGuest.value && <Tab groupId={groupId} name="links" text="Links" here={tab} />}
         <Tab groupId={groupId} name="settings" text="Settings" here={tab} />
       </nav>
-      {tab === 'files' && <FileManager {...target} canEdit={canEdit} onShare={canEdit ? pick : null} />}
+      {tab === 'files' && (
+        <FileManager {...target} canEdit={canEdit} mayWrite={canEdit} onShare={canEdit ? pick : null} />
+      )}
       {tab === 'people' && <PeopleView groupId={groupId} isManager={manages(groupId)} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}
       {tab === 'trash' && <TrashView groupId={groupId} />}

@@ -19,7 +19,7 @@ export function takeInvitation(): void {
   // Some mail programs encode the equals sign.
   const code = /^#join(?:=|%3D)(.*)/i.exec(location.hash)?.[1];
   if (code === undefined) return;
-  history.replaceState(null, '', '#/');
+  history.replaceState(history.state, '', '#/');
   currentRoute.value = [];
   const taken = { code, host: null };
   invitation.value = taken;

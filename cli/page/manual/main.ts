@@ -29,13 +29,26 @@ field.addEventListener('keydown', async ({ key }) => {
 document.addEventListener('click', (event) => {
   const isNewTab = event.ctrlKey || event.metaKey || event.shiftKey;
   if (isNewTab || !(event.target as Element).closest('a')) return;
+  // Back returns to this entry of the history, and to its search.
+  history.replaceState(results.hidden ? null : { query: field.value, scrollY }, '');
   field.value = '';
   showResults(false);
 });
+addEventListener('popstate', restoreSearch);
+// What was typed while the page loaded stays.
+addEventListener('pageshow', () => history.state && restoreSearch());
 
 const navigation = document.querySelector('nav')!;
 const current = navigation.querySelector<HTMLElement>('[aria-current]');
 if (current) navigation.scrollTop = current.offsetTop - navigation.clientHeight / 3;
+
+async function restoreSearch(): Promise<void> {
+  const saved: { query: string; scrollY: number } | null = history.state;
+  field.value = saved?.query ?? '';
+  if (!saved) return showResults(false);
+  await search();
+  scrollTo(0, saved.scrollY);
+}
 
 async function search(): Promise<void> {
   index ??= fetch(`/${MANUAL_INDEX_FILE}`).then((response) => (response.ok ? response.json() : Promise.reject()));

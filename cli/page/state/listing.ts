@@ -5,6 +5,7 @@ import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { EntryQuery } from '../../../codec/entry-order.ts';
 import type { Id } from '../../../codec/ids.ts';
+import { type EntrySelection, SELECTION_BYTES_MAX, selectionOf } from '../../../codec/selection.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { RequestError, rpc } from '../api/server.ts';
 import { setIfNew, startPolling } from './page-state.ts';
@@ -14,8 +15,11 @@ type Listing = Result<ControlApi, 'list_entries'>;
 export type Query = Omit<EntryQuery, 'after'>;
 
 const REFRESH_MS = 1_500;
-/** Refreshing takes at most a tenth of the time. */
+/** Refreshing takes about a tenth of the time at most. */
 const REST_FACTOR = 10;
+const REST_MS_MAX = 30_000;
+/** The size of a request's other fields, such as a destination. */
+const OTHER_FIELDS_BYTES_MAX = 8 * 1024;
 
 /** Rises when the page has changed something, so that every listing reloads at once. */
 const changeCount = signal(0);
@@ -33,8 +37,24 @@ export function directoryQuery(directory: string): Query {
 export function useListing(group_id: Id, query: Query) {
   const loader = useMemo(() => new Loader(group_id, query), [group_id, JSON.stringify(query)]);
   useEffect(() => startPolling(() => loader.refresh(), REFRESH_MS), [loader]);
-  useEffect(() => changeCount.subscribe(() => loader.listing.peek() && void loader.load()), [loader]);
-  return { listing: loader.listing.value, problem: loader.problem.value, showMore: () => loader.load(1) };
+  useEffect(() => changeCount.subscribe(() => loader.listing.peek() && void loader.reload()), [loader]);
+  useEffect(() => () => loader.close(), [loader]);
+  const listing = loader.listing.value;
+  return {
+    listing,
+    problem: loader.problem.value,
+    /** Loads pages until the listing has this many entries, or all of them. */
+    loadUntil: (count: number) => loader.loadUntil(count),
+    showMore: () => loader.loadUntil((listing?.entries.length ?? 0) + 1),
+  };
+}
+
+/** Returns paths as a request's selection. @throws RequestError if the server would refuse its size. */
+export function boundedSelectionOf(paths: readonly string[]): EntrySelection {
+  const selection = selectionOf(paths);
+  if (new Blob([JSON.stringify(selection)]).size <= SELECTION_BYTES_MAX - OTHER_FIELDS_BYTES_MAX) return selection;
+  const message = `${paths.length} items are too many for one step`;
+  throw new RequestError({ code: 'TOO_LARGE', message, suggestion: 'Select their folder, or fewer of them.' });
 }
 
 /** Returns one entry, kept up to date: undefined while it loads, null if the group lacks it. */
@@ -47,8 +67,10 @@ class Loader {
   readonly listing = signal<Listing | null>(null);
   readonly problem = signal<RequestError | null>(null);
   readonly #params: Query & { group_id: Id };
-  #pageCount = 1;
-  #loadCount = 0;
+  #wantedCount = 1;
+  #isStale = true;
+  #isClosed = false;
+  #loading: Promise<void> | null = null;
   #restsUntilMs = 0;
 
   constructor(group_id: Id, query: Query) {
@@ -56,27 +78,53 @@ class Loader {
   }
 
   async refresh(): Promise<void> {
-    if (performance.now() >= this.#restsUntilMs) await this.load();
+    if (!this.#loading && performance.now() >= this.#restsUntilMs) await this.reload();
   }
 
-  /** Loads the listing. @param more 1 appends a page; 0 reloads all shown pages. */
-  async load(more: 0 | 1 = 0): Promise<void> {
-    const number = ++this.#loadCount;
+  reload(): Promise<void> {
+    this.#isStale = true;
+    return this.#load();
+  }
+
+  loadUntil(count: number): void {
+    if (count <= this.#wantedCount) return;
+    this.#wantedCount = count;
+    void this.#load();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #load(): Promise<void> {
+    this.#loading ??= this.#loadPages().finally(() => {
+      this.#loading = null;
+    });
+    return this.#loading;
+  }
+
+  /** Appends the wanted pages. A stale listing is read again from its start, and stays shown until that has caught up. */
+  async #loadPages(): Promise<void> {
     const beganMs = performance.now();
-    let all = more ? this.listing.peek() : null;
-    this.#pageCount += more;
+    let all = this.listing.peek();
     try {
-      for (let left = more || this.#pageCount; left > 0 && all?.next !== null; left--) {
+      while (!this.#isClosed) {
+        if (this.#isStale) all = null;
+        else if (all && (all.next === null || all.entries.length >= this.#wantedCount)) break;
+        this.#isStale = false;
         const page: Listing = await rpc('list_entries', { ...this.#params, after: all?.next ?? null });
         const entries = new Map([...(all?.entries ?? []), ...page.entries].map((entry) => [entry.path, entry]));
         all = { ...page, entries: [...entries.values()] };
+
+        const shownCount = this.listing.peek()?.entries.length ?? -1;
+        if (this.#isStale) continue;
+        if (entries.size > shownCount) this.listing.value = all;
+        else if (all.next === null || entries.size >= this.#wantedCount) setIfNew(this.listing, all);
+        this.problem.value = null;
       }
-      if (number !== this.#loadCount) return;
-      setIfNew(this.listing, all);
-      this.problem.value = null;
     } catch (error) {
       if (error instanceof RequestError) this.problem.value = error;
     }
-    this.#restsUntilMs = performance.now() + (performance.now() - beganMs) * REST_FACTOR;
+    this.#restsUntilMs = performance.now() + Math.min((performance.now() - beganMs) * REST_FACTOR, REST_MS_MAX);
   }
 }

@@ -1,5 +1,5 @@
 // The page's state, as signals that views read. It is refreshed by polling while the page is visible.
-import { computed, signal } from '@preact/signals';
+import { batch, computed, signal } from '@preact/signals';
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { PageSession } from '../../../codec/control/page-api.ts';
 import type { Id } from '../../../codec/ids.ts';
@@ -9,6 +9,7 @@ import { pathOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { createPoller, RequestError, request, rpc, takeKeyFromUrl } from '../api/server.ts';
 import { showNotice } from '../widgets/notices.tsx';
+import { followHistoryEntry, forgetViews, rememberPositions } from './view-memory.ts';
 
 type Status = Result<ControlApi, 'status'>;
 export type Group = Result<ControlApi, 'list_groups'>['groups'][number];
@@ -62,8 +63,13 @@ export const currentRoute = signal(readRoute());
 addEventListener('hashchange', () => {
   // The whole address was pasted into a page that is open.
   if (location.hash.startsWith('#key=')) location.reload();
-  currentRoute.value = readRoute();
+  batch(() => {
+    currentRoute.value = readRoute();
+    followHistoryEntry();
+  });
 });
+userId.subscribe(forgetViews);
+rememberPositions();
 
 /** Whether the user is the group's owner or an admin. */
 export function manages(groupId: Id): boolean {

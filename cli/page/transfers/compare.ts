@@ -2,6 +2,7 @@
 // taken.
 
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { numberedPath } from '../../../codec/group-path.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
@@ -104,11 +105,6 @@ export async function planDrop(
     else plans[at] = (choice === 'replace' && replacing) || (await addBeside(path, content));
   }
   return plans;
-}
-
-/** Inserts a number before the extension: `plan (2).txt`. */
-export function numberedPath(path: string, number: number): string {
-  return path.replace(/([^/])(\.[^./]+)?$/, `$1 (${number})$2`);
 }
 
 async function isEqual(file: File, entry: EntryRow, signal: AbortSignal): Promise<boolean> {

@@ -1,8 +1,9 @@
-// Downloads from a gateway, which the browser does itself.
+// Downloads that the browser does itself: all from a gateway, and ZIP archives from `mt web`.
 import type { DownloadCheck } from '../../../codec/control/page-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import { request } from '../api/server.ts';
+import { boundedSelectionOf } from '../state/listing.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 
@@ -12,14 +13,26 @@ const MISSING_SHOWN_MAX = 10;
 export function downloadInBrowser(group_id: Id, path: string, version: number | null = null): Promise<boolean> {
   return attempt(async () => {
     const body = JSON.stringify({ group_id, path, ...(version !== null && { version }) });
-    const { url, missing } = await request<DownloadCheck>('POST', '/download', { body });
-    if (missing && !(await wantsRest(missing))) return;
-    Object.assign(document.createElement('a'), { href: missing?.rest_url ?? url, download: '' }).click();
+    await save(await request<DownloadCheck>('POST', '/download', { body }));
   });
 }
 
-async function wantsRest({ count, paths, is_gone }: NonNullable<DownloadCheck['missing']>): Promise<boolean> {
-  const why = is_gone ? 'No computer has these any more:' : 'No computer that has these is online:';
+/** Has the browser download a selection as one ZIP archive. `mt web` offers this too. */
+export function downloadArchive(group_id: Id, paths: readonly string[]): Promise<boolean> {
+  return attempt(async () => {
+    const body = JSON.stringify({ group_id, selection: boundedSelectionOf(paths) });
+    await save(await request<DownloadCheck>('POST', '/archive', { body }));
+  });
+}
+
+async function save({ url, missing, absent = [] }: DownloadCheck): Promise<void> {
+  if (absent.length > 0 && !(await wantsRest('The group does not have these:', absent, absent.length))) return;
+  const why = missing?.is_gone ? 'No computer has these any more:' : 'No computer that has these is online:';
+  if (missing && !(await wantsRest(why, missing.paths, missing.count))) return;
+  Object.assign(document.createElement('a'), { href: missing?.rest_url ?? url, download: '' }).click();
+}
+
+async function wantsRest(why: string, paths: readonly string[], count: number): Promise<boolean> {
   const named = paths.slice(0, MISSING_SHOWN_MAX).map(maskBidi);
   const lines = [why, ...named, ...(count > named.length ? [`and ${count - named.length} more`] : [])];
   const wanted = 'Download the other files';

@@ -10,6 +10,7 @@ import { reloadListings } from '../state/listing.ts';
 import { groupName } from '../state/names.ts';
 import { PathChooser } from '../widgets/chooser.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { type DroppedItem, readPicked } from './dropped.ts';
@@ -99,6 +100,21 @@ export function useGroupDrop(target: DropTarget): Drop {
 export function sendPicked(target: DropTarget, input: HTMLInputElement): void {
   void readPicked(input.files!).then((items) => sendAll(target, items));
   input.value = '';
+}
+
+/** The button that uploads a directory. A browser's picker takes either files or a directory. */
+export function UploadFolderButton({ target, disabled = false }: { target: DropTarget; disabled?: boolean }) {
+  const pick = (): void => {
+    const input = Object.assign(document.createElement('input'), { type: 'file', webkitdirectory: true });
+    input.addEventListener('change', () => sendPicked(target, input));
+    input.click();
+  };
+  return (
+    <button type="button" class="quiet-button" title="Upload a folder" disabled={disabled} onClick={pick}>
+      <Icon name="uploadFolder" />
+      <span class="if-wide">Upload a folder</span>
+    </button>
+  );
 }
 
 function sendAll({ groupId, directory }: DropTarget, items: readonly DroppedItem[]): void {

@@ -1,8 +1,7 @@
 // The viewer's address: `?view=<path>` at the end of the fragment, so that the listing below keeps its state. Every
 // change is a `hashchange`.
 
-/** The state of a history entry that lies directly after its listing's. */
-const AFTER_LISTING = 'after listing';
+const VERSIONS = '&details';
 
 /** Returns the viewed file's path; null if the viewer is closed. */
 export function viewedPath(): string | null {
@@ -11,12 +10,17 @@ export function viewedPath(): string | null {
 
 /** Reports whether the URL requests the file's versions, as that of `mt desktop show` does. */
 export function wantsVersions(): boolean {
-  return location.hash.endsWith('&details');
+  return location.hash.endsWith(VERSIONS);
 }
 
 /** Opens a file in the viewer with a new history entry, so that Back closes it. */
-export function openViewer(path: string): void {
-  history.pushState(AFTER_LISTING, '', viewerUrlOf(path));
+export function openViewer(path: string, { showsVersions = false } = {}): void {
+  // The entry keeps its listing's state, and so its search and position.
+  history.pushState(
+    { ...history.state, isAfterListing: true },
+    '',
+    viewerUrlOf(path) + (showsVersions ? VERSIONS : ''),
+  );
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
@@ -31,9 +35,9 @@ export function replaceViewedPath(path: string | null): void {
  * viewer stays on this page.
  */
 export function closeViewer(): void {
-  if (history.state !== AFTER_LISTING) return replaceViewedPath(null);
+  if (!history.state?.isAfterListing) return replaceViewedPath(null);
   // Going back takes a moment, in which a second call must not go back further.
-  history.replaceState(null, '');
+  history.replaceState({ ...history.state, isAfterListing: false }, '');
   history.back();
 }
 

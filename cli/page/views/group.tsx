@@ -3,6 +3,7 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import { NO_PATH } from '../../../codec/group-path.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
+import { useMayWrite } from '../files/edits.tsx';
 import { FileManager } from '../files/files.tsx';
 import { HistoryView } from '../files/history.tsx';
 import { LinksView, useLinks } from '../files/links.tsx';
@@ -29,7 +30,7 @@ import {
   requestCounts,
 } from '../state/page-state.ts';
 import { SendersLine } from '../transfers/senders-line.tsx';
-import { ShareDialog, sendPicked, useGroupDrop } from '../transfers/share.tsx';
+import { ShareDialog, sendPicked, UploadFolderButton, useGroupDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { RequestBadge } from './groups.tsx';
 import { StoringDialog, StoringLine } from './storing.tsx';
@@ -49,7 +50,8 @@ export function GroupView({ groupId }: { groupId: Id }) {
   const drop = useGroupDrop(target);
   const hasGateway = !!useLinks(groupId).data?.gateway_url;
   const isManager = manages(groupId);
-  const canShare = !isArchived(groupId) && (folder !== null || hasPlainGroup.value);
+  const mayWrite = useMayWrite(groupId);
+  const canShare = mayWrite && (folder !== null || hasPlainGroup.value);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
 
   const problems = useMemo(
@@ -73,8 +75,9 @@ export function GroupView({ groupId }: { groupId: Id }) {
   if (!folder && isNonMember(groupId)) return <NotMember groupId={groupId} />;
 
   return (
-    <section class="group" {...drop.listeners}>
+    <section class="group" {...(mayWrite && drop.listeners)}>
       <GroupHead groupId={groupId}>
+        {canShare && folder && <UploadFolderButton target={target} disabled={isStopped} />}
         {canShare && (
           <button type="button" disabled={isStopped} onClick={share}>
             <Icon name="plus" />
@@ -114,7 +117,8 @@ export function GroupView({ groupId }: { groupId: Id }) {
         <FileManager
           groupId={groupId}
           directory={directory}
-          canEdit={folder !== null && !isArchived(groupId)}
+          canEdit={folder !== null && mayWrite}
+          mayWrite={mayWrite}
           hasFolder={!hasNone && data !== null}
           isStopped={isStopped || (folder !== null && isStale)}
           onShare={canShare ? share : null}

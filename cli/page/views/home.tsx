@@ -15,6 +15,7 @@ import { EntryLabel } from '../files/entry-label.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { currentRoute, hrefTo, isInBanner, isNonMember } from '../state/page-state.ts';
+import { remembered } from '../state/view-memory.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
@@ -23,8 +24,8 @@ const RECENT_MS = 5_000;
 const TYPING_MS = 150;
 
 export function HomeView(): JSX.Element {
-  const [words, setWords] = useState('');
-  const text = words.trim();
+  const words = remembered('search of Home', () => '');
+  const text = words.value.trim();
   const [, viewedGroup] = currentRoute.value;
   return (
     <section class="home">
@@ -36,8 +37,10 @@ export function HomeView(): JSX.Element {
           placeholder="Search all your groups"
           aria-label="Search all your groups"
           maxLength={200}
-          value={words}
-          onInput={({ currentTarget }) => setWords(currentTarget.value)}
+          value={words.value}
+          onInput={({ currentTarget }) => {
+            words.value = currentTarget.value;
+          }}
         />
       </label>
       {text === '' ? <Recent /> : <SearchResults text={text} />}
@@ -145,7 +148,7 @@ function Row({ groupId, path, isDirectory, isGone = false, at, children }: RowPr
     </>
   );
   // Puts the group into the URL, because the viewer's own part of the URL has only the path.
-  const nameGroup = (): void => history.replaceState(null, '', hrefTo('home', groupId));
+  const nameGroup = (): void => history.replaceState(history.state, '', hrefTo('home', groupId));
   return (
     <li>
       {isGone ? (

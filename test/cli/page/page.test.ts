@@ -429,16 +429,18 @@ const MANY = Array.from({ length: 10_000 }, (_, index) => file(`picture ${index}
 
 testOrSkip(
   test,
-  'a large directory is loaded one page at a time',
+  'a large directory is loaded and rendered as it scrolls',
   reason,
-  inLab(MANY, {}, async ({ tab }) => {
-    await tab.getByText('100 of 10000 items').waitFor();
-    await tab.getByRole('button', { name: 'Show more' }).click();
-    await tab.getByText('200 of 10000 items').waitFor();
-    // A directory of pictures opens as a grid. The list shows the same pages.
-    assert.is(await tab.locator('.grid > li').count(), 200);
+  inLab(MANY, {}, async ({ tab, asked }) => {
+    await tab.getByText('10000 items').waitFor({ state: 'attached' });
+    // A directory of pictures opens as a grid.
+    await tab.mouse.wheel(0, 8_000);
+    await tab.locator('.grid > li[title="picture 230.jpg"]').waitFor();
+    assert.ok((await tab.locator('.grid > li').count()) < 200);
+    assert.ok(asked('list_entries').every(({ after }) => !/ \d{4}\./.test(after?.path ?? '')));
     await tab.getByRole('button', { name: 'List', exact: true }).click();
-    safety.is(await tab.locator('.row .by-name :is(a, button)').last().textContent(), 'picture 199.jpg');
+    await tab.mouse.wheel(0, 44 * 700);
+    safety.is(await tab.locator('.row[data-index="700"] .by-name button').textContent(), 'picture 700.jpg');
     await tab.getByLabel('Find a file').fill('777 PICTURE');
     await tab.getByText('19 results').waitFor();
   }),

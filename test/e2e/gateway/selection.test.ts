@@ -1,0 +1,222 @@
+// Selections, a large directory and Back in a real browser, at the gateway and in `mt web`. With SHOTS=directory it
+// saves screenshots.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { unzipSync } from 'fflate';
+import type { Page } from 'playwright-core';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { findBrowser } from '../../cli/page/browser.ts';
+import { inspectWidths } from '../../cli/page/inspect.ts';
+import { visit } from '../../cli/page/visit.ts';
+import { type Folder, Scene, settle } from '../../harness/folders.ts';
+import { Gateway } from '../../harness/gateway.ts';
+import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { inWorld, type World } from '../../harness/world.ts';
+
+const test = suite('a selection on the page');
+const COUNT = Number(process.env.FILES ?? 300);
+
+const button = (page: Page, name: string | RegExp) => page.getByRole('button', { name, exact: true }).last();
+const click = (page: Page, name: string | RegExp) => button(page, name).click();
+const follow = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).last().click();
+const see = (page: Page, text: string | RegExp) => page.getByText(text).last().waitFor();
+const box = (page: Page, path: string) => page.getByLabel(`Select ${path}`, { exact: true });
+const open = (page: Page, path: string) => page.evaluate(`location.hash = '#/group/lab/files/${path}'`);
+const openMenu = (page: Page, path: string) => page.locator(`[aria-description="${path}"]`).click();
+
+async function downloadRange(page: Page, where: string): Promise<void> {
+  await open(page, 'many');
+  await box(page, 'many/1.txt').click();
+  await page.mouse.wheel(0, 1_000);
+  await box(page, 'many/30.txt').click({ modifiers: ['Shift'] });
+  await see(page, '30 selected');
+  await inspectWidths(page, `${where}-range`);
+  assert.ok((await button(page, 'Download').boundingBox())!.y >= 0, 'the actions stay in view');
+  assert.ok((await page.locator('.row').count()) < 60, 'only the rows near the window are rendered');
+
+  const [download] = await Promise.all([page.waitForEvent('download'), click(page, 'Download')]);
+  assert.is(download.suggestedFilename(), 'many.zip');
+  const zip = unzipSync(readFileSync(await download.path()));
+  assert.is(Object.keys(zip).filter((name) => name.endsWith('.txt')).length, 30);
+  safety.is(Buffer.from(zip['many/30.txt']!).toString(), 'text 30');
+}
+
+async function goBack(page: Page): Promise<void> {
+  await open(page, 'out');
+  await page.getByLabel('Find a file').fill('txt');
+  await see(page, /^\d+ results/);
+  await click(page, 'Size');
+  await page.locator('[aria-sort=descending]').waitFor();
+  await page.mouse.wheel(0, 6_000);
+  await until('it has scrolled', () => page.evaluate('scrollY > 5900'));
+  const row = page.locator('.row[data-index="115"]');
+  const [name, { y }] = [await row.locator('.by-name button').textContent(), (await row.boundingBox())!];
+  await page.evaluate(`location.hash = '#/group/lab/history'`);
+  await see(page, 'Snapshots');
+  await page.goBack();
+  await until('the row is where it was', async () => Math.abs((await row.boundingBox())!.y - y) < 5, {
+    timeoutMs: 20_000,
+  });
+  assert.is(await row.locator('.by-name button').textContent(), name);
+  assert.is(await page.getByLabel('Find a file').inputValue(), 'txt');
+  await click(page, 'Name');
+}
+
+async function moveAllAndUndo(page: Page, where: string, b: Folder): Promise<void> {
+  await open(page, 'many');
+  await box(page, 'many/1.txt').waitFor();
+  await page.getByLabel('Select all', { exact: true }).check();
+  await see(page, `${COUNT} selected`);
+  await click(page, 'Move');
+  await click(page, 'Up one level');
+  await click(page, 'out');
+  await click(page, 'Move here');
+  await see(page, 'This name is taken in out: “150.txt”');
+  await inspectWidths(page, `${where}-taken`);
+  safety.is(b.read('out/1.txt'), null);
+  await click(page, 'Replace');
+  await see(page, `Moved ${COUNT} items.`);
+  await b.untilHas('out/150.txt', 'text 150');
+  await b.untilHas(`out/${COUNT}.txt`, `text ${COUNT}`);
+  await settle(b);
+
+  await follow(page, 'History');
+  await page
+    .getByRole('button', { name: /^Undo: ann moved (at least )?\d+ files from many\/ to out\// })
+    .first()
+    .click();
+  await see(page, `This moves ${COUNT} items back`);
+  await inspectWidths(page, `${where}-undo`);
+  await click(page, 'Undo');
+  await see(page, `Moved ${COUNT} items back.`);
+  await b.untilHas('out/150.txt', 'was here');
+  await b.untilHas('many/150.txt', 'text 150');
+  await b.untilHas(`many/${COUNT}.txt`, `text ${COUNT}`);
+}
+
+async function useTileMenu(page: Page, where: string): Promise<void> {
+  await open(page, 'photos');
+  await page.locator('.tile').first().waitFor();
+  await inspectWidths(page, `${where}-tiles`);
+  await openMenu(page, 'photos/1.jpg');
+  await click(page, 'Lock');
+  await button(page, 'Unlock').waitFor();
+  await inspectWidths(page, `${where}-menu`);
+  await click(page, 'Unlock');
+  await click(page, 'Rename');
+  for (const [name, text] of [
+    ['CON', 'Windows does not allow the name “CON”'],
+    ['a:b', 'macOS shows its colon as a slash'],
+    ['2.JPG', '“2.jpg” is in this folder too. Windows and macOS'],
+  ] as const) {
+    await page.getByLabel('Name', { exact: true }).fill(name);
+    await page.keyboard.press('Enter');
+    await see(page, text);
+    if (name === '2.JPG') await inspectWidths(page, `${where}-name`);
+    await click(page, 'Choose another name');
+  }
+  await page.keyboard.press('Escape');
+  await click(page, 'Versions');
+  await see(page, 'There are no earlier versions');
+  await page.goBack();
+}
+
+async function uploadFolder(page: Page, where: string, world: World, b: Folder): Promise<void> {
+  const source = join(world.dir, `picked-${where}`);
+  mkdirSync(join(source, 'inner'), { recursive: true });
+  writeFileSync(join(source, 'inner/a.md'), where);
+  await open(page, '');
+  await box(page, 'many').waitFor();
+  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), click(page, 'Upload a folder')]);
+  await chooser.setFiles(source);
+  await b.untilHas(`picked-${where}/inner/a.md`, where);
+}
+
+async function deleteFreed(page: Page, a: Folder, b: Folder): Promise<void> {
+  await a.member.ok('free', a.path('freed'));
+  await openMenu(page, 'freed');
+  await click(page, 'Delete freed');
+  await click(page, 'Delete');
+  await see(page, 'Deleted freed.');
+  await box(page, 'freed').waitFor({ state: 'detached' });
+  await b.untilHas('freed/deep/a.md', null);
+}
+
+async function searchHelp(page: Page): Promise<void> {
+  const [help] = await Promise.all([page.context().waitForEvent('page'), follow(page, 'Help')]);
+  await help.locator('#search').fill('backup');
+  await help.locator('#results a').first().click();
+  await help.locator('#results').waitFor({ state: 'hidden' });
+  await help.goBack();
+  await see(help, 'about “backup”');
+  assert.is(await help.locator('#search').inputValue(), 'backup');
+  await help.close();
+}
+
+async function lookAsReader(page: Page, a: Folder): Promise<void> {
+  await a.member.ok('change_role', 'lab', 'bob', 'reader');
+  await open(page, '');
+  await openMenu(page, 'many');
+  await button(page, 'Download').waitFor();
+  const changing = /^(Upload|New folder|Rename|Move|Delete|Lock)/;
+  await until(
+    'nothing is offered',
+    async () => (await page.locator('button').filter({ hasText: changing }).count()) === 0,
+  );
+}
+
+for (const where of ['local', 'gateway'].filter((name) => name.includes(process.env.CASE ?? ''))) {
+  testOrSkip(
+    test,
+    `${where}: a selection is downloaded, moved and undone as one, and Back returns to a search`,
+    findBrowser() === null ? 'there is no browser here (install chromium)' : null,
+    inWorld(async (world) => {
+      await world.startTracker(1);
+      const people = await world.people('ann', 'bob');
+      const files = Object.fromEntries([
+        ...Array.from({ length: COUNT }, (_, index) => [`many/${index + 1}.txt`, `text ${index + 1}`]),
+        ...Array.from({ length: 8 }, (_, index) => [`photos/${index + 1}.jpg`, `photo ${index}`]),
+        ['out/150.txt', 'was here'],
+        ['freed/deep/a.md', 'freed'],
+      ]);
+      const [a, b] = await new Scene(world, 'lab', people).pair(files);
+      const gateway = where === 'gateway' ? await Gateway.of(world) : null;
+
+      const asUser = (folder: Folder, use: (page: Page) => Promise<void>) =>
+        visit(
+          world,
+          folder.member,
+          async ({ page }) => {
+            page.context().setDefaultTimeout(process.env.FILES ? 120_000 : 30_000);
+            await see(page, 'many');
+            if (!gateway) return await use(page);
+            const remote = await page.context().newPage();
+            await page.close();
+            await remote.goto(gateway.url);
+            await remote.getByLabel('User name').fill(folder.member.name);
+            await remote.getByLabel('Password', { exact: true }).fill(`pw-${folder.member.name}`);
+            await click(remote, 'Log in');
+            await see(remote, 'many');
+            await use(remote);
+          },
+          { ignoreHTTPSErrors: true },
+        );
+
+      await asUser(a, async (page) => {
+        await downloadRange(page, where);
+        await goBack(page);
+        await moveAllAndUndo(page, where, b);
+        await useTileMenu(page, where);
+        await uploadFolder(page, where, world, b);
+        if (!gateway) await deleteFreed(page, a, b);
+        await searchHelp(page);
+      });
+      await asUser(b, (page) => lookAsReader(page, a));
+    }, 1),
+  );
+}
+
+test.run();
