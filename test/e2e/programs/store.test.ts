@@ -273,7 +273,7 @@ testDirectory(
       await save('full');
       rmSync(join(disk, 'filler'));
 
-      assert.match(await server.text('store', 'lab', 'off'), 'stays until its operator deletes it');
+      assert.match(await server.text('store', 'lab', 'off'), 'has an earlier copy, which no purge reaches');
       await untilWarned(server, 'STORE_LEFTOVER', /of lab/);
       const { ino } = statSync(join(stored, 'lab/first'));
       await server.ok('store', 'lab', 'on');
