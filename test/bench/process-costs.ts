@@ -1,9 +1,13 @@
 // What a running process costs, as Linux counts it.
 import { readFileSync } from 'node:fs';
+import { orNull } from '../../codec/or-null.ts';
+import { childrenOf } from '../harness/mounts.ts';
 
 const MIB = 1024 * 1024;
 /** Linux counts a process's time in hundredths of a second. */
 const MS_PER_TICK = 10;
+/** The positions in proc_pid_stat(5), counted from the field after the name. */
+const STAT_FIELDS = { utime: 11, stime: 12, cutime: 13, cstime: 14 };
 /**
  * The rest within which our processes return their memory after work (idle-memory.ts): three checks, as the archive's
  * collection may keep the second from finding them idle. That garbage collection would count for the next measurement.
@@ -29,7 +33,18 @@ export function diskWritesMiB(pid: number): number {
 
 /** What the process has used of all processors so far. */
 export function processorMsOf(pid: number): number {
+  return statMsOf(pid, ['utime', 'stime']);
+}
+
+/** The same with all of its descendants, also those that have ended. */
+export function processorMsOfTree(pid: number): number {
+  const children = childrenOf(pid).filter(Boolean);
+  const ownMs = statMsOf(pid, ['utime', 'stime', 'cutime', 'cstime']);
+  return children.reduce((sum, child) => sum + (orNull(() => processorMsOfTree(child)) ?? 0), ownMs);
+}
+
+function statMsOf(pid: number, times: readonly (keyof typeof STAT_FIELDS)[]): number {
   // The name of the program, in brackets, may have blanks.
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * MS_PER_TICK;
+  return times.reduce((ticks, time) => ticks + Number(fields[STAT_FIELDS[time]]), 0) * MS_PER_TICK;
 }
