@@ -14,7 +14,11 @@ const FILE_COUNT = 30;
 test.after.each(() => mock.reset());
 
 /** Calls `before` ahead of each call of a method of the desk's disk. @returns the calls' arguments. */
-function spy({ computer }: Desk, name: 'openHandles' | 'unlink' | 'rename' | 'list', before = () => {}): unknown[][] {
+function spy(
+  { computer }: Desk,
+  name: 'openHandles' | 'unlink' | 'rename' | 'list' | 'stat',
+  before = () => {},
+): unknown[][] {
   const { disk } = computer.running!;
   const method = disk[name].bind(disk) as (...args: unknown[]) => never;
   const calls: unknown[][] = [];
@@ -97,6 +101,17 @@ test(
     const reportsPerFolder = (sim.trackers.world.index - firstIndex - FILE_COUNT) / sim.computers.length;
     assert.ok(reportsPerFolder <= 8, `${reportsPerFolder} reports`);
     for (const desk of [ann, bob, store]) assert.is(Object.keys(desk.content()).length, FILE_COUNT + 1);
+  }),
+);
+
+test(
+  'an eviction probes for the lock files of each file only right before it leaves',
+  scripted(manyFiles('p', FILE_COUNT), async ({ bob }) => {
+    bob.computer.stepsPerSlice = Number.POSITIVE_INFINITY;
+    const stats = spy(bob, 'stat');
+    await bob.configure({ selection: { only: [], skip: ['p'] } });
+    assert.equal(bob.content(), {});
+    assert.is(stats.filter(([path]) => path === 'p/.~lock.9#').length, 2);
   }),
 );
 
