@@ -11,6 +11,7 @@ import { hasCause } from '../../../codec/causes/causes.ts';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import { diskAnswers, requireAnswer } from '../../base/system/network-disks.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
@@ -43,6 +44,8 @@ import { DownloadState } from './state.ts';
 const SOURCELESS_GRACE_MS = 1_000;
 /** A download that was parked announces itself only after this long, since it may be parked again. */
 const RETRY_ANNOUNCE_MS = 30_000;
+/** A small file does so only after this long: it is usually complete by then, and an announcement is a log entry. */
+const SMALL_ANNOUNCE_MS = 1_000;
 
 export type DownloadOutcome = { readonly warning: string | null } | { readonly error: MtError };
 
@@ -311,9 +314,11 @@ export class Download {
     this.#located = null;
     this.#state.clearPause();
     this.#hopefulAtMs = performance.now();
-    const { aloneReason } = this.#admission;
+    const { aloneReason, stall } = this.#admission;
+    const isBrief = !aloneReason && this.record.sizeBytes <= SMALL_FILE_BYTES_MAX;
+    const firstAnnounceMs = isBrief ? SMALL_ANNOUNCE_MS : 0;
     if (aloneReason && !this.#admission.idle()) this.#park(aloneReason);
-    else open.connect(located, this.#admission.stall ? RETRY_ANNOUNCE_MS : 0);
+    else open.connect(located, stall ? RETRY_ANNOUNCE_MS : firstAnnounceMs);
   }
 
   #park(stall: StallReason): void {
