@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, readSync, write, writevSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { READ_BYTES_MAX } from '../../control/drive-api.ts';
 import { MtError } from '../../errors.ts';
 import { orNull } from '../../or-null.ts';
@@ -17,11 +18,14 @@ const SOCK_CLOEXEC = 0o2000000;
 const MSG_CMSG_CLOEXEC = 0x40000000;
 /** A read-only file system gets no request that is longer than a name or a batch of inodes to forget. */
 const REQUEST_BYTES_MAX = 64 * 1024;
+/** Without `allow_other`, the kernel admits only this user. */
+const OPTIONS = `ro,nosuid,nodev,default_permissions,max_read=${READ_BYTES_MAX},subtype=mini-torrent`;
 /**
- * Without `allow_other`, the kernel admits only this user. With `auto_unmount`, fusermount3 stays, and removes the
- * mount of a process that was killed.
+ * Waits for the end of its input, and then unmounts $3 with $1 if the source $2 is still mounted. The option
+ * `auto_unmount` does that only for root: fusermount3 3.14 tests the mount as root, whom a user's mount refuses.
  */
-const OPTIONS = `ro,nosuid,nodev,default_permissions,auto_unmount,max_read=${READ_BYTES_MAX},subtype=mini-torrent`;
+const WATCHDOG = `read -r _
+while read -r line; do case $line in *" $2 "*) exec "$1" -u -z -- "$3";; esac; done </proc/self/mountinfo`;
 
 /** The kernel's end of a mounted file system. */
 export interface FuseDevice {
@@ -50,7 +54,7 @@ export function whyNoFuse(): string | null {
 
 /**
  * Mounts a file system. Calls to it wait until the device is listened to.
- * @param source its name in the mount table, without a comma.
+ * @param source its name in the mount table, without a comma or a space. No other mount may have it.
  * @throws MtError PERMISSION
  */
 export async function mountFuse(path: string, source: string): Promise<FuseDevice> {
@@ -76,14 +80,19 @@ export async function mountFuse(path: string, source: string): Promise<FuseDevic
   const exited = once(child, 'close').catch((error: Error) => (output = error.message));
 
   const fd = await receiveDescriptor(libc, ours);
-  if (fd === null) {
-    closeSync(ours);
-    await exited;
-    throw refusal(output.trim().replace(/^\S*fusermount3?: /, ''));
-  }
-  child.stderr!.destroy();
-  child.unref();
-  return deviceOf(libc, { fd, socket: ours });
+  closeSync(ours);
+  if (fd !== null) return deviceOf(libc, fd, startWatchdog(path, source));
+  await exited;
+  throw refusal(output.trim().replace(/^\S*fusermount3?: /, ''));
+}
+
+/** Starts the process that removes the mount if this one is killed. @returns its input, whose end triggers it. */
+function startWatchdog(path: string, source: string): Socket {
+  const words = ['-c', WATCHDOG, 'mt-unmount', findFusermount()!, source, path];
+  // In a session of its own, it outlives a kill of the process group.
+  const child = spawn('/bin/sh', words, { cwd: '/', detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+  child.on('error', () => {}).unref();
+  return (child.stdin as Socket).on('error', () => {}).unref();
 }
 
 /** Returns the user who mounts, and so owns every file. */
@@ -113,7 +122,7 @@ async function receiveDescriptor(libc: Libc, socket: number): Promise<number | n
   return received > 0 && message.readUInt32LE(96) > 0 ? message.readInt32LE(112) : null;
 }
 
-function deviceOf(libc: Libc, { fd, socket }: { fd: number; socket: number }): FuseDevice {
+function deviceOf(libc: Libc, fd: number, watchdog: Socket): FuseDevice {
   const buffer = Buffer.allocUnsafeSlow(REQUEST_BYTES_MAX);
   let poll: { close(): void } | null = null;
   let isOpen = true;
@@ -144,7 +153,7 @@ function deviceOf(libc: Libc, { fd, socket }: { fd: number; socket: number }): F
       isOpen = false;
       stopPolling();
       closeSync(fd);
-      closeSync(socket);
+      watchdog.destroy();
     },
   };
 }

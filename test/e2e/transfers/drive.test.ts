@@ -265,14 +265,23 @@ print(multiprocessing.get_context("fork").Pool(4).map(load, paths, 1))`;
 
         ann.program.freeze();
         const waiting = `import os, signal
-signal.signal(signal.SIGALRM, signal.default_int_handler)
+signal.signal(signal.SIGINT, signal.default_int_handler)
 f = os.open("d/large", os.O_RDONLY)
-signal.alarm(1)
+os.system("(sleep 1; kill -INT %d) &" % os.getpid())
 try: os.pread(f, 1, 31 << 20)
 except KeyboardInterrupt: print("interrupted")`;
         const beganMs = performance.now();
         assert.is(await sh(scene, root, `python3 -S -c '${waiting}'`), 'interrupted\n');
         budget('a signal after 1 s ends a read of the drive', performance.now() - beganMs, 2_500);
+        // Python repeats a call after EINTR, and C's callers do not.
+        const ticking = `import ctypes, os, signal
+signal.signal(signal.SIGALRM, lambda *_: None)
+f = os.open("d/large", os.O_RDONLY)
+signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
+ctypes.CDLL(None, use_errno=True).pread(f, ctypes.create_string_buffer(1), 1, 29 << 20)
+signal.setitimer(signal.ITIMER_REAL, 0)
+print(os.strerror(ctypes.get_errno()))`;
+        safety.is(await sh(scene, root, `python3 -S -c '${ticking}'`), 'Input/output error\n');
         assert.is(await timedFailure('without a holder', readNext), 'EIO');
         ann.program.thaw();
         await recovers();

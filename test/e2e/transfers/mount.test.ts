@@ -139,7 +139,7 @@ runSideBySide('mt mount', [
     },
   },
   {
-    name: 'a kill -9 of mt, with or without fusermount3, leaves nothing in the way',
+    name: 'a kill -9 of mt, with or without its watchdog, leaves nothing in the way',
     skip,
     run: async (scene) => {
       const { ann, bob, world, group } = scene;
@@ -153,7 +153,7 @@ runSideBySide('mt mount', [
         'Another mt mount',
       );
       first.mt.child.kill('SIGKILL');
-      await until('fusermount3 has unmounted', () => !isMounted(drive));
+      await until('the watchdog has unmounted', () => !isMounted(drive));
       assert.is(statSync(drive).mode & 0o222, 0, 'the bare mount point takes no save');
       const second = await mount();
       second.mt.child.kill('SIGSTOP');
