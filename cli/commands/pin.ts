@@ -1,15 +1,17 @@
 import * as Flags from '@oclif/core/flags';
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { SelectionCommand } from '../common/selection-command.ts';
 import { withPathSuggestion } from '../input/near-paths.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 import { selectionFlags } from '../render/selection-offer.ts';
 
 export default class Pin extends SelectionCommand<'pin'> {
   static override description = `Keeps files or directories on this computer.
 
-It adds them to the folder's selection, leaves the rest of it alone, and waits until they are in their places in the folder. From then on they sync. If they do not fit on the disk, nothing changes.
+It adds them to the folder's selection, leaves the rest of it alone, and waits until they are in their places in the folder. From then on they sync. If they do not fit on the disk, nothing changes. A group without a folder gets one in the top folder, with only these paths.
 
 --timeout bounds only the wait for a computer that has them. After a timeout or Ctrl-C they stay selected, and arrive when they can.`;
   static override examples = [
@@ -28,20 +30,28 @@ It adds them to the folder's selection, leaves the rest of it alone, and waits u
       this.rpc('pin', { group_id, paths, detach }, { unbounded: true })
         .catch(withPathSuggestion(this.rpc.bind(this), group_id, paths))
         .catch((error: unknown) => Promise.reject(withFolderAdvice(error, group_id, paths)));
+    const hadFolder = (await this.#folderOf(group_id)) !== undefined;
     if (process.stderr.isTTY && !flags.detach) {
       const { missing } = await pin(true);
       if (missing > 0) this.note(`Fetching ${formatSize(missing)}. After Ctrl-C it continues in the background.`);
     }
     const { files, size } = await pin(flags.detach);
+    const started = !hadFolder && (await this.#folderOf(group_id));
+    if (started) this.note(`${group_id} now has a folder with only that: ${escapeForTerminal(started.path)}`);
     const next = flags.detach ? `To wait for the files: mt wait ${group_id}` : 'Changes there now reach this computer.';
     this.done(
       { group_id, paths, files, size },
       `Pinned ${shown}: ${plural(files, 'file')} (${formatSize(size)}). ${next}`,
     );
   }
+
+  async #folderOf(groupId: string): Promise<FolderRoot | undefined> {
+    const { folders } = await this.rpc('list_folder_roots', {});
+    return folders.find(({ group_id, mode }) => group_id === groupId && mode !== 'send');
+  }
 }
 
-/** Advises a folder with only these paths for a group that has none: it may be far larger than this disk. */
+/** Advises a folder with only these paths where there is no top folder: the group may be far larger than this disk. */
 function withFolderAdvice(error: unknown, groupId: string, paths: string[]): unknown {
   if (!isMtError(error, 'NO_SUCH_SHARE') || paths.includes('')) return error;
   const command = `mt sync ${groupId} <directory> ${selectionFlags({ only: paths, skip: [] })}`;

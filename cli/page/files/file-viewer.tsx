@@ -124,8 +124,14 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
         </button>
       )}
       {file && <LinkButton groupId={group_id} entry={entry} />}
-      {file && hasFolder && (
-        <SpaceButtons groupId={group_id} entries={[entry]} canEdit={mayChange} onDone={reloadListings} />
+      {file && (
+        <SpaceButtons
+          groupId={group_id}
+          entries={[entry]}
+          hasFolder={hasFolder}
+          canEdit={mayChange}
+          onDone={reloadListings}
+        />
       )}
       {file && mayChange && kind === 'file' && (
         <LockButton

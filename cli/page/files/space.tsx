@@ -8,6 +8,7 @@ import type { Id } from '../../../codec/ids.ts';
 import { copyWarnings } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
 import { inTransit } from '../state/in-transit.ts';
 import { reloadListings } from '../state/listing.ts';
@@ -16,6 +17,7 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { useMayChange } from './edits.tsx';
 import type { Sorting } from './grid.tsx';
 
 const COPIES_MS = 5_000;
@@ -30,8 +32,26 @@ interface SpaceProps {
   readonly onDone: () => void;
 }
 
-/** The pin and free buttons, for entries of a group that has a folder here. */
-export function SpaceButtons({ groupId, entries, canEdit, onDone }: SpaceProps) {
+/** The pin and free buttons. Where a group has no folder, pinning starts one in the top folder. */
+export function SpaceButtons({ hasFolder = true, ...props }: SpaceProps & { hasFolder?: boolean }) {
+  if (hasFolder) return <FolderButtons {...props} />;
+  return isGateway ? null : <FirstPinButton {...props} />;
+}
+
+function FirstPinButton({ groupId, entries, onDone }: SpaceProps) {
+  const { data } = useQuery('show_top_folder', {}, COPIES_MS);
+  const mayChange = useMayChange(groupId);
+  const paths = entries.map(({ path }) => path);
+  const { isBusy, submit } = useSubmit(async () => void ((await pin(groupId, paths)) && onDone()));
+  if (data?.state !== 'ok') return null;
+  return (
+    <button type="button" class="quiet-button" disabled={isBusy} onClick={submit}>
+      {entries.some(({ file }) => mayChange(file?.publisher)) ? 'Edit on this computer' : 'Keep on this computer'}
+    </button>
+  );
+}
+
+function FolderButtons({ groupId, entries, canEdit, onDone }: SpaceProps) {
   const synced = entries.filter(({ state }) => state !== 'ignored');
   const absent = synced.filter(({ state, note }) => state !== 'synced' || note !== null);
   const present = synced.filter(({ local_path }) => local_path !== null);

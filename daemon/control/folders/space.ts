@@ -22,6 +22,7 @@ import { requireRunning, type WaitOptions } from '../../folder/selective-sync/pr
 import { listSizes, noSuchPath } from '../../folder/selective-sync/sizes.ts';
 import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
+import { untilAnnounced } from './folders.ts';
 
 interface PathsParams {
   readonly group_id: string;
@@ -31,7 +32,27 @@ interface PathsParams {
 
 /** Returns the control handlers for selective sync, such as `pin` and `free`. */
 export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof spaceApi> {
-  const { client, folders, modes, reads } = context;
+  const { client, folders, modes, reads, top } = context;
+
+  /** Starts a folder with only these paths in the top folder, if the group has none. A wrong path starts nothing. */
+  const startFolder = async ({ group_id, paths, ...rest }: PathsParams, signal: AbortSignal): Promise<void> => {
+    await folders.active();
+    const topPath = folders.receiver(group_id) ? null : await top.usablePath();
+    if (topPath === null) return;
+
+    const wait = callOptions(rest, signal);
+    for (const path of paths.filter((named) => named !== '')) {
+      const { entry } = await client.read('find_entry', { group_id, path, revision: null }, wait);
+      if (entry?.path === path) continue;
+      throw entry?.kind === 'bundle' ? insideBundleError(entry.path) : noSuchPath(group_id, path);
+    }
+    const selection = paths.reduce(withSelected, withDeselected(EVERYTHING, ''));
+    const { size, room } = await previewFetch(client, { group_id, path: topPath, selection }, wait);
+    if (room !== null && size > room) throw noRoomError({ group_id, paths }, { size, room });
+
+    await top.start(group_id, selection, wait);
+    await untilAnnounced(modes.requireReceiver(group_id), signal);
+  };
 
   /** Brings the folder's rows at these paths up to date, and checks the paths. Nothing has changed if it throws. */
   const prepare = async ({ group_id, paths: given, timeout_ms }: PathsParams, signal: AbortSignal) => {
@@ -58,21 +79,14 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
 
   return {
     pin: async ({ detach, ...request }, { signal }) => {
+      await startFolder(request, signal);
       const { engine, paths, waiting } = await prepare(request, signal);
       for (const path of paths) requireSynced(engine, path);
       const { missing } = totalsAt(engine, paths);
       const freeBytes = await availableBytesAt(engine.record.path);
       // The archive shrinks to let a download fit.
       if (freeBytes !== null && missing > freeBytes && missing > freeBytes + engine.view.archiveTotals().size) {
-        throw new MtError(
-          'DISK_FULL',
-          `${paths.length === 1 ? paths[0] || request.group_id : 'That'} does not fit: it needs ${formatSize(missing)}, and the disk has room for ${formatSize(freeBytes)}`,
-          withCommand(
-            'Pin a part of it, make room with ',
-            'mt free',
-            `, or read it with mt mount. See the sizes: mt ls ${request.group_id} /`,
-          ),
-        );
+        throw noRoomError({ group_id: request.group_id, paths }, { size: missing, room: freeBytes });
       }
       await modes.select(request.group_id, (before) => paths.reduce(withSelected, before));
       // A folder that cannot work now says so while the command waits.
@@ -120,13 +134,7 @@ function requireEntry({ view, record }: Engine, path: string, waiting: WaitOptio
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
     const row = view.rows.get(above);
     if (row.state === 'ignored') throw ignoredError(path, row.marks.rule);
-    if (row.remote?.kind !== 'bundle') continue;
-    const message = `${above} was shared as one item, so a computer has all of it or nothing`;
-    throw new MtError(
-      'INVALID_ARGUMENT',
-      message,
-      withCommand(`Name ${above}, or read a part of it with `, 'mt cat', '.'),
-    );
+    if (row.remote?.kind === 'bundle') throw insideBundleError(above);
   }
   throw waiting.trackerError() ?? noSuchPath(record.groupId, path);
 }
@@ -141,5 +149,27 @@ function ignoredError(path: string, rule = ''): MtError {
     'INVALID_ARGUMENT',
     `${path} is ignored here, by the rule ${rule}`,
     withCommand('See the rules with: ', 'mt ignore'),
+  );
+}
+
+function insideBundleError(bundle: string): MtError {
+  const message = `${bundle} was shared as one item, so a computer has all of it or nothing`;
+  return new MtError(
+    'INVALID_ARGUMENT',
+    message,
+    withCommand(`Name ${bundle}, or read a part of it with `, 'mt cat', '.'),
+  );
+}
+
+function noRoomError({ group_id, paths }: PathsParams, { size, room }: { size: number; room: number }): MtError {
+  const subject = paths.length === 1 ? paths[0] || group_id : 'That';
+  return new MtError(
+    'DISK_FULL',
+    `${subject} does not fit: it needs ${formatSize(size)}, and the disk has room for ${formatSize(room)}`,
+    withCommand(
+      'Pin a part of it, make room with ',
+      'mt free',
+      `, or read it with mt mount. See the sizes: mt ls ${group_id} /`,
+    ),
   );
 }

@@ -195,7 +195,7 @@ export class Modes {
   async provision(
     { group_id: groupId, created_at }: { readonly group_id: string; readonly created_at: number },
     path: string,
-    mode: Mode,
+    settings: { readonly mode: Mode; readonly selection?: Selection },
     wait: CallSettings,
   ): Promise<void> {
     const group = await this.#enterGroup(groupId, wait);
@@ -203,7 +203,14 @@ export class Modes {
     const known = this.#folders.receiver(groupId);
     if (known && hasFilesApartFrom(known.record.path, path, known.record)) requireMovable(known, path, []);
     const movingFrom = known ? remainingSources(known.record, path) : null;
-    await this.#place(groupId, group, await requireDirectory(path), { mode, movingFrom, isArrived: true }, wait, known);
+    await this.#place(
+      groupId,
+      group,
+      await requireDirectory(path),
+      { ...settings, movingFrom, isArrived: true },
+      wait,
+      known,
+    );
   }
 
   /**

@@ -3,6 +3,7 @@
 
 import { existsSync, lstatSync, rmdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import type { Selection } from '../../../codec/control/folder-api.ts';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import { type MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
@@ -103,6 +104,11 @@ export class Provisioner {
     return { account, waiting, leftovers: account.isStore ? this.#leftovers() : [] };
   }
 
+  /** Starts a folder with this selection, unless the group has got one meanwhile. @throws MtError */
+  async start(group: OwnGroup, selection: Selection): Promise<void> {
+    await this.#serialized(async () => this.#deps.folders.receiver(group.group_id) ?? this.#sync(group, selection));
+  }
+
   /** Runs work between the user's commands, and only while the user is the same. */
   #serialized<T>(work: () => Promise<T>): Promise<T | null> {
     const { folders } = this.#deps;
@@ -187,12 +193,12 @@ export class Provisioner {
     return join(this.#top.path, basename(record.path));
   }
 
-  async #sync(group: OwnGroup): Promise<void> {
+  async #sync(group: OwnGroup, selection?: Selection): Promise<void> {
     const { folders, modes } = this.#deps;
     const { roots } = folders;
     const path = await makeGroupDirectory(this.#top.path, group.display_name ?? group.group_id, roots, SYNCED_MODE);
     try {
-      await modes.provision(group, path, 'two-way', this.#wait);
+      await modes.provision(group, path, { mode: 'two-way', ...(selection && { selection }) }, this.#wait);
     } catch (error) {
       orNull(() => rmdirSync(path));
       throw error;
@@ -218,7 +224,7 @@ export class Provisioner {
       if (!adopted) orNull(() => rmdirSync(path));
       throw fileError(error, path);
     }
-    await modes.provision(group, path, 'receive', this.#wait);
+    await modes.provision(group, path, { mode: 'receive' }, this.#wait);
     // A directory keeps its tag until its files have left.
     if (from !== undefined && from !== path && !hasMarker(from, before!.record)) untagStoredDirectory(from);
   }

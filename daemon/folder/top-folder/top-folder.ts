@@ -4,6 +4,7 @@
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import { withCause } from '../../../codec/causes/causes.ts';
+import type { Selection } from '../../../codec/control/folder-api.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
 import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { homeDir } from '../../../codec/system/base/default-paths.ts';
@@ -116,6 +117,23 @@ export class TopFolder {
    */
   check(wait: CallSettings, acceptedId: string | null = null): Promise<void> {
     return this.#serialized(() => this.#check(wait, acceptedId));
+  }
+
+  /** Returns the path of the top folder if a user's folder can start there now, and otherwise null. */
+  async usablePath(): Promise<string | null> {
+    await this.probe();
+    return this.state === 'ok' && !this.#deps.isStore() ? this.setting!.path : null;
+  }
+
+  /** Starts a group's folder with only these paths, whether the group waits or would never arrive. @throws MtError */
+  start(groupId: string, selection: Selection, wait: CallSettings): Promise<void> {
+    return this.#serialized(async () => {
+      const account = await this.#readAccount(wait);
+      const group = account.groups.find(({ group_id }) => group_id === groupId);
+      if (!group || this.state !== 'ok') return;
+      await new Provisioner(this.#deps, account, this.setting!, wait).start(group, selection);
+      await this.#arrive(account, wait, null);
+    });
   }
 
   /**
