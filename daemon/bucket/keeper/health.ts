@@ -27,6 +27,7 @@ export class BucketHealth {
     this.#clock = clock;
     this.#onChange = onChange;
     this.storage = {
+      receivedBytes: () => storage.receivedBytes?.() ?? 0,
       put: async (key, ...rest) => {
         await this.observe('put', storage.put(key, ...rest));
         if (key !== OWNER_KEY) this.#uploadedAtMs = clock.monotonicMs();

@@ -105,6 +105,11 @@ export class GroupObjects {
     this.#names = new ObjectNames(storeKey, directory);
   }
 
+  /** The bytes that have arrived from the bucket, for any group: all reads share one line. */
+  get receivedBytes(): number {
+    return this.#storage.receivedBytes?.() ?? 0;
+  }
+
   /**
    * Verifies, encrypts and uploads a content. The last object is sent once all others are acknowledged. No request is
    * under way when this returns or throws.

@@ -71,6 +71,7 @@ export class S3Client implements ObjectStorage {
   #clockOffsetMs = Date.now() - performance.now();
   /** A refused password is not sent again, because a few failed logins lock a domain account. */
   #isProxyRefused = false;
+  #receivedBytes = 0;
 
   /** @throws BucketError if the proxy or the authority's file cannot be used. */
   constructor(access: S3Access, { proxy, silenceMs = 20_000, backoffMs = timerDelayMs(150) }: S3Options = {}) {
@@ -87,6 +88,10 @@ export class S3Client implements ObjectStorage {
   /** How far this computer's clock is ahead of the bucket's, as of the last response. */
   get clockAheadMs(): number {
     return Date.now() - performance.now() - this.#clockOffsetMs;
+  }
+
+  receivedBytes(): number {
+    return this.#receivedBytes;
   }
 
   async put(key: string, body: Buffer, signal?: AbortSignal): Promise<void> {
@@ -265,6 +270,7 @@ export class S3Client implements ObjectStorage {
       let size = 0;
       response.on('error', reject).on('data', (part: Buffer) => {
         size += part.length;
+        if (response.statusCode! < 300 && !path.includes('?')) this.#receivedBytes += part.length;
         if (size > RESPONSE_SIZE_MAX) fail('EMSGSIZE');
         else parts.push(part);
       });

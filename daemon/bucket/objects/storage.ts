@@ -10,6 +10,8 @@ export interface ListedObject {
 
 /** Keys are relative to the store's prefix. Each method throws BucketError, or the reason of its signal. */
 export interface ObjectStorage {
+  /** Returns how many bytes of objects have arrived so far, including those of unfinished reads. */
+  receivedBytes?(): number;
   /** Resolves once the bucket has acknowledged the whole object. */
   put(key: string, body: Buffer, signal?: AbortSignal): Promise<void>;
   /** Reads the part of a range that exists, which may be empty. @param end exclusive; absent: the object's end. */

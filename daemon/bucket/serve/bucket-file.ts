@@ -17,6 +17,7 @@ export interface BucketFileParts {
   readonly content: PieceFileContent;
   readonly cache: ReadCache;
   blockAt(index: number): BlockSource;
+  receivedBytes(): number;
   attributes(): FileAttributes | null;
 }
 
@@ -27,10 +28,18 @@ export class BucketFile implements RemoteFile {
   readonly #recent = new LRUCache<number, { streak: number; atMs: number }>({ max: 4 * AHEAD_BLOCKS_MAX });
   #failure: 'loss' | 'outage' | null = null;
   #hasReadSinceCheck = false;
+  /** The reads that wait for the bucket. */
+  #waitingCount = 0;
+  readonly #receivedBeforeBytes: number;
 
   constructor(parts: BucketFileParts) {
     this.content = parts.content;
     this.#parts = parts;
+    this.#receivedBeforeBytes = parts.receivedBytes();
+  }
+
+  get comingBytes(): number | null {
+    return this.#waitingCount > 0 ? this.#parts.receivedBytes() - this.#receivedBeforeBytes : null;
   }
 
   locate(piece: number): { position: number; size: number } {
@@ -75,7 +84,9 @@ export class BucketFile implements RemoteFile {
 
   /** Waits for every copy, because after a failure the buffer goes to another receiver. */
   async #finish(copies: readonly Promise<void>[]): Promise<void> {
+    this.#waitingCount++;
     const failed = (await Promise.allSettled(copies)).find((copy) => copy.status === 'rejected');
+    this.#waitingCount--;
     if (!failed) return;
     this.#failure = isLoss(failed.reason) ? (this.#failure ?? 'loss') : 'outage';
     throw failed.reason;

@@ -60,7 +60,7 @@ class BucketCopy implements RemoteCopy {
   }
 
   async open(fetchManifest: () => Promise<Uint8Array>): Promise<RemoteFile> {
-    const { content, cache, ports } = this.#parts;
+    const { objects, content, cache, ports } = this.#parts;
     let trailer: Trailer | undefined;
     try {
       trailer = await this.#readTrailer();
@@ -76,6 +76,7 @@ class BucketCopy implements RemoteCopy {
       content: { manifest: decodeManifest(manifest), manifestHash: hash },
       cache,
       blockAt: (index) => this.#blockAt(index),
+      receivedBytes: () => objects.receivedBytes,
       attributes: () => ports.attributes() ?? trailer?.attributes ?? null,
     });
   }

@@ -2,6 +2,7 @@
 // and half those that were used, which other receivers and a delta's second pass want again. Proof never reads it.
 import { LRUCache } from 'lru-cache';
 import { MINUTE_MS } from '../../../codec/time.ts';
+import { RateMeter } from '../../network/flow/rate-meter.ts';
 import type { Trailer } from '../objects/format.ts';
 
 export const READ_CACHE_BYTES = 64 * 2 ** 20;
@@ -9,6 +10,12 @@ export const READ_CACHE_BYTES = 64 * 2 ** 20;
 const ENTRY_BYTES = 2_048;
 /** A block that was read ahead this long ago yields its memory to a new one, since its receiver may have left. */
 const UNUSED_MS = 2_000;
+
+/**
+ * Nothing is read ahead while more is under way than this, and than arrives in one second. Requests share the
+ * line, so on a slow one each further request delays the block that a receiver waits for.
+ */
+const LOADING_BYTES_MIN = 4 * 2 ** 20;
 
 export interface Block {
   readonly bytes: Buffer;
@@ -31,6 +38,8 @@ interface Entry {
 export class ReadCache {
   readonly #ahead: LRUCache<string, Entry>;
   readonly #used: LRUCache<string, Entry>;
+  readonly #arrived = new RateMeter();
+  #loadingBytes = 0;
 
   constructor(sizeBytes: number) {
     const options = { maxSize: sizeBytes / 2, sizeCalculation: ({ size }: Entry) => size, ttlAutopurge: true };
@@ -52,6 +61,7 @@ export class ReadCache {
   /** Begins to load a block. Returns false if the budget is spent. */
   readAhead(source: BlockSource): boolean {
     if (this.#used.has(source.key) || this.#ahead.has(source.key)) return true;
+    if (this.#loadingBytes + source.size > Math.max(LOADING_BYTES_MIN, this.#arrived.rate())) return false;
     while (this.#ahead.calculatedSize + source.size + ENTRY_BYTES > this.#ahead.maxSize) {
       const oldest = this.#ahead.rvalues().next().value;
       if (!oldest || performance.now() - oldest.beganAtMs < UNUSED_MS) return false;
@@ -69,11 +79,15 @@ export class ReadCache {
   #load({ key, size, load }: BlockSource): Entry {
     const loading = load();
     const entry: Entry = { value: loading, size: size + ENTRY_BYTES, beganAtMs: performance.now() };
+    this.#loadingBytes += size;
     loading.then(
       (block) => {
+        this.#loadingBytes -= size;
+        this.#arrived.add(size);
         entry.value = block;
       },
       () => {
+        this.#loadingBytes -= size;
         for (const cache of [this.#ahead, this.#used]) if (cache.peek(key) === entry) cache.delete(key);
       },
     );

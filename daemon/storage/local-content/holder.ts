@@ -60,6 +60,8 @@ export interface RemoteCopy {
 export type SmallRead = { readonly bytes: Buffer; readonly attributes: FileAttributes } | 'absent' | 'unavailable';
 
 export interface RemoteFile extends ServedFile {
+  /** While a read waits, a count that rises as bytes arrive from the remote storage. Otherwise null. */
+  readonly comingBytes: number | null;
   /**
    * Reports whether its swarm should close, and is called periodically. A swarm never offers a piece again that it has
    * failed to read, so only a new one recovers.

@@ -282,7 +282,7 @@ export class PeerConnection {
     this.#sendFrame('states', [states]);
   }
 
-  /** Reports this daemon's own progress to a follower. Any other peer may close the connection. */
+  /** Reports this daemon's own progress to a follower, or to a reader of ranges. */
   sendComing(number: number, bytes: number): void {
     this.#sendFrame('coming', [number, bytes]);
   }

@@ -326,6 +326,10 @@ export class PeerServer implements AdmissionGate {
   #checkRemote(served: Served, file: RemoteFile): void {
     if (!this.#ports.copies.findRemote(served)) this.#close(served);
     else if (file.needsReopening()) this.#close(served, unavailableNow());
+    // On a slow line to the storage, a reader would take the silence for an absent holder.
+    const { comingBytes } = file;
+    for (const connection of served.swarm.connections('upload'))
+      if (comingBytes !== null && connection.takesWholeRanges) connection.sendComing(0, comingBytes);
   }
 
   /** Detects a changed file within a second, or a little later in a large directory. */

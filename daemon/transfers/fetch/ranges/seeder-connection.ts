@@ -19,6 +19,8 @@ const IN_FLIGHT_MS = 250;
 const REQUESTS_MAX = DELTA_REQUESTS_MAX / 2;
 /** Fewer bytes than this are no progress, so that a seeder cannot keep a read alive with a trickle. */
 const PROGRESS_BYTES_MIN = 4 * 1024;
+/** A seeder's reports of its own progress count for this long without content, since they cannot be verified. */
+const REPORTED_MS_MAX = 60_000;
 /** A sample of the speed needs this many bytes or this much time. A smaller one would only measure the latency. */
 const SAMPLE_BYTES_MIN = 64 * 1024;
 const SAMPLE_MS_MIN = 500;
@@ -70,6 +72,7 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
   #wireBytes = 0;
   #framedBytes = 0;
   #uncreditedBytes = 0;
+  #reportedBytes = 0;
   /** The finished ranges that the table of peers does not know of yet, and when the last one arrived. */
   #sample = { bytes: 0, ms: 0 };
   #arrivedAtMs = 0;
@@ -200,6 +203,15 @@ export class SeederConnection<R extends RangeRequest> implements ConnectionOwner
     }
     this.#deps.resources.downMeter.add(bytes, nowMs);
     this.#deps.budget.charge(connection, bytes);
+  }
+
+  /** Counts it as progress that the content is arriving at the seeder, from its bucket. */
+  onComing(_number: number, bytes: number): void {
+    const nowMs = performance.now();
+    const waitedMs = nowMs - Math.max(this.#arrivedAtMs, this.#pending[0]?.sentAtMs ?? -Infinity);
+    if (bytes < this.#reportedBytes + PROGRESS_BYTES_MIN || waitedMs > REPORTED_MS_MAX) return;
+    this.#reportedBytes = bytes;
+    this.progressAtMs = nowMs;
   }
 
   isSlow(): boolean {
