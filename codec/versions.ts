@@ -182,6 +182,8 @@ export const RULES_SINCE = {
   soleReceiver: 12,
   /** `edit_entries`. */
   entryEdits: 12,
+  /** The `copy` of `app_edit`. */
+  appCopies: 12,
 } as const;
 
 /**

@@ -109,6 +109,20 @@ export const appEditSchema = v.variant('op', [
    * FILE_EXISTS.
    */
   v.strictObject({ op: v.literal('move'), ...pathFields, to: groupPathSchema, to_expect: expectedSchema }),
+  /**
+   * Gives `to` the content of a file, without a transfer. It fails with NO_SUCH_FILE if the caller must upload the
+   * content instead: the path lacks it, or no holder would be sure to keep it.
+   */
+  since(
+    RULES_SINCE.appCopies,
+    v.strictObject({
+      op: v.literal('copy'),
+      path: groupPathSchema,
+      hash: sha256Schema,
+      to: groupPathSchema,
+      to_expect: expectedSchema,
+    }),
+  ),
   /** As `remove_directory`, a large directory takes several. */
   v.strictObject({ op: v.literal('remove'), ...pathFields }),
   v.strictObject({ op: v.literal('touch'), ...pathFields, mtime_ms: countSchema }),

@@ -16,10 +16,11 @@ import {
   type FileTree,
   type TreeNode,
 } from '../../../codec/content/file-tree.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
 import { addOnlyError, type PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import { requireParent } from './app.ts';
@@ -30,6 +31,9 @@ import { type DavResource, exists, isFileOrFree } from './resources.ts';
 import { type FileContent, isCopy, type StagedName, stagedNodeOf } from './staged-files.ts';
 import { isBackupName, type StagedKind } from './staged-names.ts';
 import type { WriteRequest } from './write-request.ts';
+
+/** The files of a directory that are copied at once, so that they share the trackers' writes. */
+const COPIES_AT_ONCE = 8;
 
 /** Handles WebDAV's MOVE, within and between the group's entries and staged temporary files. */
 export async function move(request: WriteRequest): Promise<void> {
@@ -76,12 +80,9 @@ export async function copy(request: WriteRequest): Promise<void> {
   if (top.kind === 'file') {
     const content = contentOf(from.staged ? files : tree, top, app.signal);
     if (to.entry && to.entry.kind !== 'file') requireAvailable([top]);
-    await storeFile(
-      request,
-      to,
-      { ...content, isCopy: !from.staged || isCopy(from.staged) },
-      await clearUnlessFile(request, to, expect),
-    );
+    const expected = await clearUnlessFile(request, to, expect);
+    if (from.staged || to.staged || !(await copyEntry(request, top, to.path, expected)))
+      await storeFile(request, to, { ...content, isCopy: !from.staged || isCopy(from.staged) }, expected);
     return request.respond(exists(to) ? 204 : 201);
   }
 
@@ -97,9 +98,27 @@ export async function copy(request: WriteRequest): Promise<void> {
   for (const { node, path } of [{ node: top, path: to.path }, ...copies]) {
     app.signal.throwIfAborted();
     if (node.kind === 'directory') await makeDirectory(request, path);
-    else await storeFile(request, await request.resourceAt(path), contentOf(tree, node, app.signal), 'nothing');
   }
+  await forEachConcurrently(copies, COPIES_AT_ONCE, async ({ node, path }) => {
+    app.signal.throwIfAborted();
+    if (node.kind === 'directory' || (await copyEntry(request, node, path, 'nothing'))) return;
+    await storeFile(request, await request.resourceAt(path), contentOf(tree, node, app.signal), 'nothing');
+  });
   request.respond(exists(to) ? 204 : 201);
+}
+
+/** Copies a file at the trackers, without reading it. @returns false if its content has to be stored again. */
+async function copyEntry(
+  request: WriteRequest,
+  file: FileNode,
+  to: string,
+  to_expect: PathPrecondition,
+): Promise<boolean> {
+  const { app } = request;
+  if (app.view.add || file.offset > 0 || isStaged(request, to, 'file')) return false;
+  const edit = { op: 'copy', path: file.path, hash: Buffer.from(file.hash, 'hex'), to, to_expect } as const;
+  // Trackers under earlier log rules refuse the edit.
+  return (await app.edit(edit).catch(nullOn('NO_SUCH_FILE', 'PROTOCOL_VERSION'))) !== null;
 }
 
 async function placesOf(request: WriteRequest): Promise<[from: DavResource, to: DavResource]> {

@@ -348,6 +348,26 @@ runSideBySide('writing through WebDAV', [
     },
   },
   {
+    name: 'a copy of files that two folders have needs no content, so it works while they are offline',
+    hasOwnCluster: true,
+    async run(scene) {
+      const [gateway, { ann: a, bob: b }] = await Promise.all([
+        new Gateway(scene.world, [], 'http').start(),
+        scene.lab(['ann', 'bob']),
+      ]);
+      a.write({ 'tree/a': 'a', 'tree/sub/b': 'b' });
+      for (const folder of [a, b]) await (await folder.sync()).ok('wait');
+      await b.ok('wait', '--everyone');
+      const app = await DavApp.make(gateway, a, '--write');
+      await Promise.all([scene.ann.program.stop(), scene.bob.program.stop()]);
+      assert.equal([await app.copy('tree', 'copy'), await app.copy('tree/a', 'one')], [201, 201]);
+      assert.is(await app.status('DELETE', 'tree'), 204);
+      await scene.bob.start();
+      await b.ok('wait');
+      safety.equal(b.content(), { 'copy/a': 'a', 'copy/sub/b': 'b', one: 'a' });
+    },
+  },
+  {
     name: 'a bundle is read-only, a copy from an offline source replaces nothing, and a purge deletes staged copies',
     hasOwnCluster: true,
     async run(scene) {

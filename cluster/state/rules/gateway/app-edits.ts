@@ -11,15 +11,17 @@ import { toHex } from '../../base/bytes.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
 import { pathBelow, type ResolvedAppPassword, requireAppPassword, requireWritable } from '../../queries/app-queries.ts';
-import { isInFolder } from '../../tree/folders.ts';
+import { editsInPlace, isWatching, mayConfirm } from '../../tree/confirmers.ts';
+import { hasFolder, isInFolder } from '../../tree/folders.ts';
 import { findIgnoringCase } from '../../tree/similar-names.ts';
 import { delegateOf } from '../accounts/browser-sessions.ts';
 import { fileRules } from '../files/files.ts';
 import { lockRules } from '../files/locks.ts';
 import { removalRules } from '../files/remove-directory.ts';
 import { holdDuplicateUpload, pathToAdd, requireAddition } from './app-adding.ts';
-import { applyEdit, editRules, fileExistsError, moveOnto, requireStepsAllowed } from './edits.ts';
+import { applyEdit, copyTo, editRules, fileExistsError, moveOnto, requireStepsAllowed } from './edits.ts';
 import { unknownGateway } from './gateway-keys.ts';
 
 export const appEditRules = {
@@ -96,6 +98,11 @@ function applyAppEdit(
     return true;
   }
 
+  if (edit.op === 'copy') {
+    copy(tx, app, { ...edit, path, to: pathBelow(root, edit.to) });
+    return true;
+  }
+
   const entry = requireExpected(tx, group, path, edit.expect);
   if (!entry) throw new MtError('NO_SUCH_FILE', `"${path}" is no longer in ${group.id}`);
   const step = { path, expect: entry.pathRevision };
@@ -131,6 +138,40 @@ function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expec
     requireStepsAllowed(tx, group, [{ op: 'move', path, expect: entry.pathRevision, to: besides(to, tx.index) }], path);
     throw fileExistsError(to);
   }
+}
+
+function copy(
+  tx: Transaction,
+  app: AppPassword,
+  { path, hash, to, to_expect }: Extract<AppEdit, { op: 'copy' }>,
+): void {
+  const { group } = app.terms;
+  const source = tx.state.entries.at(group, path);
+  const isCopyable = source?.kind === 'file' && source.content.manifestHash === toHex(hash);
+  if (!isCopyable || !outlastsAnEdit(tx.state, source as File)) {
+    throw new MtError('NO_SUCH_FILE', `"${path}" cannot be copied without its content`);
+  }
+  const target = requireExpected(tx, group, to, to_expect);
+  if (target === undefined) requireFreePlace(tx, group, to);
+  else if (target.kind !== 'file') throw fileExistsError(to);
+  copyTo(tx, source as File, to);
+  noteWriter(tx, app, to);
+}
+
+/**
+ * Reports whether a content would still have a holder after its file is edited on one computer. Otherwise a copy that
+ * is made to keep the present state would be lost with it.
+ */
+function outlastsAnEdit(state: State, { group, sharers }: File): boolean {
+  const holders = sharers
+    .values()
+    .flatMap(({ daemon, complete }) => (complete && hasFolder(daemon, group) ? daemon : []));
+  const receivers = holders.filter((daemon) => mayConfirm(state, group, daemon));
+  return (
+    receivers.length > 1 ||
+    receivers.some((daemon) => !editsInPlace(daemon, group) && !isWatching(daemon, group)) ||
+    holders.some(({ session }) => session?.gateway?.kind === 'spool')
+  );
 }
 
 /** Records the app password as the writer of the path's version, if this command created that version. */

@@ -110,6 +110,16 @@ export function moveOnto(tx: Transaction, file: File, to: string): void {
   emitCommitted(tx, file.group, daemon);
 }
 
+/** Publishes a file's content at another path, with the holders that have it under any name. */
+export function copyTo(tx: Transaction, file: File, to: string): void {
+  const { daemon } = tx.session();
+  const put = putOfCopy(tx.state, file, to);
+  requireStepsAllowed(tx, file.group, [put], to);
+  ensureTree(tx.state, file.group);
+  inheritFrom(tx, putVersion(tx, file.group, daemon, put), file);
+  emitCommitted(tx, file.group, daemon);
+}
+
 /** Dry-runs the steps, and throws the first refusal. @throws MtError VERSION_CONFLICT, FORBIDDEN, LOCKED */
 export function requireStepsAllowed(tx: Transaction, group: Group, steps: readonly LoggedStep[], path: string): void {
   const refusal = refusalOf(tx.state, group, tx.session().daemon, steps);
@@ -165,12 +175,22 @@ function afterMoves(
  * file of the new name.
  */
 function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string): void {
-  const { group, path, content, mtime, executable } = file;
+  const { group, path } = file;
   const replaced = tx.state.entries.at(group, to);
-  const put: Put = {
+  const put = putOfCopy(tx.state, file, to);
+  const remove = { op: 'remove', path, expect: file.pathRevision } as const;
+  requireStepsAllowed(tx, group, [put, remove], path);
+  inheritFrom(tx, putVersion(tx, group, daemon, put), file);
+  if (!replaced) carryLiveLinks(tx.state, file, to);
+  applyStep(tx, group, daemon, remove, new Set());
+}
+
+function putOfCopy(state: State, file: File, to: string): Put {
+  const { group, content, mtime, executable } = file;
+  return {
     op: 'put',
     path: to,
-    expect: replaced?.pathRevision ?? 0,
+    expect: state.entries.at(group, to)?.pathRevision ?? 0,
     mtime_ms: mtime ?? file.publishedAt,
     executable,
     size: content.size,
@@ -179,11 +199,6 @@ function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string):
     piece_size: content.pieceSize,
     piece_count: content.pieceCount,
   };
-  const remove = { op: 'remove', path, expect: file.pathRevision } as const;
-  requireStepsAllowed(tx, group, [put, remove], path);
-  inheritFrom(tx, putVersion(tx, group, daemon, put), file);
-  if (!replaced) carryLiveLinks(tx.state, file, to);
-  applyStep(tx, group, daemon, remove, new Set());
 }
 
 function refusalOf(state: State, group: Group, daemon: Daemon, steps: readonly LoggedStep[]): Refusal | undefined {

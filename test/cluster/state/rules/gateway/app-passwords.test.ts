@@ -397,4 +397,28 @@ test("a snapshot's listing fails if a file has entries below its path, and only 
   );
 });
 
+test('a copy takes over the holders of its source, if an edit on one computer cannot end them all', () => {
+  const { world, ann } = team();
+  const hash = hashOf('top/pub/a');
+  const copy = (to: string, more = {}) =>
+    edit(world, { op: 'copy', path: 'a', hash, to, to_expect: 'nothing', ...more });
+  refused(copy('new'), 'NO_SUCH_FILE');
+  const bob = new TestFolder(world, 'bob');
+  bob.pull();
+  bob.commit([], { hold: ['top/pub/a'] });
+
+  refused(copy('new', { hash: hashOf('hr/pay') }), 'NO_SUCH_FILE');
+  refused(copy('missing/new'), 'NO_SUCH_FILE');
+  refused(copy('sub/b'), 'VERSION_CONFLICT');
+  refused(copy('sub', { to_expect: 'anything' }), 'FILE_EXISTS');
+  refused(copy('A'), 'FILE_EXISTS');
+  ok(copy('new'));
+  ok(copy('sub/b', { to_expect: 'anything' }));
+  assert.equal([ann.copies('top/pub/new'), ann.copies('top/pub/sub/b')], [['v1:2'], ['v2:2', 'v1:1']]);
+  checkTree(world.state);
+
+  ok(world.run('ann', 'allow_edits', { ...G, everyone: false }));
+  refused(copy('sub/b', { to_expect: 'anything' }), 'FORBIDDEN');
+});
+
 test.run();
