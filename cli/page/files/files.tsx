@@ -100,7 +100,7 @@ export function FileManager(props: FileManagerProps) {
   };
   const actionsFor = (some: readonly EntryRow[], onDone: () => void) => (
     <>
-      {hasFolder && <SpaceButtons groupId={groupId} entries={some} canEdit={canEdit} onDone={onDone} />}
+      <SpaceButtons groupId={groupId} entries={some} hasFolder={hasFolder} canEdit={canEdit} onDone={onDone} />
       <EntryActions
         groupId={groupId}
         entries={some}

@@ -33,7 +33,7 @@ interface SpaceProps {
 }
 
 /** The pin and free buttons. Where a group has no folder, pinning starts one in the top folder. */
-export function SpaceButtons({ hasFolder = true, ...props }: SpaceProps & { hasFolder?: boolean }) {
+export function SpaceButtons({ hasFolder, ...props }: SpaceProps & { hasFolder: boolean }) {
   if (hasFolder) return <FolderButtons {...props} />;
   return isGateway ? null : <FirstPinButton {...props} />;
 }
