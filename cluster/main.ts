@@ -189,6 +189,8 @@ function noteKey({ dataDir, clusterKey }: TrackerArguments, log: Logger): void {
 
   const key_fingerprints = fingerprintsOfPem(readKeyFile(clusterKey)!);
   const before = readLastStart(dataDir)?.key_fingerprints;
+  // The last backup has the former key.
+  if (before && before.join() !== key_fingerprints.join()) reportToSupervisor({ access_changed: true });
   if (before && !sharesKey(before, key_fingerprints)) {
     log.warn(
       { before, now: key_fingerprints },

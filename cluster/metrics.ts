@@ -5,7 +5,7 @@ import { createMetrics, type Metrics } from '../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../codec/service/monitor.ts';
 import { blockBytesOf, freeBytes } from '../codec/system/files/disks.ts';
 import type { BucketStatus } from '../codec/tracker/bucket-status.ts';
-import type { Health } from '../codec/tracker/health.ts';
+import type { Health, LogArchive } from '../codec/tracker/health.ts';
 import type { EngineStatus } from './node/replication/engine.ts';
 import type { ServerHealth } from './node/server/server-health.ts';
 import { copyMetrics } from './state/queries/copy-queries.ts';
@@ -140,6 +140,26 @@ export function describeServer({ gauge, gaugeBy }: Metrics, cache: ServerHealth)
     'Unix time of the last complete off-site copy; 0: none',
     ({ offsite }) => (offsite.last_complete_at ?? 0) / 1000,
   );
+
+  const addOfLog = (name: string, help: string, of: (archive: LogArchive) => number): void =>
+    gaugeBy('place', `mt_server_log_${name}`, help, async () => {
+      const { log_archives = [] } = await cache.getForScrape();
+      return Object.fromEntries(log_archives.map((archive) => [archive.place, of(archive)]));
+    });
+  addOfLog(
+    'archived_timestamp_seconds',
+    "Unix time of the log archive's last segment; 0: none",
+    ({ archived_at }) => (archived_at ?? 0) / 1000,
+  );
+  addOfLog(
+    'behind_timestamp_seconds',
+    'Unix time since which a change has waited for the log archive; 0: none waits',
+    ({ behind_since }) => (behind_since ?? 0) / 1000,
+  );
+  addOfLog('has_base', '1 while the log archive continues a backup or an off-site copy', ({ has_base }) =>
+    Number(has_base),
+  );
+  addOfLog('up', '1 while the log archive has no problem', ({ problem }) => Number(problem === null));
 
   const addOfBucket = (name: string, help: string, of: (bucket: BucketStatus) => number): void =>
     add(`mt_server_bucket_${name}`, help, ({ store }) => (store?.bucket ? of(store.bucket) : null));

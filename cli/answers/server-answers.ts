@@ -48,6 +48,7 @@ const runningServerFields = {
   undo_days: health.undo_days,
   undo_since: health.undo_since,
   team_groups: v.optional(v.strictObject({ on: texts, waiting: texts, off: v.optional(texts) })),
+  log_archives: health.log_archives,
   backup_dir: textOrNull,
   backup_problem: textOrNull,
   earlier_backup: v.optional(textOrNull),

@@ -1,4 +1,5 @@
-// Runs `mt server backup` daily, soon after each change of access, and when all backups were deleted.
+// Runs `mt server backup` daily, soon after each change of access or of an option, when the log archive has no base, and
+// when all backups were deleted.
 import { readdirSync, rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,10 +11,11 @@ import { fileError } from '../../codec/system/files/file-error.ts';
 import { silentDiskAt } from '../../codec/system/files/silent-mounts.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import { BACKUP_MARKER, markerError, upgradeMarker } from './backup-marker.ts';
-import { type BackupKind, backupName, hasOwnBackup, lastDailyAt, outdatedBackups } from './backup-names.ts';
+import { type BackupKind, backupName, hasOwnBackup, lastDailyAt, outdatedBackups, seriesOf } from './backup-names.ts';
 import { earlierBackupIn } from './earlier-backups.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
+import type { LogArchives } from './log-archives.ts';
 import { runMt } from './run-mt.ts';
 import { errorSentenceOf } from './status.ts';
 
@@ -36,6 +38,7 @@ interface ScheduleOptions {
   readonly directory: string;
   readonly socket: string;
   readonly hasGroups: () => boolean;
+  readonly archives: LogArchives;
 }
 
 export class BackupSchedule {
@@ -44,20 +47,26 @@ export class BackupSchedule {
   readonly #directory: string;
   readonly #socket: string;
   readonly #hasGroups: () => boolean;
+  readonly #archives: LogArchives;
   readonly #stopping = new AbortController();
   #isChanged = hasDocument('backup-due');
+  #clusterId = '';
+  /** When the last successful backup began, in Unix ms. */
+  #lastBeganMs = 0;
   #isListingDue = false;
   #wake = (): void => {};
   #running: Promise<void> = Promise.resolve();
 
-  constructor({ directory, socket, hasGroups }: ScheduleOptions) {
+  constructor({ directory, socket, hasGroups, archives }: ScheduleOptions) {
     this.#directory = directory;
     this.#socket = socket;
     this.#hasGroups = hasGroups;
+    this.#archives = archives;
   }
 
-  start(id: string): void {
-    this.#running = this.#run(id);
+  start(clusterId: string): void {
+    this.#clusterId = clusterId;
+    this.#running = this.#run(seriesOf(clusterId));
   }
 
   onAccessChanged(): void {
@@ -83,6 +92,7 @@ export class BackupSchedule {
     const lastDailyMs = (): number =>
       lastDailyAt(orNull(() => readdirSync(this.#directory)) ?? [], id, Date.now()) ?? 0;
 
+    if (!(await this.#untilDiskAnswers())) return;
     upgradeMarker(this.#directory);
     let dailyAtMs = lastDailyMs();
     for (let failureCount = 0; !signal.aborted; ) {
@@ -90,7 +100,7 @@ export class BackupSchedule {
       const dueInMs = dailyAtMs > Date.now() ? 0 : dailyAtMs + DAY_MS - Date.now();
       if (dueInMs > 0 && !this.#isChanged) {
         await this.#idle(Math.min(dueInMs, CHECK_MS));
-        this.#isChanged ||= hasDocument('backup-due');
+        this.#isChanged ||= hasDocument('backup-due') || this.#isBaseDue();
         if (this.#isListingDue && !signal.aborted && (await this.#isEmptied(id))) {
           log('warn', `the backups in ${this.#directory} are gone, so a new one is made`);
           dailyAtMs = 0;
@@ -116,6 +126,11 @@ export class BackupSchedule {
       failureCount = isMade ? 0 : failureCount + 1;
       await pause(isMade ? (performance.now() - beganMs) * PAUSE_FACTOR : backoffMs(RETRY, failureCount - 1));
     }
+  }
+
+  /** Reports whether the log archive has lost its base since the last backup. */
+  #isBaseDue(): boolean {
+    return (this.#archives.baselessSince('backup') ?? 0) > this.#lastBeganMs;
   }
 
   /**
@@ -167,15 +182,20 @@ export class BackupSchedule {
 
   async #attempt(id: string, kind: BackupKind): Promise<boolean> {
     const { signal } = this.#stopping;
-    const name = backupName(id, kind, Date.now());
+    const at = Date.now();
+    const name = backupName(id, kind, at);
     const wasChanged = this.#isChanged;
     // A change from here on may be missing in this backup.
     this.#isChanged = false;
     try {
-      await runMt(['server', 'backup', join(this.#directory, name), '--socket', this.#socket], { signal });
+      const words = ['server', 'backup', join(this.#directory, name), '--socket', this.#socket];
+      const { last_index } = await runMt<{ last_index: number }>(words, { signal });
+      this.#lastBeganMs = at;
       if (!this.#isChanged) removeDocument('backup-due');
-      for (const old of outdatedBackups(readdirSync(this.#directory), id, name))
-        rmSync(join(this.#directory, old), { force: true });
+      const outdated = outdatedBackups(readdirSync(this.#directory), id, name);
+      this.#archives.backupBases.add({ name, cluster_id: this.#clusterId, index: last_index, at }, outdated);
+      await this.#archives.reloadBases();
+      for (const old of outdated) rmSync(join(this.#directory, old), { force: true });
       log('info', `a backup was made and verified: ${name}`);
       this.problem = null;
       return true;

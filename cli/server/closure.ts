@@ -98,8 +98,9 @@ export class Closure {
   }
 
   #entry(): Entry {
-    const is_closed = this.isClosed || this.#holds.size > 0 || !this.#isDirectoryKnown;
-    return { is_closed, own_keys: [...this.#ownKeys] };
+    const isStarting = this.#holds.size > 0 || !this.#isDirectoryKnown;
+    const archives = this.isAhead ? 'ahead' : isStarting ? 'starting' : 'open';
+    return { is_closed: this.isClosed || isStarting, own_keys: [...this.#ownKeys], archives };
   }
 
   #notify(): void {

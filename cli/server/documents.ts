@@ -66,6 +66,10 @@ export const DOCUMENTS = {
   'last-backup': timeSchema,
   /** Exists while a change of access is in no backup, or a newly marked directory has no backup. */
   'backup-due': markerSchema,
+  /** The automatic backups, each with the last log entry that it has. */
+  'backup-bases': v.object({
+    backups: v.array(v.object({ name: v.string(), cluster_id: v.string(), index: v.number(), at: v.number() })),
+  }),
   /** Exists once this server has given a backup directory its marker. */
   'backup-marked': markerSchema,
   /** Exists while this server has a store: from its founding or a `--store DIR`, until `--store off`. */
@@ -78,7 +82,7 @@ export const DOCUMENTS = {
   'offsite-record': offsiteRecordSchema,
   /** The groups for which `mt offsite accept` has ended the warning. */
   'offsite-accepted': v.object({ groups: v.array(v.string()) }),
-  /** The last change of access since `mt offsite start`, or of a file if the store is in a bucket. */
+  /** The last change of access or of an option since `mt offsite start`. */
   'offsite-due': timeSchema,
   /** The request from `mt server start` to the supervisor that systemd is starting. */
   launch: v.object({ ...timeSchema.entries, launch: launchSchema }),

@@ -40,6 +40,7 @@ export class HealthReader {
       disk_size,
       certificate_until,
       last_backup_at,
+      log_archives: status.log_archives,
       store: store && {
         path: store.path,
         state: store.state,

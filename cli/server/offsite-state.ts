@@ -11,6 +11,8 @@ import { storedErrorSchema } from './status.ts';
 const AFTER_CHANGE_MS = 3_600_000;
 /** The copies that changes cause take at most this part of the time, if the store is in a bucket. */
 const BUSY_FRACTION_MAX = 1 / 10;
+/** The time in which the store learns of a new copy, which may be the base that it lacks. */
+const BASE_NOTICED_MS = 5_000;
 export const OFFSITE_RETRY = { minMs: 300_000, maxMs: 6 * 3_600_000 };
 
 const count = v.pipe(v.number(), v.minValue(0));
@@ -110,16 +112,22 @@ export const offsiteRecordSchema = v.object({
   /** The groups that an earlier copy has, and of which the last run found no folder. */
   dropped: v.optional(v.array(v.string())),
   reusable: v.optional(v.array(reusableSchema)),
+  /** The newest copies in the repository, each with the last log entry of its backup. */
+  bases: v.optional(v.array(v.object({ series: v.string(), index: count, at: v.number() }))),
 });
 /** The stored times and outcome of the latest attempts at an off-site copy. */
 export type OffsiteRecord = Readonly<v.InferOutput<typeof offsiteRecordSchema>>;
 
-/** Reports whether an off-site copy is due: daily, sooner after a change, or as a retry. */
+/**
+ * Reports whether an off-site copy is due: daily, sooner after a change, at once without a base, or as a retry.
+ * @param times `baselessSinceMs`: since when the bucket's log archive has continued no copy.
+ */
 export function isCopyDue(
   { started_at }: Pick<OffsiteSettings, 'started_at'>,
   record: Pick<OffsiteRecord, 'started_at' | 'tried_at' | 'attempts' | 'last_at' | 'error' | 'took_ms'> | null,
-  { nowMs, accessChangedAtMs }: { nowMs: number; accessChangedAtMs: number },
+  times: { nowMs: number; accessChangedAtMs: number; baselessSinceMs?: number | null },
 ): boolean {
+  const { nowMs, accessChangedAtMs, baselessSinceMs } = times;
   if (started_at === null) return false;
   // A time in the future means that the clock was set back.
   if (record?.started_at !== started_at || record.tried_at > nowMs) return true;
@@ -127,6 +135,7 @@ export function isCopyDue(
   if (record.error?.code === 'FORBIDDEN') return nowMs - record.tried_at >= DAY_MS;
   if (record.attempts > 0) return nowMs - record.tried_at >= backoffMs(OFFSITE_RETRY, record.attempts - 1);
   const lastMs = record.last_at ?? 0;
+  if ((baselessSinceMs ?? 0) > lastMs && nowMs - record.tried_at >= BASE_NOTICED_MS) return true;
   const afterChangeMs = Math.max(AFTER_CHANGE_MS, (record.took_ms ?? 0) / BUSY_FRACTION_MAX);
   return nowMs - lastMs >= (accessChangedAtMs >= lastMs ? Math.min(afterChangeMs, DAY_MS) : DAY_MS);
 }

@@ -53,7 +53,7 @@ export interface ServerWarning {
   readonly files?: readonly string[];
 }
 
-export interface ServerStatus extends Pick<Health, 'undo_days' | 'undo_since'> {
+export interface ServerStatus extends Pick<Health, 'undo_days' | 'undo_since' | 'log_archives'> {
   readonly url: string | null;
   /** The addresses that `--url` could name instead. */
   readonly other_addresses?: readonly string[];

@@ -3,6 +3,7 @@ import { statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
+import type { ArchiveStatus } from '../../codec/archive/ports.ts';
 import type { BucketDocument, BucketSettings } from '../../codec/control/bucket.ts';
 import {
   BUCKET_VARIABLE,
@@ -130,6 +131,8 @@ interface StoreSpec extends Pick<ProgramSpec, 'env' | 'isForeground' | 'closure'
   readonly socket: string;
   /** Returns the key of the member's daemon on this computer. */
   readonly beside: () => string | undefined;
+  readonly logBases: () => SupervisorRequests['log_bases'];
+  readonly onLogArchive: (status: ArchiveStatus) => void;
 }
 
 export class Store {
@@ -152,7 +155,10 @@ export class Store {
       closure,
       lacksAddress: () => false,
       onReport: (report) => this.#onReport(report),
-      respond: async (question) => (question === 'store_bucket' ? bucket!() : this.#makeCode()),
+      respond: async (question) => {
+        if (question === 'log_bases') return spec.logBases();
+        return question === 'store_bucket' ? bucket!() : this.#makeCode();
+      },
     });
   }
 
@@ -208,7 +214,8 @@ export class Store {
     return [{ code: 'NOT_STORED', message: `The store is not working, so no change is stored. ${message} ${next}` }];
   }
 
-  #onReport({ ready, store_problem, store_refusal }: ProgramReport): void {
+  #onReport({ ready, store_problem, store_refusal, log_archive }: ProgramReport): void {
+    if (log_archive) this.#spec.onLogArchive(log_archive);
     if (ready) this.#problem = STARTING;
     if (store_problem === undefined) return;
     this.#problem = store_problem;

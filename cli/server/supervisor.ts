@@ -30,6 +30,7 @@ import {
 import { GatewayWatch } from './gateway-watch.ts';
 import { HealthReader } from './health.ts';
 import { log } from './log.ts';
+import { LogArchives } from './log-archives.ts';
 import { explainStartFailure, readyText } from './messages.ts';
 import {
   isPublic,
@@ -39,7 +40,7 @@ import {
   WAITING_FOR_NETWORK,
   waitsForNetwork,
 } from './network.ts';
-import { OffsiteSchedule } from './offsite-schedule.ts';
+import { areCopiesWorking, OffsiteSchedule, offsiteBases } from './offsite-schedule.ts';
 import { Program, type ProgramSpec, STOP_MS_MAX } from './program.ts';
 import { reachVariables } from './reach-options.ts';
 import { abandonRegistration, isFounding, registrationFlags } from './registration.ts';
@@ -68,6 +69,7 @@ export class Supervisor {
   readonly #isConfirmed: boolean;
   readonly #backups: BackupSchedule | null;
   readonly #offsite: OffsiteSchedule;
+  readonly #archives: LogArchives;
   /** The newest value of each field that a program has reported. */
   #reported: ProgramReport = {};
   #stopped: Promise<void> | null = null;
@@ -105,13 +107,16 @@ export class Supervisor {
     this.#options = options;
     this.#isRepeat = matchesStoredOptions(options);
     this.#watch = new GatewayWatch(this.#isRepeat ? this.#last : null);
-    this.#backups = typeof backup === 'string' ? new BackupSchedule({ directory: backup, socket, hasGroups }) : null;
-    this.#offsite = new OffsiteSchedule(socket);
+    const directory = typeof backup === 'string' ? backup : null;
+    const address = bucketAddressOf(options);
+    const archives = new LogArchives({ backup: directory, bucket: address }, () => this.#onArchiveAhead());
+    this.#archives = archives;
+    this.#backups = directory === null ? null : new BackupSchedule({ directory, socket, hasGroups, archives });
+    this.#offsite = new OffsiteSchedule(socket, archives);
     this.#isConfirmed = is_confirmed === true;
 
     if (isFounding()) noteFounding();
     if (isFounding() && options.store !== STORE_OFF) orNull(() => writeDocument('store', {}));
-    const address = bucketAddressOf(options);
     const path = address ?? storeDirectoryOf(options);
     this.#store =
       path === null
@@ -124,6 +129,8 @@ export class Supervisor {
             isForeground,
             closure: this.closure,
             beside: () => this.#reported.daemon_key,
+            logBases: () => offsiteBases(this.#reported.cluster_id!),
+            onLogArchive: (status) => archives.onStatus('bucket', status),
           });
 
     const health = new HealthReader(socket);
@@ -153,17 +160,19 @@ export class Supervisor {
     const busyUntilMs = wasKilled ? performance.now() + STOP_MS_MAX : 0;
     // Locked data is not retried: it means that the owner has gone back to a separate tracker.
     const retries = ({ code }: MtError): boolean => this.#isRepeat && code !== 'DATA_DIR_LOCKED';
+    // The data may be older than an archive, as after a return to a disk image.
+    const admitMembers = this.#archives.isEmpty ? () => {} : this.closure.hold();
     await tracker.start({ busyUntilMs, retries }).catch((error: unknown) => {
       throw explainStartFailure(error, 'tracker', readDocument('options') ?? {});
     });
     setInterval(() => [...PROGRAM_NAMES, 'store', 'server'].map(logFile).forEach(rotateLog), LOG_CHECK_MS).unref();
-    const others = tracker.ready.then(() => this.#startOthers(busyUntilMs));
+    const others = tracker.ready.then(() => this.#startOthers(busyUntilMs, admitMembers));
     // A later failure of the tracker shows in its status.
     if (tracker.status.state === 'running') await others;
     else others.catch(() => {});
   }
 
-  async #startOthers(busyUntilMs: number): Promise<void> {
+  async #startOthers(busyUntilMs: number, admitMembers: () => void): Promise<void> {
     const { daemon, gateway } = this.#programs;
     // Changed options must work, or the start fails. With the stored ones, the server starts without a failed program.
     const start = (program: Program): Promise<void> =>
@@ -171,11 +180,13 @@ export class Supervisor {
         if (!this.#isRepeat || isMtError(error, 'INTERRUPTED')) throw error;
       });
 
+    this.#archives.start();
     if (this.#options.store === STORE_OFF) await retireStore(this.#isConfirmed);
     await start(gateway).catch((error: unknown) => {
       throw explainStartFailure(error, 'gateway', readDocument('options') ?? {});
     });
     await start(daemon);
+    const listed = this.#archives.untilListed().then(() => this.#stopped === null && admitMembers());
 
     // A directory that the store refuses must not become a stored option. A bucket has passed its probe.
     const isStoreMoving =
@@ -184,20 +195,21 @@ export class Supervisor {
       this.#options.store !== readDocument('options')?.store;
     if (isStoreMoving && !this.#stopped) await this.#store?.startElsewhere(busyUntilMs);
 
-    // A restore of the last backup would bring back the former period, or a bucket that gets no more files.
-    const former = readDocument('options');
-    const leavesBucket = isStoreMoving && bucketAddressOf(former ?? {}) !== null;
-    if (leavesBucket || undoDaysIn(this.#options) !== undoDaysIn(former)) this.#requestBackups();
+    // The log has no options, so a restore of the last backup would bring back the former ones.
+    if (this.#last !== null && !matchesStoredOptions(this.#options)) this.#requestBackups();
     writeDocument('options', this.#options);
     this.#isStored = true;
     this.#noteLastStart();
     removeDocument('failure');
 
     if (!isStoreMoving && !this.#stopped) await this.#store?.start(busyUntilMs);
+    await listed;
     if (this.#stopped) return;
 
-    this.#backups?.start(seriesOf(this.#reported.cluster_id!));
-    this.#offsite.start();
+    if (!this.closure.isAhead) {
+      this.#backups?.start(this.#reported.cluster_id!);
+      this.#offsite.start();
+    }
     setInterval(async () => {
       const reason = gateway.status.state === 'running' && (await this.#watch.reasonToRestart());
       if (reason) gateway.restart(reason);
@@ -223,8 +235,10 @@ export class Supervisor {
         this.#offsite.stop(),
         gateway.stop(isRequested),
         daemon.stop(isRequested),
-        this.#store?.stop(),
       ]);
+      // The writers of the archives stop after the programs that add to the log.
+      await this.#store?.stop();
+      await this.#archives.stop();
       await tracker.stop(isRequested);
       abandonRegistration();
     })();
@@ -238,6 +252,7 @@ export class Supervisor {
 
   status(): ServerStatus {
     this.#backups?.onStatusRequested();
+    this.#archives.onStatusRequested();
     const programs = PROGRAM_NAMES.map((name) => this.#programs[name].status);
     const url = this.#watch.known?.url ?? null;
     const { certificate_file: file, fingerprint } = this.#reported;
@@ -260,6 +275,10 @@ export class Supervisor {
       team_groups: this.#reported.team_groups,
       warnings: [
         ...this.closure.warnings,
+        ...this.#archives.warnings(this.closure.isAhead, {
+          backup: !this.#backups?.problem,
+          bucket: areCopiesWorking(),
+        }),
         ...this.#watch.warnings(this.#certificateMessage() !== null),
         ...PROGRAM_NAMES.flatMap((name) => this.#programs[name].warnings).filter(
           ({ code }) => code !== 'PASSWORD_ONLY' || isPublic(this.#options, url),
@@ -267,6 +286,7 @@ export class Supervisor {
         ...(this.#store?.warnings ?? []),
       ],
       last_backup_at: readDocument('last-backup')?.at ?? null,
+      log_archives: this.#archives.status,
       backup_dir: (this.#options.backup as string | undefined) ?? null,
       backup_problem: this.#backups?.problem ?? null,
     };
@@ -299,8 +319,13 @@ export class Supervisor {
       if (this.#isStored) this.#noteLastStart();
     }
     if (report.access_changed) this.#requestBackups();
-    // A bucket has the contents at once, but only a backup has their renames and deletions.
-    if (report.files_changed && typeof this.#options.store === 'object') this.#offsite.onChanged();
+  }
+
+  /** A backup of the older data would pass for the newest one, so none is made. */
+  #onArchiveAhead(): void {
+    this.closure.closeAsAhead();
+    void this.#backups?.stop();
+    void this.#offsite.stop();
   }
 
   #requestBackups(): void {

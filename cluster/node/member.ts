@@ -9,6 +9,7 @@ import {
 } from '../../codec/cluster/tracker-channel.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
+import { followEntry } from '../../codec/service/closed-server.ts';
 import type { StateFile } from '../persistence/state-file.ts';
 import type { TrackerDatabase } from '../persistence/tracker-database.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
@@ -102,6 +103,7 @@ export class Member {
   readonly #history: HistoryKeeper;
   readonly #clock: LogClock;
   readonly #upgrade: Upgrade;
+  readonly #unfollowEntry: () => void;
   #timer: NodeJS.Timeout | undefined;
   /** The `expire` commands in flight: one for jobs at most, and one for sessions. */
   #expiringCount = 0;
@@ -202,6 +204,7 @@ export class Member {
         this.context.watches.membersChanged();
     });
     this.archiveReader = new ArchiveReader(this.engine, database.log, cluster_id!);
+    this.#unfollowEntry = followEntry(({ archives = 'open' }) => this.archiveReader.setState(archives));
     this.#upgrade = new Upgrade(this.engine, channels, log);
     this.#history = new HistoryKeeper(database, channels, log, options.retainEvents);
     this.stateCheck = new StateCheck({ engine: this.engine, channels, log, onDiverged: onFatal });
@@ -227,6 +230,7 @@ export class Member {
 
   stop(): void {
     clearInterval(this.#timer);
+    this.#unfollowEntry();
     this.#checkpointer.stop();
     this.#scrubber.stop();
     this.#sender.stop();

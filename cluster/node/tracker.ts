@@ -21,6 +21,8 @@ import { sha256 } from './base/digest.ts';
 import { CONNECTIONS_DEFAULT, type RaftSnapshotSettings, SNAPSHOTS_DEFAULT } from './base/settings.ts';
 import { randomToken } from './base/tokens.ts';
 import { makeChannelHandlers } from './channel-server.ts';
+import type { ArchiveReader } from './maintenance/archive-reader.ts';
+import { listenForArchives } from './maintenance/archive-socket.ts';
 import { Member, type MemberOptions } from './member.ts';
 import { Formation } from './membership/formation.ts';
 import type { Driver } from './replication/driver.ts';
@@ -66,6 +68,8 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly onRelayed?: OnRelayed | undefined;
   /** Only under `mt server`: the directory of the tunnel's socket, or null without a tunnel. */
   readonly tunnelDirectory?: string | null;
+  /** Only under `mt server`: the directory of the socket from which the log archives read. */
+  readonly archiveDirectory?: string;
   /** Under `mt server`. */
   readonly health?: ServerHealth;
   /** Under `mt server`: the store's undo period. */
@@ -104,6 +108,7 @@ export class Tracker {
   readonly #admins: AdminServer;
   #server: Listener | null = null;
   #tunnel: TunnelListener | null = null;
+  #archives: Pick<Listener, 'close'> | null = null;
   #formation: Formation | null = null;
   #member: Member | null = null;
   #standby: Standby | null = null;
@@ -123,6 +128,7 @@ export class Tracker {
     try {
       await tracker.#begin(identity);
       await tracker.#openTunnel(identity);
+      await tracker.#openToArchives();
       return tracker;
     } catch (error) {
       await tracker.abort();
@@ -206,6 +212,11 @@ export class Tracker {
     return this.#member?.engine ?? null;
   }
 
+  /** The log as its archives read it, once this tracker belongs to a cluster. */
+  get archiveReader(): ArchiveReader | null {
+    return this.#member?.archiveReader ?? null;
+  }
+
   /** null until it belongs to a cluster. */
   get clusterId(): string | null {
     return this.#hello().cluster_id;
@@ -241,7 +252,7 @@ export class Tracker {
     this.#member?.stop();
     this.#standby?.stop();
     // Before the connections are cut: daemons that lose theirs dial again within milliseconds.
-    const closed = Promise.all([this.#server?.close(), this.#tunnel?.close()]);
+    const closed = Promise.all([this.#server?.close(), this.#tunnel?.close(), this.#archives?.close()]);
     this.#daemons.close();
     this.#admins.close();
     this.#channels.close();
@@ -259,6 +270,18 @@ export class Tracker {
       this.#tunnel = await listenToTunnel({ directory, identity, key, limits, onDaemon, onRelayed });
     } catch (error) {
       log.warn({ err: error }, "the tunnel's socket cannot be made: members must reach the tracker's own port");
+    }
+  }
+
+  /** Opens the archives' socket. After a failure, the server warns that they are behind. */
+  async #openToArchives(): Promise<void> {
+    const { archiveDirectory: directory, log } = this.#config;
+    if (directory === undefined) return;
+    try {
+      const onError = (error: unknown): void => this.#onInternalError(error);
+      this.#archives = await listenForArchives(directory, () => this.archiveReader, onError);
+    } catch (error) {
+      log.warn({ err: error }, "the log archive's socket cannot be made: nothing is archived");
     }
   }
 

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
-import { type ProgramReport, TUNNEL_VARIABLE, UNDO_DAYS_VARIABLE } from '../../codec/control/supervision.ts';
+import { TUNNEL_VARIABLE, UNDO_DAYS_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
 import { reportToSupervisor, requestFromSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/default-paths.ts';
@@ -17,17 +17,6 @@ import type { State } from '../state/model/state.ts';
 import { storeStatusOf } from '../state/queries/store-queries.ts';
 import { isHistoryFull } from '../state/tree/expiry.ts';
 import { changesAccess } from './access-events.ts';
-
-/** Limits the reports of changed files, each of which the supervisor may write to its disk. */
-const FILE_REPORT_MS = 60_000;
-const FILE_EVENTS: readonly StateEvent['type'][] = [
-  'file_added',
-  'file_replaced',
-  'file_restored',
-  'file_removed',
-  'directory_added',
-  'directory_removed',
-];
 
 /** The events that may change a team group's store status, or whether there is an operator. */
 const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
@@ -102,20 +91,20 @@ export function historyWarningOf(state: State): string | null {
 /** Returns the tracker's extra configuration under `mt server`. @param listen the tracker's address. */
 export function supervisedConfig(
   listen: Address,
-): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health' | 'undoDays' | 'hasOffsite'> {
+): Pick<
+  TrackerConfig,
+  'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'archiveDirectory' | 'health' | 'undoDays' | 'hasOffsite'
+> {
   const hasTunnel = offersTunnel(listen, process.env);
-  const reportFileChange = delayedReport({ files_changed: true }, FILE_REPORT_MS);
   return {
-    onEvents: (events) => {
-      reportAccessChanges(events);
-      if (events.some(changesFiles)) reportFileChange();
-    },
+    onEvents: reportAccessChanges,
     health: new ServerHealth(() => requestFromSupervisor('health')),
     // An unknown period counts as long.
     undoDays: Number(process.env[UNDO_DAYS_VARIABLE]) || UNDO_DAYS_MAX,
     // The health would tell too, but it may be stale, and a removal must not wait for it.
     hasOffsite: () => existsSync(join(ownServerDir(process.env), 'offsite.json')),
     otherAddresses: (gatewayUrl) => publicAddresses(listen, gatewayUrl, hasTunnel),
+    archiveDirectory: ownServerDir(process.env),
     tunnelDirectory: hasTunnel ? ownServerDir(process.env) : null,
   };
 }
@@ -131,23 +120,6 @@ export function offersTunnel(listen: Address, env: NodeJS.ProcessEnv): boolean {
 function reportAccessChanges(events: readonly StateEvent[]): void {
   if (events.some(({ type }) => type === 'group_created')) reportToSupervisor({ has_groups: true });
   if (events.some(changesAccess)) reportToSupervisor({ access_changed: true });
-}
-
-function changesFiles(event: StateEvent): boolean {
-  return event.type === 'committed' ? event.steps > 0 : FILE_EVENTS.includes(event.type);
-}
-
-/** Returns a function that sends the report after a delay, once for all calls meanwhile. */
-function delayedReport(report: ProgramReport, delayMs: number): () => void {
-  let isDue = false;
-  return () => {
-    if (isDue) return;
-    isDue = true;
-    setTimeout(() => {
-      isDue = false;
-      reportToSupervisor(report);
-    }, delayMs).unref();
-  };
 }
 
 /**

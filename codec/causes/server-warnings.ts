@@ -23,6 +23,8 @@ const KINDS: Readonly<Record<string, WarningKind>> = {
     topic: 'backup/a-group-that-leaves-the-server',
   },
   BACKUP: { title: 'The server’s backup has failed', topic: 'backup/backups' },
+  LOG_BEHIND: { title: 'A restore would lack the server’s latest changes', topic: 'backup/the-log-archive' },
+  LOG_AHEAD: { title: 'The server’s data is older than its log archive', topic: 'backup/a-server-that-is-closed' },
   NOT_STORED: { title: 'The server lacks a group or some of its files', topic: 'server/when-a-group-is-not-stored' },
   BUCKET: { title: 'The server cannot use its bucket', topic: 'bucket/warnings' },
   BUCKET_NOT_OWNER: { title: 'Another server owns the bucket', topic: 'bucket/warnings' },

@@ -2,6 +2,7 @@
 // Its stdin is a pipe from the supervisor, and it stops when that closes. So it never outlives the supervisor, and no
 // stored process id is ever signalled.
 
+import type { ArchiveStatus, Base, LogHead } from '../archive/ports.ts';
 import type { ErrorWire } from '../errors.ts';
 import type { Health } from '../tracker/health.ts';
 import type { BucketSettings } from './bucket.ts';
@@ -47,6 +48,8 @@ export interface SupervisorRequests {
   store_code: { readonly code: string };
   /** From a store in a bucket, before it starts. */
   store_bucket: BucketSettings;
+  /** From a store in a bucket: the off-site copies. `is_base_needed` is false after `mt offsite stop`. */
+  log_bases: { readonly bases: readonly Base[]; readonly is_base_needed: boolean };
   /** From the tracker. */
   health: SupervisorHealth;
 }
@@ -59,6 +62,8 @@ export interface Entry {
   readonly is_closed: boolean;
   /** The fingerprints of the server's daemon, gateway and store. */
   readonly own_keys: readonly string[];
+  /** Whether the log archives may be written. Default: `open`. */
+  readonly archives?: LogHead['state'];
 }
 
 /** What the supervisor sends without a request, as one line on the program's stdin: `{ notice }`. */
@@ -101,8 +106,6 @@ export interface ProgramReport {
   readonly finds_address?: boolean;
   /** From the tracker: who has access has changed, so a restore of the last backup would undo that. */
   readonly access_changed?: true;
-  /** From the tracker, at most once a minute: a group's files have changed. */
-  readonly files_changed?: true;
   /** From the tracker, before `ready` and after each change. */
   readonly team_groups?: TeamGroups;
   /** From a member's daemon: the fingerprint of its key. */
@@ -111,6 +114,8 @@ export interface ProgramReport {
   readonly own_key?: string;
   /** From the tracker, before it listens: its data directory. */
   readonly tracker_dir?: string;
+  /** From a store in a bucket, after each change. */
+  readonly log_archive?: ArchiveStatus;
   /** A request to the supervisor. A program has at most one outstanding. */
   readonly question?: keyof SupervisorRequests;
   /**

@@ -6,7 +6,8 @@ import { IS_SUPERVISED, onSupervisorNotice } from './supervised.ts';
 /** Whether a supervisor decides whom this program admits. Until its first notice, that is nobody. */
 export const AWAITS_ENTRY = IS_SUPERVISED && process.env[AWAITS_ENTRY_VARIABLE] === '1';
 
-let entry: Entry = { is_closed: AWAITS_ENTRY, own_keys: [] };
+let entry: Entry = { is_closed: AWAITS_ENTRY, own_keys: [], archives: AWAITS_ENTRY ? 'starting' : 'open' };
+const followers = new Set<(entry: Entry) => void>();
 const closeListeners = new Set<() => void>();
 
 onSupervisorNotice((notice) => notice.entry && setEntry(notice.entry));
@@ -15,7 +16,15 @@ onSupervisorNotice((notice) => notice.entry && setEntry(notice.entry));
 export function setEntry(next: Entry): void {
   const isClosing = next.is_closed && !entry.is_closed;
   entry = next;
+  for (const follower of followers) follower(entry);
   if (isClosing) for (const listener of closeListeners) listener();
+}
+
+/** Calls `follower` now, and after each decision. @returns a function that ends the calls. */
+export function followEntry(follower: (entry: Entry) => void): () => void {
+  followers.add(follower);
+  follower(entry);
+  return () => void followers.delete(follower);
 }
 
 export function isServerClosed(): boolean {

@@ -21,6 +21,7 @@ export function reportToSupervisor(report: ProgramReport): void {
 
 const received = new EventEmitter();
 let isReading = false;
+let lastRequest: Promise<unknown> = Promise.resolve();
 
 /** Starts to read the supervisor's responses and notices. Until then they wait in the pipe. */
 function readStdin(): void {
@@ -41,12 +42,16 @@ export function onSupervisorNotice(handler: (notice: SupervisorNotice) => void):
 }
 
 /**
- * Sends a request to this program's supervisor, and returns the result. Only one request may be outstanding.
+ * Sends a request to this program's supervisor, and returns the result. Requests take turns, since a response has no id.
  * @throws MtError the supervisor's error.
  */
-export async function requestFromSupervisor<Q extends keyof SupervisorRequests>(
-  question: Q,
-): Promise<SupervisorRequests[Q]> {
+export function requestFromSupervisor<Q extends keyof SupervisorRequests>(question: Q): Promise<SupervisorRequests[Q]> {
+  const result = lastRequest.then(() => request(question));
+  lastRequest = result.catch(() => {});
+  return result;
+}
+
+async function request<Q extends keyof SupervisorRequests>(question: Q): Promise<SupervisorRequests[Q]> {
   readStdin();
   reportToSupervisor({ question });
   const response = (await once(received, 'response'))[0] as SupervisorResponse<Q>;

@@ -12,6 +12,20 @@ export const WARNING_LENGTH_MAX = 2_000;
 
 const countOrNull = v.nullable(countSchema);
 
+const logArchiveSchema = v.strictObject({
+  /** The `--backup` directory, or the store's bucket. */
+  place: v.picklist(['backup', 'bucket']),
+  /** When its last segment was written. */
+  archived_at: countOrNull,
+  /** Since when a change has waited; null if none does. */
+  behind_since: countOrNull,
+  /** Whether it continues a backup or an off-site copy without a gap, so that a restore can use it. */
+  has_base: v.boolean(),
+  problem: v.nullable(v.string()),
+});
+/** The state of the log's archive in one place. */
+export type LogArchive = v.InferOutput<typeof logArchiveSchema>;
+
 export const healthSchema = v.strictObject({
   /** When the health was read, in Unix ms like the other times; null if it never was. */
   at: countOrNull,
@@ -31,6 +45,7 @@ export const healthSchema = v.strictObject({
   /** The certificate's expiry; null if it is self-signed. */
   certificate_until: countOrNull,
   last_backup_at: countOrNull,
+  log_archives: v.optional(v.array(logArchiveSchema)),
   store: v.nullable(
     v.strictObject({
       path: v.string(),

@@ -2,6 +2,7 @@
 // warning to every view.
 import { warningTitle, warningTopic } from '../../../codec/causes/server-warnings.ts';
 import type { BucketStatus } from '../../../codec/tracker/bucket-status.ts';
+import type { LogArchive } from '../../../codec/tracker/health.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { Loading } from '../state/live.tsx';
 import { alarms, type Health, health, healthProblem, isAlarm } from '../state/operator.ts';
@@ -166,6 +167,9 @@ function ServerFacts({ server }: { server: Server }) {
       {Boolean(server.undo_days) && <Fact text="Undo period" value={`Up to ${server.undo_days} days`} />}
       {server.undo_since && <Fact text="Undo reaches back to" value={formatWhen(server.undo_since)} />}
       <Fact text="Last backup of accounts" value={when(last_backup_at, 'None yet')} />
+      {server.log_archives?.map((archive) => (
+        <LogArchiveFact key={archive.place} archive={archive} />
+      ))}
       <Fact
         text="Off-site copy"
         value={OFFSITE[offsite.state] ?? UNKNOWN}
@@ -175,6 +179,21 @@ function ServerFacts({ server }: { server: Server }) {
       {certificate_until !== null && <Fact text="Certificate valid until" value={formatWhen(certificate_until)} />}
       <Fact text="Version" value={version ?? UNKNOWN} />
     </>
+  );
+}
+
+function LogArchiveFact({ archive }: { archive: LogArchive }) {
+  const { place, archived_at, behind_since, has_base, problem } = archive;
+  const parts = [archived_at === null ? 'None yet' : formatWhen(archived_at)];
+  if (problem !== null) parts.push('not working');
+  if (behind_since !== null) parts.push(`changes waiting since ${formatWhen(behind_since)}`);
+  if (!has_base) parts.push('needs a backup');
+  return (
+    <Fact
+      text={`Last change archived in ${place === 'backup' ? 'the backup directory' : 'the bucket'}`}
+      value={parts.join('; ')}
+      isGood={problem === null && has_base}
+    />
   );
 }
 

@@ -97,6 +97,8 @@ export interface Copy extends Snapshot {
   readonly sequence: number;
   /** The time of the copy's backup, in Unix ms. */
   readonly at: number;
+  /** The last log entry in that backup; 0 in a copy of release 0.11.0 or earlier. */
+  readonly index: number;
   readonly complete: boolean;
   readonly files: number;
   readonly size: number;
@@ -162,13 +164,13 @@ export function snapshotFolder(
 /** Commits a copy by writing its final snapshot. @param directory contains BACKUP_FILE. @throws MtError */
 export async function commitCopy(
   restic: Restic,
-  { series, key, sequence }: Pick<Copy, 'series' | 'key' | 'sequence'>,
+  { series, key, sequence, index }: Pick<Copy, 'series' | 'key' | 'sequence' | 'index'>,
   directory: string,
   document: CopyDocument,
 ): Promise<Copy> {
   const { at, complete, groups } = document;
   const total = (field: 'files' | 'size'): number => groups.reduce((sum, group) => sum + group[field], 0);
-  const facts = { key, sequence, at, complete, files: total('files'), size: total('size') };
+  const facts = { key, sequence, at, index, complete, files: total('files'), size: total('size') };
   const tags = [
     'mt-copy',
     ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
@@ -248,6 +250,7 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
     key: all('key')[0] ?? '',
     sequence: count('sequence'),
     at: count('at'),
+    index: count('index'),
     complete,
     files: count('files'),
     size: count('size'),

@@ -82,7 +82,11 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
   for (let pass = 1; ; pass++) {
     await Promise.all([...folders.map((folder) => catchUp(job, folder)), store.catchUp()]);
     rmSync(join(scratch, BACKUP_FILE), { force: true });
-    const { last_backup_at: at } = await writeServerBackup(join(scratch, BACKUP_FILE), daemon, signal);
+    const { last_backup_at: at, last_index: index } = await writeServerBackup(
+      join(scratch, BACKUP_FILE),
+      daemon,
+      signal,
+    );
     using inventory = new Inventory(scratch);
     await inventory.load(signal);
 
@@ -105,7 +109,7 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
     const document = { format, at, complete, keep: settings.keep, limit: settings.limit, groups } as const;
     const key = shortId({ id: daemon.cluster_keys?.[0] ?? series });
     const sequence = (catalog.copies[0]?.sequence ?? 0) + 1;
-    const copy = await commitCopy(job.restic, { series, key, sequence }, scratch, document);
+    const copy = await commitCopy(job.restic, { series, key, sequence, index }, scratch, document);
 
     const problems = folders
       .filter((folder) => !hasMarker(folder))

@@ -9,6 +9,9 @@ import { Restic } from './restic.ts';
 /** The command that messages suggest for setting up off-site copies. */
 export const HOW_TO_START = 'mt offsite start REPOSITORY --recovery FILE';
 
+/** More than seven days of hourly copies. */
+const BASES_MAX = 200;
+
 const BLANK: Omit<OffsiteRecord, 'id'> = {
   started_at: null,
   tried_at: 0,
@@ -68,17 +71,21 @@ export function updateRecord(settings: OffsiteSettings, change: Partial<OffsiteR
 }
 
 /**
- * Returns the times of this server's last, last complete and oldest copies.
+ * Returns the times of this server's last, last complete and oldest copies, and those that the log archive may continue.
  * @param copies all that the repository has, newest first.
  */
 export function copyTimesOf(
   copies: readonly Copy[],
-): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at'> {
+): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at' | 'bases'> {
   const series = ownSeries();
   const own = copies.filter((copy) => copy.series === series);
   return {
     last_at: own[0]?.at ?? null,
     last_complete_at: own.find(({ complete }) => complete)?.at ?? null,
     oldest_at: copies.findLast((copy) => copy.series === series || copy.key === own[0]?.key)?.at ?? null,
+    bases: own
+      .filter(({ index }) => index > 0)
+      .slice(0, BASES_MAX)
+      .map(({ index, at }) => ({ series, index, at })),
   };
 }

@@ -16,18 +16,20 @@ import { isEncodedAs } from '../../state/log/commands.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 
+type Engine = Pick<RaftEngine, 'watch' | 'readBarrier'> & { readonly state: { readonly index: number } };
+
 export class ArchiveReader implements LogSource {
-  readonly #engine: RaftEngine;
+  readonly #engine: Engine;
   readonly #log: EventLog;
   readonly #clusterId: string;
   /** Emits `change` when the head may have changed. */
-  readonly #events = new EventEmitter();
+  readonly #events = new EventEmitter().setMaxListeners(0);
   #state: LogHead['state'] = 'open';
   /** Invariant: the entries after #changeIndex through #scannedIndex are `expire`s. */
   #changeIndex = 0;
   #scannedIndex = 0;
 
-  constructor(engine: RaftEngine, log: EventLog, clusterId: string) {
+  constructor(engine: Engine, log: EventLog, clusterId: string) {
     this.#engine = engine;
     this.#log = log;
     this.#clusterId = clusterId;
@@ -49,7 +51,8 @@ export class ArchiveReader implements LogSource {
     for (;;) {
       const head = this.#appliedHead();
       if (head.change_index !== known.change_index || head.state !== known.state) return head;
-      await once(this.#events, 'change', { signal });
+      // An AbortError would be logged as a failed request.
+      await once(this.#events, 'change', { signal }).catch(() => signal.throwIfAborted());
     }
   }
 
