@@ -75,6 +75,8 @@ export async function prepareBucket(start: BucketStart): Promise<string | null> 
   const bucket: BucketDocument = { ...access, is_versioned: isVersioned, former_directory };
   const { repository } = await protectBucket({ bucket, variables, recoveryFile, roots, signal });
   writeDocument('bucket', bucket);
+  // The last backup has the former keys.
+  writeDocument('backup-due', {});
 
   const lines = [
     `The recovery file is ${recoveryFile}`,
