@@ -40,7 +40,10 @@ testOrSkip(
     const [metricsPort] = await freePorts(1);
     server.env.MT_TRACKERD_METRICS_PORT = String(metricsPort);
     const start = ['server', 'start', ...onLoopback(server, world).options, '--backup', 'Backups'];
-    const backups = (): string[] => readdirSync(server.path('Backups')).sort();
+    const backups = (): string[] =>
+      readdirSync(server.path('Backups'))
+        .filter((name) => !name.endsWith('.log'))
+        .sort();
     await server.ok(...start);
     await server.ok('create_user', 'ann', 'pw-ann');
     await server.ok('login', 'ann', 'pw-ann');

@@ -328,6 +328,13 @@ test('an SSH key that is too open, and a user without an account, each get their
   assert.match(adviceFor('No user exists for uid 4321'), '/etc/passwd');
 });
 
+test("a copy is due at once if the bucket's log archive has lost its base since the last one", () => {
+  const record = { started_at: 1, tried_at: 100, last_at: 50, attempts: 0, error: null };
+  const isDue = (baselessSinceMs: number | null) =>
+    isCopyDue(record, record, { nowMs: 10_000, accessChangedAtMs: 0, baselessSinceMs });
+  assert.equal([null, 40, 60].map(isDue), [false, false, true]);
+});
+
 test('after a proxy has refused its password, the next copy waits for a day', () => {
   const said = 'Fatal: unable to open config file: Head "https://nas/config": Proxy Authentication Required';
   const error = resticError([said], { RESTIC_REPOSITORY: 'rest:https://nas/' }).toWire();
