@@ -28,6 +28,8 @@ export class UploadLimiter extends Limiter {
   readonly #urgent = new RateMeter();
   readonly #budget = new TokenBucket(YIELD_BUDGET, performance.now());
   #drainedAtMs = 0;
+  /** The connection that has all undrained urgent content, if one has. A read must not yield to its own beginning. */
+  #onlyUrgent: Path | null = null;
   readonly #line = new Limiter(0, { releaseMs: LINE_RELEASE_MS });
   #monitor: LineMonitor | null = null;
 
@@ -55,7 +57,7 @@ export class UploadLimiter extends Limiter {
   /** Returns the limiter for a connection's content that is not urgent. */
   forBulk(path: Path): Limiter {
     if (this.#yields(path)) return this.#line;
-    return this.#isUnlimitedLine(path) ? this.#bulk : this.for(path);
+    return this.#isUnlimitedLine(path) && path !== this.#onlyUrgent ? this.#bulk : this.for(path);
   }
 
   /** Counts content that was written to a connection. Bulk yields to urgent content. */
@@ -66,6 +68,7 @@ export class UploadLimiter extends Limiter {
 
     const nowMs = performance.now();
     this.#urgent.add(bytes, nowMs);
+    this.#onlyUrgent = nowMs >= this.#drainedAtMs || path === this.#onlyUrgent ? path : null;
     this.#drainedAtMs = Math.min(nowMs + DRAIN.msMax, Math.max(nowMs, this.#drainedAtMs) + bytes / DRAIN.bytesPerMs);
     if (this.#bulk.rate === 0) this.#tick();
   }

@@ -4,13 +4,14 @@ import { UploadLimiter } from '../../../../daemon/network/flow/upload-limiter.ts
 import { withClock } from '../../../harness/mock-clock.ts';
 
 const FAR = { fingerprint: 'far', isNear: false, isLoopback: false, rttMs: 20, ping: () => {} };
+const SAVE = { ...FAR };
 const URGENT = { isUrgent: true };
 const test = suite('upload limiter');
 
 /** Sends urgent content at 1 MB/s, or none. @returns bulk's limit after each 100 ms. */
 function bulkRates(limiter: UploadLimiter, elapse: (ms: number) => void, { seconds = 0, isSending = true }): number[] {
   return Array.from({ length: 10 * seconds }, () => {
-    if (isSending) limiter.noteSent(FAR, 100_000, URGENT);
+    if (isSending) limiter.noteSent(SAVE, 100_000, URGENT);
     elapse(100);
     return limiter.forBulk(FAR).rate;
   });
@@ -22,6 +23,17 @@ test(
     const limiter = new UploadLimiter();
     assert.is(bulkRates(limiter, elapse, { seconds: 2 }).at(-1), 200_000);
     assert.is(bulkRates(limiter, elapse, { seconds: 2, isSending: false }).at(-1), 0);
+  }),
+);
+
+test(
+  "a connection's bulk yields to urgent content of another, and not to its own",
+  withClock(() => {
+    const limiter = new UploadLimiter();
+    limiter.noteSent(FAR, 100_000, URGENT);
+    assert.is(limiter.forBulk(FAR).rate, 0);
+    for (const path of [SAVE, FAR]) limiter.noteSent(path, 100_000, URGENT);
+    assert.ok(limiter.forBulk(FAR).rate > 0);
   }),
 );
 
