@@ -1,6 +1,7 @@
-// npm run bench -- drive [--rtt 0] [--only drive,0.10.0,rclone,sshfs,scale] [--small 200] [--files 100000]: the same
-// reads through each way of mounting files that are not local. CPU seconds are those of all processes. With --rtt, the
-// reader is that many ms away from the tracker and the server, which needs root. rclone also serves sshfs's SFTP.
+// npm run bench -- drive [--rtt 0] [--only drive,0.10.0,rclone,sshfs,scale] [--steps REGEXP] [--small 200] [--files
+// 100000]: the same reads through each way of mounting files that are not local. CPU seconds are those of all
+// processes. With --rtt, the reader is that many ms away from the tracker and the server, which needs root. rclone also
+// serves sshfs's SFTP.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -20,6 +21,7 @@ const { values } = parseArgs({
   options: {
     rtt: { type: 'string', default: '0' },
     only: { type: 'string', default: 'drive,0.10.0,rclone,sshfs' },
+    steps: { type: 'string', default: '' },
     small: { type: 'string', default: '200' },
     files: { type: 'string', default: '100000' },
   },
@@ -64,10 +66,11 @@ function cpuOf(pids: readonly number[]): number {
 async function measure(name: string, pids: readonly number[], serverPid: number): Promise<void> {
   const sent = () => Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${serverPid}/io`, 'utf8'))![1]) / MIB;
   for (const [step, script] of Object.entries(STEPS)) {
+    if (!new RegExp(values.steps).test(step)) continue;
     const before = { cpu: cpuOf(pids), sent: sent(), ms: performance.now() };
     await run('sh', ['-c', `cd "$0" && ${script}`, point], { timeout: 300_000, killSignal: 'SIGKILL' });
     const seconds = (performance.now() - before.ms) / 1_000;
-    await sleep(200); // for what was read ahead
+    await sleep(name === 'drive' ? 2_200 : 200); // until the read-ahead has ended
     const figures = [`${seconds.toFixed(2)} s`, `${(cpuOf(pids) - before.cpu).toFixed(2)} CPU s`];
     console.log(`| ${name} | ${step} | ${figures.join(' | ')} | ${(sent() - before.sent).toFixed(1)} MiB sent |`);
   }
