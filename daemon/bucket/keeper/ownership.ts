@@ -11,7 +11,7 @@ import type { KeeperPorts } from './ports.ts';
 const LEASE_MS = MINUTE_MS;
 /**
  * How long an unanswered request is assumed to stay on its way. The client has closed its connection, so only a proxy
- * or the provider can still hold it. AWS, Ceph and MinIO refuse it 15 minutes after its signature. Garage accepts it for
+ * or the provider can still hold it. AWS refuses it 15 minutes after its signature. Garage accepts it for
  * a day, so there this rests on their timeouts alone. An object that is deleted later fails the next proof and scrub.
  */
 export const SETTLE_MS = 20 * MINUTE_MS;

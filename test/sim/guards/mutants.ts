@@ -265,8 +265,8 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'any 404 means that an object is missing',
     file: 'daemon/bucket/objects/s3-responses.ts',
-    find: "status === 404 && code === 'NoSuchKey'",
-    replace: 'status === 404',
+    find: "code === 'NoSuchKey' && status === 404) return missing",
+    replace: 'status === 404) return missing',
     test: ['daemon/bucket/objects/s3-client', 'only NoSuchKey'],
   },
   {

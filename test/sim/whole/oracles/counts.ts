@@ -122,6 +122,12 @@ export class Counts {
     return [];
   }
 
+  /** Reports whether the user has ever stopped sharing this content, alone or in an item. */
+  hasStopped(who: string, hash: string): boolean {
+    const stopped = [...this.#everStopped].filter((key) => key.startsWith(`${who}/`));
+    return stopped.some((key) => this.#world.disks.partsOf(key.split('/').at(-1)!).includes(hash));
+  }
+
   /** Returns the members that may count as holders of a content. */
   possibleHolders(hash: string): string[] {
     const { group, disks, computers } = this.#world;

@@ -65,7 +65,7 @@ async function inspectWatch(world: World, computer: Computer): Promise<string[]>
     : [];
 }
 
-function differencesOf({ group, disks }: World, computer: Computer, folder: Folder, status: Status): string[] {
+function differencesOf({ group, disks, counts }: World, computer: Computer, folder: Folder, status: Status): string[] {
   const wanted = group.tree();
   const present = disks.treeAt(computer.name, folder.path);
   const named = [
@@ -79,14 +79,16 @@ function differencesOf({ group, disks }: World, computer: Computer, folder: Fold
   const differs = (path: string): boolean => {
     if (present.get(path) === wanted.get(path) || path.endsWith('.key') || isNamed(path) || isInUnknownItem(path))
       return false;
-    if (!wanted.has(path)) return folder.mode === 'two-way';
+    // A file that its user has stopped sharing stays out of the group until it changes.
+    if (!wanted.has(path)) return folder.mode === 'two-way' && !counts.hasStopped(computer.name, present.get(path)!);
     // The group keeps the old path of a move that cannot be published.
     const isMovedTo = (other: string): boolean =>
       disks.hasHad(computer.name, `${folder.path}/${other}`, wanted.get(path)!);
     if (!present.has(path) && named.some(isMovedTo)) return false;
     // A keeper counts the files without a source, and does not name them.
     const isCounted = status.troubles.some(({ file, cause }) => file === null && cause === 'no_source');
-    if (isCounted && !present.has(path) && group.files.get(path)?.seeders === 0) return false;
+    const lacksSource = [...group.files].some(([name, { seeders }]) => isWithin(path, name) && seeders === 0);
+    if (isCounted && !present.has(path) && lacksSource) return false;
     return isSelected(status, path) && !(computer.hasQuota && status.state === 'full');
   };
   return [...new Set([...wanted.keys(), ...present.keys()])]
