@@ -2,14 +2,27 @@
 import * as v from 'valibot';
 import { pathTextSchema } from './entry-order.ts';
 import { join, leafName, parentOf } from './group-path.ts';
+import { TREE_DEPTH_MAX } from './limits.ts';
 
 /** The size limit of a request with a selection, as JSON. It also fits one frame of the control socket. */
 export const SELECTION_BYTES_MAX = 480 * 1024;
 
-const namesSchema = v.pipe(v.array(pathTextSchema), v.nonEmpty());
+/** The limit on the length of all of its paths together, which repeat their directory. */
+const PATHS_LENGTH_MAX = 8 * SELECTION_BYTES_MAX;
+
+const directorySchema = v.pipe(
+  pathTextSchema,
+  v.check((path) => path.split('/').length < TREE_DEPTH_MAX, 'a directory'),
+);
+const namesSchema = v.pipe(v.array(v.pipe(pathTextSchema, v.regex(/^[^/]+$/))), v.nonEmpty());
 export const selectionSchema = v.pipe(
-  v.array(v.strictObject({ directory: pathTextSchema, names: namesSchema })),
+  v.array(v.strictObject({ directory: directorySchema, names: namesSchema })),
   v.nonEmpty(),
+  v.check(
+    (groups) =>
+      groups.reduce((sum, { directory, names }) => sum + directory.length * names.length, 0) <= PATHS_LENGTH_MAX,
+    'a smaller selection',
+  ),
 );
 export type EntrySelection = v.InferOutput<typeof selectionSchema>;
 

@@ -194,13 +194,19 @@ export class Draft {
 
   /** Returns the end of a sentence that says who has changed the file, and how; '' if that is unknown. */
   async #describeLastChange(): Promise<string> {
-    const entry = await this.#find(this.path).catch(() => undefined);
-    if (entry?.state === 'pending') return ': it has a newer edit, on this computer or on its way here';
     const query = { group_id: this.groupId, user_id: null, directory: this.path, before: null, after: null };
     const { rows = [] } = (await rpc('list_activity', query).catch(() => null)) ?? {};
-    const row = rows.find((change) => CHANGES.has(change.type));
-    if (!row || row.key.log_index <= ((await this.#revision) ?? 0)) return '';
-    return `: ${personName(row.user_id)} ${describeBurst(burstsOf([row])[0]!, false, PAGE_VERBS)} (${formatWhen(row.at)})`;
+    const since = (await this.#revision) ?? 0;
+    const row = rows.find(({ type, key }) => CHANGES.has(type) && key.log_index > since);
+
+    // An edit on the disk is not in the history yet, and the user's own row may be an earlier save of this draft.
+    if (!row || row.user_id === this.authorId) {
+      const entry = await this.#find(this.path).catch(() => undefined);
+      if (entry?.state === 'pending') return ': a program on this computer changed it';
+    }
+    if (!row) return '';
+    const change = describeBurst(burstsOf([row])[0]!, false, PAGE_VERBS);
+    return `: ${personName(row.user_id)} ${change}, ${formatWhen(row.at)}`;
   }
 
   /** Updates `path`. @returns whether it has changed. */

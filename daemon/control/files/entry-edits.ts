@@ -106,6 +106,8 @@ async function plan(deps: EntryEditDeps, { group_id, selection, to: directory, i
 
   // No selected file is replaced, and no file twice.
   const spared = new Set(paths);
+  /** The last number of each name. A search may select thousands of one name. */
+  const numbers = new Map<string, number>();
   for (const path of blocked) {
     const wanted = join(directory, leafName(path));
     const occupant = kinds.has(wanted) ? wanted : occupants.get(twinKeyOf(wanted))!;
@@ -117,8 +119,10 @@ async function plan(deps: EntryEditDeps, { group_id, selection, to: directory, i
     if (if_taken === 'replace' && isReplaceable) edits.push({ path, to: occupant, replace: true });
     if (if_taken !== 'keep') continue;
     let to = wanted;
-    for (let number = 2; occupants.has(twinKeyOf(to)); number++)
+    for (let number = numbers.get(twinKeyOf(wanted)) ?? 2; occupants.has(twinKeyOf(to)); number++) {
       to = isPathFile ? numberedPath(wanted, number) : `${wanted} (${number})`;
+      numbers.set(twinKeyOf(wanted), number);
+    }
     occupants.set(twinKeyOf(to), to);
     edits.push({ path, to, replace: false });
   }

@@ -212,7 +212,7 @@ for (const side of SIDES) {
       await edit(`${stem}.txt`, 'by bob');
       change();
       await settle(a, b);
-      safety.match(await save(), 'while you were editing it');
+      safety.match(await save(), `while you were editing it: ann ${left ? 'changed' : 'deleted'} ${stem}.txt`);
       await click('Save as a copy');
       await page.getByLabel(`Text of ${stem} (2).txt`).waitFor();
       await a.untilHas(`${stem} (2).txt`, 'by bob');

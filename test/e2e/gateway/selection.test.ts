@@ -97,6 +97,27 @@ async function moveAllAndUndo(page: Page, where: string, b: Folder): Promise<voi
   await b.untilHas(`many/${COUNT}.txt`, `text ${COUNT}`);
 }
 
+async function deleteAllAndUndo(page: Page, b: Folder): Promise<void> {
+  await open(page, 'many');
+  await see(page, `${COUNT} items`);
+  await box(page, 'many/1.txt').click();
+  await click(page, `All ${COUNT}`);
+  await click(page, `Delete ${COUNT} items`);
+  await click(page, 'Delete');
+  await see(page, `Deleted ${COUNT} items.`);
+  for (const number of [1, 99, COUNT]) await b.untilHas(`many/${number}.txt`, null);
+  await settle(b);
+
+  await follow(page, 'History');
+  await page
+    .getByRole('button', { name: /^Undo: ann deleted (at least )?\d+ files in many\// })
+    .first()
+    .click();
+  await click(page, 'Undo');
+  await see(page, `Restored ${COUNT} files`);
+  await b.untilHas(`many/${COUNT}.txt`, `text ${COUNT}`);
+}
+
 async function useTileMenu(page: Page, where: string): Promise<void> {
   await open(page, 'photos');
   await page.locator('.tile').first().waitFor();
@@ -171,7 +192,7 @@ async function lookAsReader(page: Page, a: Folder): Promise<void> {
 for (const where of ['local', 'gateway'].filter((name) => name.includes(process.env.CASE ?? ''))) {
   testOrSkip(
     test,
-    `${where}: a selection is downloaded, moved and undone as one, and Back returns to a search`,
+    `${where}: a selection is downloaded, moved, deleted and undone as one, and Back returns to a search`,
     findBrowser() === null ? 'there is no browser here (install chromium)' : null,
     inWorld(async (world) => {
       await world.startTracker(1);
@@ -209,6 +230,7 @@ for (const where of ['local', 'gateway'].filter((name) => name.includes(process.
         await downloadRange(page, where);
         await goBack(page);
         await moveAllAndUndo(page, where, b);
+        await deleteAllAndUndo(page, b);
         await useTileMenu(page, where);
         await uploadFolder(page, where, world, b);
         if (!gateway) await deleteFreed(page, a, b);

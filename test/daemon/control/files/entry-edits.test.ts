@@ -155,6 +155,26 @@ test('a name that differs only in case is taken, and a directory is never replac
   await untilBobHas({ 'in/d/x': 'x', 'out/a.txt': 'new', 'out/d/y': 'y' });
 });
 
+test('files of one name from several directories are all kept, and none replaces another', async () => {
+  await newGroup({ 'x/a.txt': 'x', 'y/a.txt': 'y', 'z/a.txt': 'z', 'z/a (2).txt': '2', 'out/b': 'b' });
+  const { done, taken } = await SERVERS['at a gateway'](
+    ['x/a.txt', 'y/a.txt', 'z/a.txt', 'z/a (2).txt'],
+    'out',
+    'keep',
+  );
+  safety.equal([done, taken.replaceable], [4, 0]);
+  await untilBobHas({
+    'out/a.txt': 'x',
+    'out/a (2).txt': '2',
+    'out/a (3).txt': 'y',
+    'out/a (4).txt': 'z',
+    'out/b': 'b',
+  });
+
+  const selection = [{ directory: 'd'.repeat(2_000), names: Array(2_000).fill('a') }];
+  assert.match(await (await post('/api/archive', { group_id, selection })).text(), 'INVALID_ARGUMENT');
+});
+
 test('a file that does not sync is not replaced', async () => {
   await newGroup({ 'in/a.txt': 'shared', 'out/other': 'x' });
   await ann.call('ignore', { group_id, add: ['/out/a.txt'], remove: [], local: true });
