@@ -5,6 +5,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join as joinPath } from 'node:path';
+import { GUARD_FILES_MIN } from '../../../../codec/control/folder-api.ts';
 import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { isBelow, join, leafName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
@@ -52,7 +53,12 @@ export class Edits {
     const paths = edits.flatMap(({ path, to }) => (to === null ? path : [path, to]));
     return this.#edit(paths, async (deps) => {
       const outcomes: EditOutcome[] = [];
+      const confirmed = largeDeletionsOf(deps, edits);
       for (const edit of edits) {
+        if (confirmed.has(edit)) {
+          outcomes.push({ kept: 0, isForGroup: true });
+          continue;
+        }
         try {
           const { path, to } = edit;
           outcomes.push(
@@ -206,6 +212,27 @@ function explain(error: unknown, path: string): unknown {
   return isErrno(error) ? fileError(error, path) : error;
 }
 
+/**
+ * Returns the deletions of fully synced entries, if they have so many files that the guard might hold them on the disk.
+ * The user has confirmed exactly these for everybody, so they are left to the trackers, and the folder follows.
+ */
+function largeDeletionsOf({ workspace: { trees } }: Deps, edits: readonly EntryEdit[]): ReadonlySet<EntryEdit> {
+  const synced = new Set<EntryEdit>();
+  let fileCount = 0;
+  for (const edit of edits.filter(({ to }) => to === null)) {
+    const root = trees.get(edit.path);
+    const rows = [root, ...trees.below(edit.path)].filter((row) => row.local && !isOsMetadata(row));
+    if (!root.remote || !rows.every(isUnchanged)) continue;
+    synced.add(edit);
+    fileCount += rows.filter(({ local }) => hasContent(local)).length;
+  }
+  return fileCount < GUARD_FILES_MIN ? new Set() : synced;
+}
+
+function isUnchanged({ state, local, base }: Row): boolean {
+  return state === 'synced' && isSame(local, base?.local);
+}
+
 /** Deletes an entry and its descendants from the disk, except those that do not sync. */
 async function remove(deps: Deps, path: string): Promise<EditOutcome> {
   const { trees, policy } = deps.workspace;
@@ -265,7 +292,7 @@ function tryMove(deps: Deps, { path, to, replace: replaces }: EntryEdit & { read
 
   if (replaces && row.local?.kind === 'file' && target.local?.kind === 'file') {
     // The trackers replace a file in one step, which History shows as a move. A folder would publish two changes.
-    if ([row, target].every(({ state, local, base }) => state === 'synced' && isSame(local, base?.local))) return false;
+    if ([row, target].every(isUnchanged)) return false;
     if (target.state === 'ignored')
       throw new MtError('FORBIDDEN', `${to} does not sync, so it could not be restored`, 'Keep both files instead.');
     if (target.remote && !policy.mayEdit(target.remote)) throw forbidden(deps, target);

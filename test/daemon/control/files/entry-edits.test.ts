@@ -222,13 +222,17 @@ test('where only publishers edit, a listing marks what a member may not change, 
   }
 });
 
-test('a move of more files than one command takes goes on after its request is closed', async () => {
+test('a large move goes on after its request is closed, and the guard does not hold a large deletion', async () => {
   const names = Array.from({ length: 260 }, (_, index) => `in/${index}`);
   await newGroup(Object.fromEntries([...names, 'out/x'].map((path) => [path, path])));
   const closing = new AbortController();
   assert.ok((await post('/api/ask/edit_selection', requestOf(names, 'out'), 'ann', closing.signal)).ok);
   closing.abort();
   await until('all have moved', async () => describeBurst(await lastLine()) === 'moved 260 files from in/ to out/');
+
+  await settle();
+  assert.is((await SERVERS['beside a folder'](['out'], null)).done, 1);
+  await untilBobHas({});
 });
 
 test('an archive has the selection and nothing else, and only its user can download it', async () => {
