@@ -1,7 +1,7 @@
 // Entry point of mt-peerd: parses the command line, starts the daemon (daemon.ts), and stops it on a signal.
 
 import type { Logger } from 'pino';
-import { BUCKET_TASK_FLAG } from '../codec/control/bucket.ts';
+import { BUCKET_TASK_FLAG, type LogPorts, type StoreBucket } from '../codec/control/bucket.ts';
 import { BUCKET_VARIABLE } from '../codec/control/supervision.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
@@ -10,6 +10,7 @@ import { notifySystemd } from '../codec/service/notify.ts';
 import { IS_SUPERVISED, reportToSupervisor, requestFromSupervisor } from '../codec/service/supervised.ts';
 import { stopOnQuit } from '../codec/service/typed-lines.ts';
 import { printVersion } from '../codec/system/base/build.ts';
+import { ownServerDir } from '../codec/system/base/default-paths.ts';
 import { shellWord } from '../codec/system/base/shell-word.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { exitWithoutThreads } from '../codec/system/process/libc.ts';
@@ -35,7 +36,17 @@ async function main(): Promise<void> {
   if (args.config !== null) return printAnswer(args.config);
   if (args.detach) return detach(args);
   const isInBucket = IS_SUPERVISED && args.storeDirectory !== null && process.env[BUCKET_VARIABLE];
-  await run(isInBucket ? { ...args, storeBucket: await requestFromSupervisor('store_bucket') } : args);
+  await run(isInBucket ? { ...args, storeBucket: await requestBucket() } : args);
+}
+
+async function requestBucket(): Promise<StoreBucket> {
+  const { LogClient } = await import('../codec/system/network/log-client.ts');
+  const logPorts: LogPorts = {
+    source: new LogClient(ownServerDir(process.env)),
+    bases: () => requestFromSupervisor('log_bases'),
+    onStatus: (status) => reportToSupervisor({ log_archive: status }),
+  };
+  return { ...(await requestFromSupervisor('store_bucket')), logPorts };
 }
 
 async function run(args: DaemonArguments): Promise<void> {

@@ -1,6 +1,8 @@
 // The store in an S3 bucket: its settings, and its methods of the control API (part of control-api.ts).
 // The settings hold secrets, so they travel only through pipes and files of mode 0600.
 import * as v from 'valibot';
+import type { ArchiveStatus, Base, LogSource } from '../archive/ports.ts';
+import type { WriterOptions } from '../archive/writer.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { bucketStatusSchema } from '../tracker/bucket-status.ts';
 import { change, read } from './control-method.ts';
@@ -42,6 +44,19 @@ export interface BucketSettings extends BucketDocument {
   /** The bytes that contents may take on the store's own disk. */
   readonly cache_size: number;
   readonly former_directory: string | null;
+}
+
+/** What the server provides for the archive of its log in the bucket. */
+export interface LogPorts extends Pick<WriterOptions, 'clock'> {
+  readonly source: LogSource;
+  /** Returns the off-site copies. `is_base_needed` is false once the operator has stopped them. */
+  bases(): Promise<{ readonly bases: readonly Base[]; readonly is_base_needed: boolean }>;
+  onStatus(status: ArchiveStatus): void;
+}
+
+/** All that a daemon needs to be a store in a bucket. */
+export interface StoreBucket extends BucketSettings {
+  readonly logPorts: LogPorts;
 }
 
 /** A stored content. `path` is the one that it was first stored for; null if its trailer cannot be read. */

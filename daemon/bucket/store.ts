@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import type { BucketApi, BucketSettings } from '../../codec/control/bucket.ts';
+import type { BucketApi, BucketSettings, StoreBucket } from '../../codec/control/bucket.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import type { CommitStep, Refusal } from '../../codec/tracker/tree-rpc.ts';
@@ -45,7 +45,7 @@ const PROGRESS_MS = 200;
 export interface BucketStoreDeps
   extends Pick<FetcherDeps, 'transfers' | 'reader' | 'access'>,
     Pick<MoveJob, 'folders' | 'top'> {
-  readonly settings: BucketSettings;
+  readonly settings: StoreBucket;
   /** For the index and the cache. */
   readonly directory: string;
   readonly client: TrackerClient;
@@ -57,6 +57,7 @@ export class BucketStore implements Holder {
   readonly keeper: Keeper;
   readonly #deps: BucketStoreDeps;
   readonly #storage: S3Client;
+  readonly #logStorage: S3Client;
   readonly #db: Sqlite;
   readonly #fetcher: Fetcher;
   readonly #reads = new BucketReads();
@@ -72,6 +73,7 @@ export class BucketStore implements Holder {
     const { settings, directory, client, undoDays, log } = deps;
     this.#deps = deps;
     this.#storage = new S3Client(settings);
+    this.#logStorage = new S3Client(settings);
     this.#db = openIndexFile(directory, settings);
     this.#fetcher = new Fetcher({ ...deps, directory: join(directory, 'cache'), cacheSize: settings.cache_size });
 
@@ -91,7 +93,15 @@ export class BucketStore implements Holder {
     };
     const storeKey = Buffer.from(settings.key, 'hex');
     const hooks = { afterReview: (group: GroupKeeper) => this.#publishNewerSaves(group) };
-    this.keeper = new Keeper({ ports, index: new BucketIndex(this.#db), storage: this.#storage, storeKey, hooks });
+    this.keeper = new Keeper({
+      ports,
+      index: new BucketIndex(this.#db),
+      storage: this.#storage,
+      logStorage: this.#logStorage,
+      logPorts: settings.logPorts,
+      storeKey,
+      hooks,
+    });
   }
 
   /** Called after each login, and when the store may have gained or lost a group. */
@@ -110,6 +120,7 @@ export class BucketStore implements Holder {
     this.#reads.close();
     await this.keeper.close();
     this.#storage.close();
+    this.#logStorage.close();
     this.#db.close();
   }
 

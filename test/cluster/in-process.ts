@@ -90,6 +90,7 @@ export class LocalCluster {
       addresses,
       listen: addresses[number - 1]!,
       dataDir: this.dataDir(number),
+      archiveDirectory: this.dataDir(number),
       key: this.#key,
       log: pino({ level: process.env.MT_TEST_LOG ?? 'silent' }),
       snapshots: this.#snapshots,

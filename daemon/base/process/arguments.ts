@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseAddress, parseListen } from '../../../codec/auth/tracker-info.ts';
-import type { BucketSettings } from '../../../codec/control/bucket.ts';
+import type { StoreBucket } from '../../../codec/control/bucket.ts';
 import { STORE_VARIABLE, UNDO_DAYS_VARIABLE } from '../../../codec/control/supervision.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress, printable } from '../../../codec/ids.ts';
@@ -128,7 +128,7 @@ export interface DaemonArguments {
   /** The top folder, if this is the store of `mt server`. */
   readonly storeDirectory: string | null;
   /** Set if the store is in a bucket. It has secrets, and so comes from the supervisor's pipe. */
-  readonly storeBucket?: BucketSettings;
+  readonly storeBucket?: StoreBucket;
   /** The store's undo period, if the server has that option. */
   readonly storeUndoDays?: number;
   /** The record from which a later start without arguments repeats this one (last-start.ts). */

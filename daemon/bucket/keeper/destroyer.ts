@@ -1,6 +1,7 @@
-// The only code that deletes from the bucket.
+// The only code that deletes contents from the bucket.
 //
-//   intent ──▶ a new token in `owner` ──▶ the reason again ──▶ eviction in the log ──▶ deleting ──▶ DELETE ──▶ no row
+//   intent ──▶ a listing of the log archive ──▶ a new token in `owner` ──▶ the reason again ──▶ eviction in the log
+//          ──▶ deleting ──▶ DELETE ──▶ no row
 //
 // Until the row is `deleting`, the content is whole, and any step can spare it.
 import { backoffMs } from '../../../codec/backoff.ts';
@@ -23,7 +24,7 @@ export interface Consent {
 
 /** Deletes the contents that have an intent. @returns the time of the next attempt. @throws MtError */
 export async function destroyDoomed(context: DirectoryContext, consent: Consent): Promise<number> {
-  const { index, group, owner, ports } = context;
+  const { index, group, owner, archive, ports, signal } = context;
   const { contents } = group;
   for (const page of contents.pages('doomed')) {
     const ready = page.filter((content) => content.state !== 'deleting' && consent.isReady(content));
@@ -33,6 +34,7 @@ export async function destroyDoomed(context: DirectoryContext, consent: Consent)
     });
     if (inBucket.length === 0) continue;
 
+    if (owner.isOwner !== false) await archive.requireListing(signal);
     if (owner.isOwner === false || !(await owner.renew())) {
       // Another store's contents are served as long as they exist, unless they were purged.
       for (const content of inBucket)
@@ -58,11 +60,12 @@ export async function destroyDoomed(context: DirectoryContext, consent: Consent)
 }
 
 async function deleteAll(context: DirectoryContext, all: readonly Content[]): Promise<void> {
-  const { group, objects, owner, ports, signal } = context;
+  const { group, objects, owner, archive, ports, signal } = context;
   const { contents } = group;
   await forEachConcurrently(all, REQUESTS_AT_ONCE, async ({ hash }) => {
     const content = contents.get(hash)!;
     try {
+      await archive.requireListing(signal);
       await owner.require();
       await objects.delete(content, signal);
     } catch (error) {

@@ -4,6 +4,7 @@
 import { MtError } from '../../../codec/errors.ts';
 import { DAY_MS, HOUR_MS } from '../../../codec/time.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import { type Content, NEVER } from '../index/contents.ts';
 import type { GroupIdentity } from '../objects/format.ts';
 import { destroyDoomed } from './destroyer.ts';
@@ -85,9 +86,10 @@ export class GroupKeeper {
     const asked = [...new Set(hashes)].flatMap((hash) => (isKept(hash) ? this.find(hash)! : []));
     if (asked.length === 0 || !(await mayConfirm())) return new Set();
 
+    const restorable = isForReading ? asked : await this.#restorableOf(asked).catch(() => []);
     const found: Content[] = [];
     // After any other error than a loss, the rest is not tried.
-    await forEachConcurrently(asked, 2 * REQUESTS_AT_ONCE, async (content) => {
+    await forEachConcurrently(restorable, 2 * REQUESTS_AT_ONCE, async (content) => {
       try {
         await objects.confirm(content, signal);
         found.push(content);
@@ -107,6 +109,23 @@ export class GroupKeeper {
       prepare();
       await this.#round().finally(() => this.#loop.wake());
     });
+  }
+
+  /** Returns the contents that a server which is restored from the bucket would list. @throws MtError */
+  async #restorableOf(contents: readonly Content[]): Promise<readonly Content[]> {
+    const { archive, trackers, signal } = this.context;
+    const isCaughtUp = await archive.catchUp(signal);
+    const since = archive.archivedIndex;
+    if (!(await archive.isRestorable(signal))) return [];
+    if (isCaughtUp) return contents;
+
+    // While the bucket takes no segment, as at its quota, it still has what was current before.
+    const { changes, next, horizon, joined } = await trackers.changes({ since, after: null });
+    if (next !== null || Math.max(horizon, joined) > since) return [];
+    const changed = new Set(changes.flatMap(({ hash }) => (hash ? hexOf(hash) : [])));
+    return contents.filter(
+      ({ hash, standing, revision }) => standing === 'current' && revision <= since && !changed.has(hash),
+    );
   }
 
   async #round(): Promise<number> {

@@ -1,6 +1,7 @@
 // Keeps a store's groups in its bucket: follows the groups that come and go, watches the bucket and its owner, and
 // scrubs. A group that has ended stays in the bucket until the operator forgets it.
 import { backoffMs } from '../../../codec/backoff.ts';
+import type { LogPorts } from '../../../codec/control/bucket.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { type Content, NEVER, sumOf, type Totals } from '../index/contents.ts';
@@ -8,6 +9,7 @@ import type { BucketIndex } from '../index/index.ts';
 import { Bucket } from '../objects/bucket.ts';
 import { isBucketError, type ObjectStorage } from '../objects/storage.ts';
 import { AwayRetries } from './away-retries.ts';
+import { BucketLog } from './bucket-log.ts';
 import { type Consent, destroyDoomed } from './destroyer.ts';
 import { type GroupHooks, GroupKeeper } from './group-keeper.ts';
 import { BucketHealth } from './health.ts';
@@ -31,6 +33,9 @@ export interface KeeperDeps {
   readonly ports: KeeperPorts;
   readonly index: BucketIndex;
   readonly storage: ObjectStorage;
+  /** Has connections of its own, so that no segment waits behind uploads. */
+  readonly logStorage: ObjectStorage;
+  readonly logPorts: LogPorts;
   readonly storeKey: Uint8Array;
   readonly hooks: GroupHooks;
 }
@@ -39,6 +44,7 @@ export class Keeper {
   readonly bucket: Bucket;
   readonly owner: Ownership;
   readonly health: BucketHealth;
+  readonly archive: BucketLog;
   /** The trackers have listed the store's groups since this start. */
   knowsGroups = false;
   readonly #deps: KeeperDeps;
@@ -61,7 +67,20 @@ export class Keeper {
     });
     this.bucket = new Bucket(this.health.storage, deps.storeKey);
     const { bucket, health } = this;
-    this.owner = new Ownership({ ports, index, bucket, health, signal, onChange: () => this.#wakeAll() });
+    const onChange = (): void => {
+      this.archive.onOwnerChange();
+      this.#wakeAll();
+    };
+    this.owner = new Ownership({ ports, index, bucket, health, signal, onChange });
+    const logBucket = new Bucket(deps.logStorage, deps.storeKey);
+    this.archive = new BucketLog({
+      ports: deps.logPorts,
+      owner: this.owner,
+      open: (clusterId) => logBucket.log(clusterId),
+      onChange: () => {
+        for (const { reporter, context } of this.#groups.values()) if (reporter.awaitsArchive) context.wake();
+      },
+    });
     this.#loops = {
       groups: new Loop(ports, signal, () => this.#followGroups()),
       bucket: new Loop(ports, signal, () => this.#watchBucket()),
@@ -79,6 +98,8 @@ export class Keeper {
   }
 
   async close(): Promise<void> {
+    // The last segment needs a reading of `owner`.
+    await this.archive.close();
     this.#closing.abort(new MtError('CANCELLED', 'The daemon is stopping'));
     await Promise.all([this.#loops.groups, this.#loops.bucket].map((loop) => loop.between(async () => {})));
     await Promise.all(this.groups().map((group) => group.close()));
@@ -121,6 +142,12 @@ export class Keeper {
   /** Lists the running groups, and reads a sample or all of them back. @throws MtError */
   check(isAll: boolean, signal: AbortSignal, onRead: OnRead): Promise<void> {
     return this.#loops.scrub.between(() => this.#scrub(isAll ? 'all' : 'sample', onRead, signal));
+  }
+
+  /** @throws MtError unless this store is the owner, and its trackers have not gone back in time. */
+  async requireMayDelete(): Promise<void> {
+    await this.owner.require();
+    await this.archive.requireListing(this.#closing.signal);
   }
 
   /** Deletes what the operator has forgotten of the ended groups. Call it within `withGroups`. */
@@ -235,19 +262,11 @@ export class Keeper {
 
   #contextOf(directory: string): DirectoryContext {
     const { ports, index } = this.#deps;
-    const { owner, health } = this;
+    const { owner, health, archive } = this;
     const objects = this.bucket.groupAt(directory);
     const onAway = (): void => this.#loops.away.wake();
-    return {
-      ports,
-      index,
-      owner,
-      health,
-      group: index.group(directory),
-      objects,
-      onAway,
-      signal: this.#closing.signal,
-    };
+    const { signal } = this.#closing;
+    return { ports, index, owner, health, archive, group: index.group(directory), objects, onAway, signal };
   }
 
   #wakeAll(): void {

@@ -79,7 +79,7 @@ export function forget(
       .filter(({ group }) => groupId !== null && group.progress.identity?.groupId === groupId)
       .filter(({ group }) => createdAtMs === undefined || group.progress.identity!.createdAtMs === createdAtMs);
     if (groupId !== null && ended.length === 0) throw notEnded(groupId, keeper.group(groupId) !== undefined);
-    if (!isDryRun) await keeper.owner.require();
+    if (!isDryRun) await keeper.requireMayDelete();
     // A content may have become known since the last review.
     for (const group of running) await group.runRound(() => group.context.group.save({ reviewedAtMs: null }));
 

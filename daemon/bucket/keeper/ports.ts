@@ -9,6 +9,7 @@ import type { BucketIndex, GroupIndex } from '../index/index.ts';
 import type { GroupObjects, Upload } from '../objects/bucket.ts';
 import type { GroupIdentity } from '../objects/format.ts';
 import type { Retention } from '../plan/verdict.ts';
+import type { BucketLog } from './bucket-log.ts';
 import type { BucketHealth } from './health.ts';
 import type { Ownership } from './ownership.ts';
 
@@ -56,6 +57,7 @@ export interface DirectoryContext {
   readonly index: BucketIndex;
   readonly owner: Ownership;
   readonly health: BucketHealth;
+  readonly archive: BucketLog;
   readonly group: GroupIndex;
   readonly objects: GroupObjects;
   readonly signal: AbortSignal;

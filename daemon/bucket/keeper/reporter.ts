@@ -18,6 +18,8 @@ export class Reporter {
   readonly #context: GroupContext;
   #token = 0;
   #reported: Report | null = null;
+  /** Whether the last report was held back by the log archive. */
+  awaitsArchive = false;
 
   constructor(context: GroupContext) {
     this.#context = context;
@@ -101,16 +103,25 @@ export class Reporter {
   }
 
   #report(): Report {
-    const { group, owner, health } = this.#context;
+    const { group, owner, health, archive } = this.#context;
     const { contents, progress } = group;
     const isPurging = owner.isOwner !== false && contents.hasUndeletedPurged();
     const isUnreported = contents.has('unreviewed') || contents.has('unclaimed');
-    return reportOf({
+    const situation = {
       ...progress,
       pendingRevision: contents.firstPendingRevision(),
       isUnfinished: progress.reviewedAtMs === null || isUnreported || isPurging,
       isBlocked: owner.isOwner === false || health.problem !== null || contents.hasLostCurrent(),
-    });
+    };
+
+    // A restored store archives nothing until it takes the bucket. Its first revision came from the restore.
+    const stored = reportOf(situation);
+    const isRestored = owner.isOwner === false && progress.applied === 0;
+    const archived = isRestored ? stored.applied : Math.max(archive.archivedIndex, progress.applied);
+    this.awaitsArchive = stored.applied > archived;
+    if (!this.awaitsArchive) return stored;
+    archive.flush(stored.applied);
+    return { applied: archived, state: situation.isBlocked || archive.isBlocked ? 'attention' : 'syncing' };
   }
 
   async #reportCopies(kind: 'away' | 'release', contents: readonly Content[]): Promise<void> {

@@ -157,7 +157,9 @@ export class Uploads {
         );
       },
       end: (error) => {
-        const before = hasBegun ? {} : { state: content.state, hasObjects: content.hasObjects };
+        // No release is sent during an attempt, so one that was due is due again.
+        const claim = content.isClaimDue ? ({ isClaimDue: 1 } as const) : {};
+        const before = hasBegun ? {} : { state: content.state, hasObjects: content.hasObjects, ...claim };
         this.#end(content, error === undefined ? null : { ...before, ...this.#failure(content, error) });
       },
     };

@@ -3,12 +3,22 @@ import { join } from 'node:path';
 import pino from 'pino';
 import { encodeInvitation, generateInvitation, hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { parseAddress } from '../../../codec/auth/tracker-info.ts';
-import type { BucketAccess } from '../../../codec/control/bucket.ts';
+import type { BucketAccess, LogPorts } from '../../../codec/control/bucket.ts';
+import { LogClient } from '../../../codec/system/network/log-client.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { parseArguments } from '../../../daemon/base/process/arguments.ts';
 import { startDaemon } from '../../../daemon/daemon.ts';
 import { until } from '../../harness/until.ts';
 import { LocalMember, type LocalTeam } from '../local-team.ts';
+
+/** Returns the log of a server whose operator has stopped the off-site copies. */
+export function logPortsOf({ cluster }: LocalTeam): LogPorts {
+  return {
+    source: new LogClient(cluster.dataDir(1)),
+    bases: async () => ({ bases: [], is_base_needed: false }),
+    onStatus: () => {},
+  };
+}
 
 /**
  * Starts and logs in a store, which the test closes. Another `name` is another server, with an empty disk.
@@ -22,7 +32,7 @@ export async function startBucketStore(
   const dataDir = join(team.dir, `${name}-data`);
   const flags = ['127.0.0.1:0', join(team.dir, 'trackers.txt'), '--data-dir', dataDir, '--socket', join(dataDir, 's')];
   const storeBucket = access
-    ? { ...access, is_versioned: false, cache_size: cacheSize, former_directory: null }
+    ? { ...access, is_versioned: false, cache_size: cacheSize, former_directory: null, logPorts: logPortsOf(team) }
     : undefined;
   const log = pino({ level: process.env.MT_TEST_LOG ?? 'silent' });
   const store = new LocalMember(team, name, await startDaemon({ ...parseArguments(flags, {}), storeBucket }, log));

@@ -37,8 +37,9 @@ const pathOf = (name: string): string => ann.path(join(group_id, name));
 const write = (name: string, content: string | Buffer): string => ann.write(join(group_id, name), content);
 const settle = (timeout_ms = 30_000) => ann.call('wait_for_folder', { group_id, everyone: true, timeout_ms });
 const status = () => store.call('bucket_status', {});
-const contentKeys = (): string[] => [...s3.objects.keys()].filter((key) => key !== 'owner');
-const contentCalls = (): string[] => s3.calls.filter(({ key }) => key !== 'owner').map(({ operation }) => operation);
+const isOfContent = (key: string): boolean => key !== 'owner' && !key.startsWith('log/');
+const contentKeys = (): string[] => [...s3.objects.keys()].filter(isOfContent);
+const contentCalls = (): string[] => s3.calls.filter(({ key }) => isOfContent(key)).map(({ operation }) => operation);
 
 async function startGroup(): Promise<void> {
   group_id = `team-${++groupCount}`;
@@ -249,6 +250,8 @@ test('a new server serves the bucket, writes only after it has taken it, and doe
   await settle();
   assert.is(String(await download('old')), 'only in the bucket');
 
+  renameSync(pathOf('kept'), pathOf('renamed'));
+  await failsWith('TIMEOUT', settle(1_000));
   write('new', 'saved later');
   await failsWith('TIMEOUT', settle(300));
   assert.is((await status()).is_owner, false);
@@ -256,8 +259,8 @@ test('a new server serves the bucket, writes only after it has taken it, and doe
 
   assert.is((await store.call('bucket_take', {})).was_owner, false);
   await settle();
-  await free('kept').catch(() => {});
-  safety.ok(existsSync(pathOf('kept')));
+  await free('renamed').catch(() => {});
+  safety.ok(existsSync(pathOf('renamed')));
 });
 
 test.run();

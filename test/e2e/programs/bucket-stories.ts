@@ -27,11 +27,11 @@ const PLANTED_NAME = 'merger-with-initech';
 const PLANTED_TEXT = 'The offer is 4711 million. ';
 const POLL = { everyMs: 500, timeoutMs: 60_000 };
 
-/** Returns every object's key, apart from restic's. */
+/** Returns every object's key, apart from restic's and the log's. */
 export async function storeKeys(access: BucketAccess): Promise<string[]> {
   const client = new S3Client(access);
   const all = await Array.fromAsync(client.list('')).finally(() => client.close());
-  return all.map(({ key }) => key).filter((key) => !key.startsWith('backups/'));
+  return all.map(({ key }) => key).filter((key) => !/^(backups|log)\//.test(key));
 }
 
 export function testTeamOn(test: Test, name: S3ProgramName, options?: Parameters<typeof S3Program.start>[1]): void {

@@ -4,6 +4,7 @@ import { listDevices } from '../../../cluster/state/queries/tree-queries.ts';
 import { DAY_MS, MINUTE_MS } from '../../../codec/time.ts';
 import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
 import { UNDO_DAYS_MIN } from '../../../codec/undo-period.ts';
+import type { Log } from './log.ts';
 import type { Process, Server } from './server.ts';
 import type { File, Simulation } from './simulation.ts';
 
@@ -11,6 +12,7 @@ const G = { group_id: 'g' };
 const UNDO_MS = UNDO_DAYS_MIN * DAY_MS;
 /** The lease, and the requests of a content that began within it. */
 const OWNER_MS_MAX = MINUTE_MS + 30_000;
+const LOST_MS_MAX = 5_000;
 
 /** What has happened in one log of the trackers. */
 export class Ledger {
@@ -22,13 +24,18 @@ export class Ledger {
   /** The contents that a purge may delete, because they once had its path in any log. */
   purgeable = new Set<File>();
   forgotten = new Set<File>();
+  isRestored = false;
+  /** The log index at which each content was last saved. */
+  savedAt = new Map<File, number>();
   readonly claimed = new Set<File>();
   readonly confirmed = new Set<File>();
 
   restored(nowMs: number): Ledger {
     return Object.assign(new Ledger(), {
+      isRestored: true,
       atMember: new Set(this.atMember),
       currentAt: new Map([...this.currentAt.keys()].map((file) => [file, nowMs])),
+      savedAt: new Map(this.savedAt),
       purged: new Set(this.purged),
       purgeable: new Set(this.purgeable),
     });
@@ -38,6 +45,8 @@ export class Ledger {
 export class Oracles {
   /** The contents that the provider has damaged, or that were deleted behind a store's back. */
   readonly harmed = new Set<File>();
+  /** The logs that went back in time, and whose bucket had later entries at that moment. */
+  readonly outdated = new Set<Log>();
   readonly writtenLate = new Set<File>();
   readonly #sim: Simulation;
   #owner: Server | null = null;
@@ -67,7 +76,13 @@ export class Oracles {
     if (!this.#isRecentOwner(server)) this.#sim.fail(`${server.name} writes ${file.name}, and is not the owner`);
   }
 
+  onSegmentSent({ server }: Process): void {
+    if (!this.#isRecentOwner(server)) this.#sim.fail(`${server.name} writes a segment, and is not the owner`);
+    this.#requirePresent(server, 'writes a segment');
+  }
+
   onDeleteSent(process: Process, file: File): void {
+    this.#requirePresent(process.server, `deletes ${file.name}`);
     this.onWriteSent(process, file);
     if (!this.#evicted.get(process.server)?.has(file)) this.#sim.fail(`${file.name} is deleted without an eviction`);
   }
@@ -119,10 +134,36 @@ export class Oracles {
     // This is what `mt wait` relies on.
     for (const { hash, revision } of server.tree().files)
       if (revision <= applied) this.#requireWhole(sim.fileOf(hash!), `${server.name} reports revision ${applied} with`);
+
+    // A restored store may report its first revision before it owns the bucket.
+    const isRestored = server.ledger.isRestored || sim.servers.length > 1;
+    if (!isRestored && applied > server.log.endIn(sim.provider.objects))
+      sim.fail(`${server.name} reports revision ${applied}, which is not archived`);
   }
 
-  /** @param wasIntact every object existed at some time during the request. */
-  onConfirmed(server: Server, file: File, wasIntact: boolean): void {
+  /**
+   * Judges the state from which a lost server is restored.
+   * @param freed the current files that the member had freed.
+   * @param isCalm the store has had no trouble for a while.
+   */
+  onRestored(server: Server, lost: Log, freed: readonly File[], isCalm: boolean): void {
+    const { nowMs } = this.#sim.events;
+    const firstLost = lost.entries[server.log.entries.length];
+    if (isCalm && firstLost && nowMs - firstLost.atMs > LOST_MS_MAX)
+      this.#sim.fail(`the restore loses ${nowMs - firstLost.atMs} ms`);
+    for (const file of freed)
+      if (server.standingOf(file).retiredAt === 0) this.#sim.fail(`the restore loses ${file.name}, which was freed`);
+  }
+
+  /**
+   * @param wasIntact every object existed at some time during the request.
+   * @param savedAt the log index of its last save before the request.
+   */
+  onConfirmed(server: Server, file: File, wasIntact: boolean, savedAt: number): void {
+    const { log, copy } = server;
+    this.#requirePresent(server, `confirms ${file.name}`);
+    if (!copy || log.reachIn(this.#sim.provider.objects, copy.log.head.index) < savedAt)
+      this.#sim.fail(`${server.name} confirms ${file.name}, which a restore would not list`);
     if (!wasIntact) this.#sim.fail(`${server.name} confirms ${file.name}, which is not in the bucket`);
     if (!this.#isRecentOwner(server)) this.#sim.fail(`${server.name} confirms ${file.name}, and is not the owner`);
     server.ledger.confirmed.add(file);
@@ -166,6 +207,10 @@ export class Oracles {
   /** @param files were retired more than a whole period ago. */
   requireExpired(files: readonly File[]): void {
     for (const file of files) if (this.#sim.provider.hasAny(file)) this.#sim.fail(`${file.name} has not expired`);
+  }
+
+  #requirePresent({ name, log }: Server, does: string): void {
+    if (this.outdated.has(log)) this.#sim.fail(`${name} ${does}, although the archive is ahead`);
   }
 
   #requireWhole(file: File, who: string): void {

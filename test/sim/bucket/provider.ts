@@ -6,9 +6,12 @@ import type { File, Simulation } from './simulation.ts';
 
 export const STORE_KEY = Buffer.alloc(32, 7);
 
+const isSegment = (key: string): boolean => key.startsWith('log/');
+
 export class Provider {
   readonly objects = new Map<string, Buffer>();
   isDown = false;
+  refusesSegments = false;
   /** The next DELETE arrives late. With two servers, all do. */
   delaysDeletions = false;
   requestCount = 0;
@@ -36,13 +39,18 @@ export class Provider {
     const { oracles, prng, scenario } = this.#sim;
     const { server } = process;
     const request = <T>(what: string, effect: (isLate: boolean) => T): Promise<T> => {
-      this.requestCount++;
+      // A content that the provider has lost is tried again, with a backoff.
+      if (![...oracles.harmed].some(({ name }) => what.startsWith(`GET ${name}.`))) this.requestCount++;
       const fail = (isUnanswered: boolean) => new BucketError('unavailable', 'No response', { isUnanswered });
       const isDelayed = this.delaysDeletions && what.startsWith('DELETE');
       this.delaysDeletions &&= !isDelayed || this.#sim.servers.length > 1;
-      return process.request(what, effect, fail, this.isDown ? 'refused' : isDelayed ? 'late' : null);
+      const isRefused = this.isDown || (this.refusesSegments && what.startsWith('PUT segment'));
+      return process.request(what, effect, fail, isRefused ? 'refused' : isDelayed ? 'late' : null);
     };
-    const describe = (key: string): string => `${this.#fileAt(key)?.name ?? 'owner'}${/\.\d+$/.exec(key) ?? ''}`;
+    const describe = (key: string): string =>
+      isSegment(key)
+        ? `segment ${key.split('/')[2]!.replace(/\b0+/g, '')}`
+        : `${this.#fileAt(key)?.name ?? 'owner'}${/\.\d+$/.exec(key) ?? ''}`;
     const listed = (prefix: string): string[] =>
       [...this.objects.keys()]
         .filter((key) => key.startsWith(prefix) && !(this.#sim.hasFaults && prng.chance(scenario.omissionRate)))
@@ -52,8 +60,9 @@ export class Provider {
       put: (key, body) => {
         const file = this.#fileAt(key);
         if (file) oracles.onWriteSent(process, file);
+        if (isSegment(key)) oracles.onSegmentSent(process);
         return request(`PUT ${describe(key)}`, (isLate) => {
-          if (!file) oracles.onOwnerWritten(server);
+          if (key === 'owner') oracles.onOwnerWritten(server);
           if (file && isLate) oracles.writtenLate.add(file);
           this.objects.set(key, body);
         });
@@ -70,9 +79,14 @@ export class Provider {
           if (this.objects.delete(key)) oracles.onDeleted(server, file);
         });
       },
-      list: (prefix) => {
+      list: (prefix, _signal, after = '') => {
         const rowOf = (key: string) => ({ key, size: this.objects.get(key)!.length, writtenAtMs: 0 });
-        const rows = () => request('LIST', () => listed(prefix).map(rowOf));
+        const rows = () =>
+          request('LIST', () =>
+            listed(prefix)
+              .filter((key) => key > after)
+              .map(rowOf),
+          );
         return (async function* () {
           yield* await rows();
         })();

@@ -73,13 +73,40 @@ test('a purge deletes an upload that a power cut has interrupted', async () => {
   assert.equal(stored(await story('kill', 'save', ['powerCut', 0], 'purge')), []);
 });
 
+test('a server that is lost just after a free is restored with the freed file', async () => {
+  const { counts } = await story(['save', 300], ['free', 100], 'loseServer');
+  assert.equal(counts, { evictions: 0, confirmations: 1, lostServers: 1 });
+});
+
+test('a lost server loses at most the last 5 seconds', async () => {
+  assert.is((await story('save', thenWait('wait', 2), ['snapshot', 5_100], 'loseServer')).counts.lostServers, 1);
+});
+
+test('while the bucket takes no segment, only the files from before are confirmed', async () => {
+  assert.is((await story('save', 'toggleSegments', 'free')).counts.confirmations, 1);
+  assert.is((await story('toggleSegments', 'save', 'free')).counts.confirmations, 0);
+  const unnoticed = ['withholdEvents', thenWait('remove', 1), 'toggleSegments', 'saveAgain'] as const;
+  assert.is((await story('save', ...unnoticed, 'free')).counts.confirmations, 0);
+});
+
+test('nothing is confirmed without an off-site copy', async () => {
+  assert.is((await story('withholdCopies', 'save', 'free')).counts.confirmations, 0);
+});
+
+test('a server that has gone back to a disk image confirms, deletes and archives nothing', async () => {
+  const image = ['save', 'save', 'backUp', 'save', 'save', 'save', 'startImage'] as const;
+  const { counts, timeline } = await story(...image, 'free', 'purge');
+  assert.is(counts.confirmations, 0);
+  assert.ok(timeline.some((line) => line.includes('is opened')));
+});
+
 test('the oracles hold after a kill or a power cut at a sample of the steps of a story', async () => {
   assert.ok((await killAtEveryStep(41)) >= 6);
 });
 
 test('the oracles hold in random runs, which evict and confirm', async () => {
   const runs: Simulation[] = [];
-  for (let seed = 29; seed < 32; seed++) runs.push(await new Simulation(seed).run());
+  for (let seed = 31; seed < 34; seed++) runs.push(await new Simulation(seed).run());
   assert.ok(runs.some(({ counts }) => counts.evictions > 0));
   assert.ok(runs.some(({ counts }) => counts.confirmations > 0));
 });

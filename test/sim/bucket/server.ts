@@ -6,6 +6,8 @@ import type { Applied, CommandType, Payloads } from '../../../cluster/state/log/
 import { listContents } from '../../../cluster/state/queries/copy-queries.ts';
 import { checkPurged } from '../../../cluster/state/queries/purge-plan.ts';
 import { changes, checkContents } from '../../../cluster/state/queries/tree-queries.ts';
+import type { ArchiveStatus, LogHead } from '../../../codec/archive/ports.ts';
+import type { LogPorts } from '../../../codec/control/bucket.ts';
 import { type ErrorCode, MtError, toMtError } from '../../../codec/errors.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
 import type { Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
@@ -13,7 +15,8 @@ import { BucketIndex } from '../../../daemon/bucket/index/index.ts';
 import { Keeper } from '../../../daemon/bucket/keeper/keeper.ts';
 import type { Fetch, GroupTrackers, KeeperPorts } from '../../../daemon/bucket/keeper/ports.ts';
 import { listedOf } from '../../../daemon/folder/service/version-listing.ts';
-import { closeState, ok, restoreFrom, type StateWorld, tokenOf } from '../../cluster/state/world.ts';
+import { closeState, ok, restoreFrom, type StateWorld, snapshotOf, tokenOf } from '../../cluster/state/world.ts';
+import { Log } from './log.ts';
 import { Ledger } from './oracles.ts';
 import { STORE_KEY } from './provider.ts';
 import type { File, Simulation } from './simulation.ts';
@@ -23,10 +26,12 @@ export const G = { group_id: 'g' };
 const PAGE_ROWS = 3;
 /** A signature's life. */
 const LATE_MS_MAX = 15 * MINUTE_MS;
+/** The writer's poll of its bases would be most of a run's events, so it is slowed down. */
+const BASES_POLL = { ms: 3_000, slowedMs: 30 * MINUTE_MS };
 
 interface Backup {
   readonly image: Uint8Array;
-  readonly index: number;
+  readonly log: Log;
   readonly ledger: Ledger;
 }
 
@@ -35,9 +40,13 @@ export class Server {
   readonly world: StateWorld;
   /** The store's daemon in `world`. */
   daemon: string;
-  epoch = 0;
+  log: Log;
   ledger = new Ledger();
   backup: Backup | null = null;
+  /** The last off-site copy, which is the archive's base. */
+  copy: Backup | null = null;
+  /** The state at each index at which a segment may end. */
+  checkpoints = new Map<number, Backup>();
   process: Process | null = null;
   /** The index as a kill would leave it, and as a power cut may. */
   disk: { written?: Buffer; flushed?: Buffer } = {};
@@ -48,6 +57,7 @@ export class Server {
     this.name = name;
     this.world = world;
     this.daemon = daemon;
+    this.log = new Log(tokenOf(name));
   }
 
   start(): void {
@@ -58,6 +68,8 @@ export class Server {
       ok(this.world.storeCode(secret));
       ok(this.world.storeLogin(this.daemon, secret));
     }
+    this.#extendLog();
+    if (this.log.state === 'open') this.log.state = 'starting';
     this.process = new Process(this.#sim, this);
   }
 
@@ -67,21 +79,37 @@ export class Server {
     if (isPowerCut) this.disk = { ...this.disk, written: this.disk.flushed! };
   }
 
-  /** Takes the trackers back to a backup. Without a new epoch, it was a copy of their data directory. */
-  restore({ image, index, ledger }: Backup, hasNewEpoch: boolean): void {
+  backUp(): Backup {
+    const { world, log, ledger } = this;
+    return { image: snapshotOf(world.state), log: new Log(log.clusterId, log.entries), ledger: ledger.restored(0) };
+  }
+
+  /** Takes the trackers back to a backup. Without a new timeline, it was a copy of their data directory. */
+  restore({ image, log, ledger }: Backup, hasNewTimeline: boolean): void {
+    const { events, prng } = this.#sim;
     closeState(this.world.state);
     this.world.state = restoreFrom(image);
-    this.world.index = index;
-    this.ledger = ledger.restored(this.#sim.events.wallMs);
-    if (hasNewEpoch) this.epoch = this.#sim.prng.int(0, 2 ** 30);
+    this.world.index = log.entries.length;
+    this.ledger = ledger.restored(events.wallMs);
+    this.log = new Log(hasNewTimeline ? tokenOf(`timeline ${prng.int(0, 2 ** 30)}`) : log.clusterId, log.entries);
+    this.checkpoints = new Map();
+    this.copy = null;
   }
 
   run<T extends CommandType>(daemon: string, type: T, payload: Payloads[T]): Applied {
     this.world.at = this.#sim.events.wallMs;
     const applied = this.world.run(daemon, type, payload);
     this.world.finishJobs();
+    this.#extendLog();
     this.process?.notify();
     return applied;
+  }
+
+  /** Logs what an idle tracker does. */
+  expire(): void {
+    this.world.at = this.#sim.events.wallMs;
+    this.world.runCluster('expire', { sessions: [] });
+    this.#extendLog(false);
   }
 
   tree() {
@@ -98,6 +126,11 @@ export class Server {
     const { retired_at, pinned } = checkContents(this.world.state, this.world.actor('ann'), { ...G, hashes });
     return { retiredAt: retired_at[0] as number | null, isPinned: pinned[0]! };
   }
+
+  #extendLog(isChange = true): void {
+    const { count, nowMs } = this.#sim.events;
+    this.log.extend(this.world.index, `${this.name} ${count}`, nowMs, isChange);
+  }
 }
 
 /** One run of a store, from its start to its kill. Its requests may outlive it. */
@@ -108,6 +141,7 @@ export class Process {
   readonly #db: Database.Database;
   readonly #daemon: string;
   #onEvent: ((event: { sources: boolean }) => void) | null = null;
+  #onHead: (() => void) | null = null;
   #isNotifying = false;
   #isAlive = true;
 
@@ -149,7 +183,9 @@ export class Process {
         for (const fetch of fetches) void this.#fetch(fetch).then(() => fetch.end(), fetch.end);
       },
     };
-    this.keeper = new Keeper({ ports, index, storage: provider.storageOf(this), storeKey: STORE_KEY, hooks: {} });
+    const storage = provider.storageOf(this);
+    const logPorts = this.#logPorts();
+    this.keeper = new Keeper({ ports, index, storage, logStorage: storage, logPorts, storeKey: STORE_KEY, hooks: {} });
     this.keeper.onMemberships();
   }
 
@@ -168,7 +204,8 @@ export class Process {
     this.#isNotifying = true;
     void this.#delay().then(() => {
       this.#isNotifying = false;
-      this.#onEvent?.({ sources: true });
+      if (!this.#sim.withholdsEvents) this.#onEvent?.({ sources: true });
+      this.#onHead?.();
     });
   }
 
@@ -205,6 +242,68 @@ export class Process {
     return this.request(what, effect, () => new MtError('OUTCOME_UNKNOWN', 'No response'));
   }
 
+  #logPorts(): LogPorts {
+    const { server } = this;
+    const sim = this.#sim;
+    const { log } = server;
+    const enter = (state: LogHead['state']): void => {
+      log.state = state;
+      if (state === 'ahead') this.#at(sim.events.nowMs + 3 * MINUTE_MS, () => sim.open(server));
+      this.notify();
+    };
+    if (log.state === 'ahead') enter('ahead');
+    this.#at(sim.events.nowMs + 10_000, () => log.state === 'starting' && enter('open'));
+
+    const head = (): LogHead => {
+      if (!server.checkpoints.has(log.head.index)) server.checkpoints.set(log.head.index, server.backUp());
+      return log.head;
+    };
+    // The tracker is on the same computer, so its log fails only with the store.
+    const respond = <T>(effect: () => T): Promise<T> => this.#delay(5).then(effect);
+    return {
+      source: {
+        head: () => respond(head),
+        changed: (known) =>
+          new Promise((resolve) => {
+            this.#onHead = () =>
+              (known.change_index !== log.head.change_index || known.state !== log.state) && resolve(log.head);
+            this.#onHead();
+          }),
+        read: (after, through) => respond(() => log.read(after, through)),
+        listed: (end) =>
+          respond(() => {
+            const isAhead = end !== null && !log.has(end);
+            if (log.state !== 'ahead' && (isAhead || log.state === 'starting')) enter(isAhead ? 'ahead' : 'open');
+            return isAhead;
+          }),
+      },
+      bases: async () => {
+        const copy = server.copy?.log.head;
+        return { bases: copy ? [{ cluster_id: copy.cluster_id, index: copy.index, at: 0 }] : [], is_base_needed: true };
+      },
+      onStatus: ({ needs_base }: ArchiveStatus) => {
+        if (!needs_base) return;
+        this.#at(sim.events.nowMs + 300, () => {
+          if (log.state === 'open' && !sim.withholdsCopies) server.copy = server.backUp();
+        });
+      },
+      clock: {
+        now: () => sim.events.wallMs,
+        sleep: (ms, signal) =>
+          new Promise((resolve) => {
+            const wake = (): void => {
+              timer.cancel();
+              signal.removeEventListener('abort', wake);
+              resolve();
+            };
+            const timer = this.#at(sim.events.nowMs + (ms === BASES_POLL.ms ? BASES_POLL.slowedMs : ms), wake);
+            if (signal.aborted) wake();
+            else signal.addEventListener('abort', wake);
+          }),
+      },
+    };
+  }
+
   #trackers(): GroupTrackers {
     const { server } = this;
     const { world } = server;
@@ -220,7 +319,7 @@ export class Process {
       changes: (position) =>
         this.#call('changes', () => ({
           ...changes(world.state, actor(), { ...G, ...position }, PAGE_ROWS),
-          epoch: tokenOf(`epoch ${server.epoch}`),
+          epoch: server.log.clusterId,
         })),
       listVersions: async function* (fileNames) {
         yield await list(fileNames);
@@ -240,7 +339,7 @@ export class Process {
   #commit(commit: Commit): CommitResult {
     const { server } = this;
     const { oracles } = this.#sim;
-    if (commit.epoch !== tokenOf(`epoch ${server.epoch}`)) throw new MtError('VERSION_CONFLICT', 'Another epoch');
+    if (commit.epoch !== server.log.clusterId) throw new MtError('VERSION_CONFLICT', 'Another epoch');
     if (commit.evict.length > 0) this.#sim.onEviction();
     const reasons = commit.evict.map(({ hash }) => oracles.hasReason(server, this.#sim.fileOf(hash)));
     const result = resultOf(server.run(this.#daemon, 'commit', payloadOfCommit(commit))) as CommitResult;
@@ -266,8 +365,8 @@ export class Process {
     return this.#sim.events.at(atMs, () => this.#isAlive && run());
   }
 
-  #delay(): Promise<void> {
-    return new Promise((resolve) => this.#at(this.#sim.events.nowMs + this.#sim.latencyMs(), resolve));
+  #delay(ms = this.#sim.latencyMs()): Promise<void> {
+    return new Promise((resolve) => this.#at(this.#sim.events.nowMs + ms, resolve));
   }
 }
 

@@ -9,7 +9,7 @@ import { check, forget } from '../../../daemon/bucket/keeper/operations.ts';
 import { OBJECT_SIZE } from '../../../daemon/bucket/objects/format.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { retiredOf } from '../../cluster/state/rows.ts';
-import { closeState, ok, StateWorld, snapshotOf, tokenOf } from '../../cluster/state/world.ts';
+import { closeState, ok, StateWorld, tokenOf } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 import { Events } from './events.ts';
 import { Oracles } from './oracles.ts';
@@ -49,7 +49,11 @@ const OFTEN: Action[] = ['save', 'save', 'save', 'remove', 'saveAgain', 'purge',
 const OPTIONAL: Action[] = [
   'move', 'snapshot', 'removeSnapshot', 'dropVersions', 'thin', 'toggleMember', 'toggleOutage', 'powerCut', 'skipMonth',
   'skipMonth', 'loseObject', 'backUp', 'backUp', 'restore', 'loseServer', 'rehearse', 'clone', 'take', 'forget', 'scrub',
-  'saveAtEviction', 'delayDeletion',
+  'saveAtEviction', 'delayDeletion', 'loseServer', 'toggleSegments', 'startImage',
+];
+// biome-ignore format: a list
+const DISTURBING: Action[] = [
+  'kill', 'powerCut', 'toggleOutage', 'toggleSegments', 'restore', 'startImage', 'loseServer', 'take',
 ];
 
 export function scenarioOf(seed: number): Scenario {
@@ -82,10 +86,14 @@ export class Simulation {
   /** By hash. */
   readonly files = new Map<string, File>();
   readonly createdAtMs: number;
-  readonly counts = { evictions: 0, confirmations: 0 };
+  readonly counts = { evictions: 0, confirmations: 0, lostServers: 0 };
   readonly timeline: string[] = [];
   hasFaults = true;
   isMemberOnline = true;
+  /** No off-site copy succeeds. */
+  withholdsCopies = false;
+  /** The trackers notify the store of no change. */
+  withholdsEvents = false;
   /** The bucket may have objects that the first server has never heard of. */
   isIndexPartial = false;
   /** The number of events before the script ended. */
@@ -93,6 +101,8 @@ export class Simulation {
   readonly #pathsOf = new Map<File, Set<string>>();
   #violation: string | null = null;
   #savesAtEviction = false;
+  /** When a restart, an outage or a takeover last held up the archive. */
+  #disturbedAtMs = 0;
 
   constructor(seed: number, scenario = scenarioOf(seed)) {
     this.prng = new Prng(seed + 1);
@@ -119,6 +129,7 @@ export class Simulation {
         const [action, pauseMs] = typeof step === 'string' ? [step, prng.pick(PAUSES_MS)] : step;
         this.trace(action);
         this.actions[action]();
+        if (DISTURBING.includes(action)) this.#disturbedAtMs = events.nowMs;
         await events.run(1 + pauseMs);
       }
       this.scriptedCount = events.count;
@@ -143,6 +154,15 @@ export class Simulation {
   onEviction(): void {
     if (this.#savesAtEviction) this.actions.saveAgain();
     this.#savesAtEviction = false;
+  }
+
+  /** The operator keeps the log of a server whose archive is ahead, in a new timeline. */
+  open(server: Server): void {
+    this.trace(`  ${server.name} is opened`);
+    this.#disturbedAtMs = this.events.nowMs;
+    server.kill();
+    server.restore(server.backUp(), true);
+    server.start();
   }
 
   latencyMs(): number {
@@ -218,6 +238,16 @@ export class Simulation {
     toggleOutage: () => {
       this.provider.isDown = !this.provider.isDown;
     },
+    toggleSegments: () => {
+      this.provider.refusesSegments = !this.provider.refusesSegments;
+    },
+    withholdEvents: () => {
+      this.withholdsEvents = true;
+    },
+    withholdCopies: () => {
+      this.withholdsCopies = true;
+      this.#server.copy = null;
+    },
     delayDeletion: () => {
       this.provider.delaysDeletions = true;
     },
@@ -234,19 +264,13 @@ export class Simulation {
     kill: () => this.#restart(),
     powerCut: () => this.#restart(true),
     backUp: () => {
-      const { world, ledger } = this.#server;
-      this.#server.backup = { image: snapshotOf(world.state), index: world.index, ledger: ledger.restored(0) };
+      this.#server.backup = this.#server.backUp();
     },
-    restore: () => this.#restore(() => {}),
-    loseServer: () =>
-      this.#restore((server) => {
-        server.disk = {};
-        server.daemon = `store ${this.events.count}`;
-        this.isIndexPartial = true;
-        // Requests of the lost server may still arrive.
-        for (const file of this.files.values())
-          if (this.oracles.wasEvicted(server, file)) this.oracles.harmed.add(file);
-      }),
+    /** The trackers go back to the backup, without the archive. */
+    restore: () => this.#goBack(true),
+    /** They start on a copy of their data directory. */
+    startImage: () => this.#goBack(false),
+    loseServer: () => this.#loseServer(),
     rehearse: () => this.#addServer(false),
     clone: () => this.#addServer(true),
     /** The last server takes the bucket, and the member moves to it. */
@@ -278,6 +302,8 @@ export class Simulation {
     this.hasFaults = false;
     this.#savesAtEviction = false;
     provider.isDown = false;
+    provider.refusesSegments = false;
+    this.withholdsEvents = false;
     provider.delaysDeletions = false;
     this.isMemberOnline = true;
     server.process!.notify();
@@ -293,8 +319,14 @@ export class Simulation {
     oracles.requireConverged(server);
 
     const { requestCount } = provider;
+    const { change_index } = server.log.head;
+    server.expire();
     await events.run(QUIET_MS);
-    if (provider.requestCount > requestCount) this.fail('an idle store sends requests');
+    // Each attempt at a version that nobody has may change the store's report, which is archived.
+    const isRetrying =
+      server.log.head.change_index > change_index &&
+      server.process!.keeper.groups().some(({ context }) => context.group.contents.has('unstored'));
+    if (provider.requestCount > requestCount && !isRetrying) this.fail('an idle store sends requests');
 
     const retired = [...this.files.values()].filter((file) => {
       const { retiredAt, isPinned } = server.standingOf(file);
@@ -327,6 +359,7 @@ export class Simulation {
     ledger.atMember.add(file);
     ledger.purged.delete(file);
     ledger.currentAt.set(file, this.events.wallMs);
+    ledger.savedAt.set(file, this.#server.world.index);
   }
 
   #remove(path: string): void {
@@ -355,10 +388,12 @@ export class Simulation {
     const { ledger, process } = server;
     const files = [...this.files.values()];
     const intact = new Set(files.filter((file) => this.provider.isWhole(file)));
+    const savedAt = new Map(ledger.savedAt);
     const confirmed = await process!.keeper.group('g')?.confirm(files.map(({ hash }) => hash));
     if (server.ledger !== ledger) return;
     const freed = files.filter(({ hash }) => confirmed?.has(hash));
-    for (const file of freed) this.oracles.onConfirmed(server, file, intact.has(file) || this.provider.isWhole(file));
+    for (const file of freed)
+      this.oracles.onConfirmed(server, file, intact.has(file) || this.provider.isWhole(file), savedAt.get(file) ?? 0);
     if (server === this.#server && freed.length > 0) this.#release(freed);
   }
 
@@ -368,12 +403,44 @@ export class Simulation {
     this.#server.start();
   }
 
-  #restore(prepare: (server: Server) => void): void {
+  #goBack(hasNewTimeline: boolean): void {
     const server = this.#server;
     if (!server.backup) return;
     server.kill();
-    prepare(server);
-    server.restore(server.backup, this.prng.chance(0.5));
+    server.restore(server.backup, hasNewTimeline);
+    // A listing that omits the last segments cannot show them.
+    const isEvident = this.scenario.omissionRate === 0 && server.log.isBehind(this.provider.objects);
+    if (isEvident) this.oracles.outdated.add(server.log);
+    server.start();
+  }
+
+  /** Restores the last off-site copy and the archive on an empty disk. */
+  #loseServer(): void {
+    const { events, oracles, provider, scenario } = this;
+    const server = this.#server;
+    const { log, ledger, copy } = server;
+    if (!copy) return;
+    const current = server.tree().files.map(({ hash }) => this.fileOf(hash!));
+    const freed = current.filter((file) => ledger.confirmed.has(file) && !ledger.atMember.has(file));
+    const isHealthy =
+      scenario.failureRate + scenario.omissionRate === 0 && !provider.isDown && !provider.refusesSegments;
+    const isWriting =
+      this.servers.length === 1 && log.state === 'open' && server.process!.keeper.owner.isOwner === true;
+    const isCalm =
+      isHealthy && isWriting && scenario.latencyMsMax <= 50 && events.nowMs - this.#disturbedAtMs > MINUTE_MS;
+
+    server.kill();
+    server.disk = {};
+    server.daemon = `store ${events.count}`;
+    this.isIndexPartial = true;
+    // Requests of the lost server may still arrive.
+    for (const file of this.files.values()) if (oracles.wasEvicted(server, file)) oracles.harmed.add(file);
+
+    const reach = log.reachIn(provider.objects, copy.log.head.index);
+    this.trace(`  restored to ${reach} of ${log.head.index}`);
+    server.restore(reach === copy.log.head.index ? copy : server.checkpoints.get(reach)!, true);
+    oracles.onRestored(server, log, freed, isCalm);
+    this.counts.lostServers++;
     server.start();
   }
 
@@ -383,9 +450,10 @@ export class Simulation {
     const first = this.#server;
     const { world, ledger } = first;
     const second = new Server(this, 'second', world.fork(), isClone ? first.daemon : 'second store');
-    second.restore({ image: snapshotOf(world.state), index: world.index, ledger }, !isClone);
-    second.epoch = isClone ? first.epoch : second.epoch;
+    second.restore(first.backUp(), !isClone);
     if (isClone) {
+      second.copy = first.copy;
+      second.checkpoints = new Map(first.checkpoints);
       second.ledger.currentAt = new Map(ledger.currentAt);
       second.ledger.forgotten = new Set(ledger.forgotten);
       second.disk = { written: first.process!.image() };

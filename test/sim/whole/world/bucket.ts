@@ -3,6 +3,7 @@
 import { hash as digest } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { LogPorts } from '../../../../codec/control/bucket.ts';
 import { type PlainContent, readPlainContents } from '../../../daemon/bucket/objects/plain-reader.ts';
 import { type S3Fault, S3Server, STORE_KEY } from '../../../harness/s3-server.ts';
 import type { Computer } from './computer.ts';
@@ -23,11 +24,17 @@ export class StoreBucket {
   /** By the key of its object, of which a story's content has only one. */
   readonly #mirrored = new Map<string, { object: Buffer; content: PlainContent; sha1: string }>();
 
-  private constructor(world: World, store: Computer, s3: S3Server) {
+  private constructor(world: World, store: Computer, s3: S3Server, logPorts: LogPorts) {
     this.#world = world;
     this.#store = store;
     this.s3 = s3;
-    store.storeBucket = { ...s3.access(), is_versioned: false, cache_size: CACHE_SIZE, former_directory: null };
+    store.storeBucket = {
+      ...s3.access(),
+      is_versioned: false,
+      cache_size: CACHE_SIZE,
+      former_directory: null,
+      logPorts,
+    };
     s3.fault = ({ operation }) => {
       if (this.faultCount === 0) return null;
       this.faultCount--;
@@ -36,8 +43,8 @@ export class StoreBucket {
     };
   }
 
-  static async start(world: World, store: Computer): Promise<StoreBucket> {
-    return new StoreBucket(world, store, await S3Server.start());
+  static async start(world: World, store: Computer, logPorts: LogPorts): Promise<StoreBucket> {
+    return new StoreBucket(world, store, await S3Server.start(), logPorts);
   }
 
   /** The keys of the contents' objects, as of the last scan. */
@@ -63,7 +70,7 @@ export class StoreBucket {
       this.#mirrored.delete(key);
     }
     for (const [key, object] of objects)
-      if (key !== 'owner' && this.#mirrored.get(key)?.object !== object) this.#add(key, object);
+      if (/\.\d+$/.test(key) && this.#mirrored.get(key)?.object !== object) this.#add(key, object);
   }
 
   #add(key: string, object: Buffer): void {

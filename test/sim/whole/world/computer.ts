@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import pino from 'pino';
-import type { BucketSettings } from '../../../../codec/control/bucket.ts';
+import type { StoreBucket } from '../../../../codec/control/bucket.ts';
 import type { ControlApi } from '../../../../codec/control/control-api.ts';
 import type { FolderRoot } from '../../../../codec/control/folder-api.ts';
 import type { Params, Result } from '../../../../codec/wire/rpc.ts';
@@ -31,7 +31,7 @@ export class Computer {
   /** Its parent has nothing else, since a daemon searches for moved files there too. */
   readonly home: string;
   /** Set for a store in a bucket. */
-  storeBucket: BucketSettings | undefined;
+  storeBucket: StoreBucket | undefined;
   folders: readonly Folder[] = [];
   /** The destination of each download that its command left running or paused, by the file's path in the group. */
   readonly unfinished = new Map<string, string>();
@@ -115,14 +115,19 @@ export class Computer {
   async reinstall(): Promise<void> {
     const { computers } = await this.call('list_computers', { group_id: null });
     this.drive?.close();
-    await this.stop();
-    rmSync(join(this.#team.dir, `${this.name}-data`), { recursive: true });
+    await this.wipe();
     Object.assign(this, { folders: [], isPaused: false, hasQuota: false, drive: null });
     this.unfinished.clear();
     this.driveHandles.length = 0;
     await this.start();
     await this.login();
     for (const { computer_id } of computers) await this.call('forget_computer', { group_id: null, computer_id });
+  }
+
+  /** Stops the daemon, and deletes its data directory. */
+  async wipe(): Promise<void> {
+    await this.stop();
+    rmSync(join(this.#team.dir, `${this.name}-data`), { recursive: true });
   }
 
   /** Suspends the account for the time of `work`, and logs in again. */

@@ -8,6 +8,7 @@ import { type ErrorCode, isMtError } from '../../../../codec/errors.ts';
 import { HOUR_MS } from '../../../../codec/time.ts';
 import type { Params, Result } from '../../../../codec/wire/rpc.ts';
 import { speedUpSchedules } from '../../../../daemon/base/system/ticks.ts';
+import { logPortsOf } from '../../../daemon/bucket/local-store.ts';
 import { LocalGateway } from '../../../daemon/gateway/local-gateway.ts';
 import { LocalTeam } from '../../../daemon/local-team.ts';
 import { Counts } from '../oracles/counts.ts';
@@ -103,7 +104,7 @@ export class World {
       fingerprint: fingerprint!,
     });
     const store = this.#add('store');
-    if (isInBucket) this.bucket = await StoreBucket.start(this, store);
+    if (isInBucket) this.bucket = await StoreBucket.start(this, store, logPortsOf(this.#team));
     await store.start();
     await store.call('join_as_store', { code });
     store.isLoggedIn = true;
