@@ -95,6 +95,8 @@ export const SERVER_ANSWERS = {
     file: v.string(),
     alone: v.boolean(),
     suspended_links: countSchema,
+    log_entries: countSchema,
+    log_ends_at: countSchema,
     steps: texts,
     warning: v.optional(v.string()),
   }),
@@ -122,6 +124,8 @@ export const SERVER_ANSWERS = {
       set_aside_in: textOrNull,
       in_bucket: v.optional(countSchema),
     }),
+    log_entries: v.optional(countSchema),
+    log_ends_at: v.optional(countSchema),
     steps: texts,
   }),
 

@@ -565,6 +565,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   behind_since: 'Since when a change has waited for it, in Unix ms; null if none does',
   has_base: 'Whether it continues a backup or an off-site copy without a gap',
   is_closed: 'Whether members are kept out until `mt server open`',
+  log_entries: 'How many entries the log archive added to the backup',
+  log_ends_at: 'The time of the last restored change, in Unix ms',
   was_closed: 'False if it was open already',
   is_new_timeline: 'Whether the changes that only the log archive has were left out',
   'server mark.backup_dir': 'The directory of the daily backups',

@@ -4,6 +4,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { formatLogTime } from '../../codec/archive/until.ts';
 import { fingerprintOf } from '../../codec/auth/identity.ts';
 import { GATEWAY_CERTIFICATE_FILES } from '../../codec/control/acme.ts';
 import type { BucketAccess, BucketDocument } from '../../codec/control/bucket.ts';
@@ -11,12 +12,13 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { ServerBackup } from '../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultPeerDir, ownTrackerDir, ownTrackerInfoPath, stateDir } from '../../codec/system/base/default-paths.ts';
+import { defaultPeerDir, ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../codec/system/files/key-backups.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
+import { plural } from '../render/units.ts';
 import { markerError } from './backup-marker.ts';
 import { newestBackups } from './backup-names.ts';
 import type { ServerOptions } from './documents.ts';
@@ -28,6 +30,8 @@ import {
   storedOptions,
   writeDocument,
 } from './files.ts';
+import type { GatheredLog } from './former-timeline.ts';
+import { withDataAside } from './replace.ts';
 import { bucketSteps, offsiteSteps, storeSteps, unknownFolderSteps } from './restore-steps.ts';
 import { runMt } from './run-mt.ts';
 import { bucketAddressOf, STORE_OFF, storeDataDir, storeDirectoryOf } from './store.ts';
@@ -115,6 +119,8 @@ interface Restored {
   readonly counts: string;
   readonly alone: boolean;
   readonly suspended_links: number;
+  readonly log_entries: number;
+  readonly log_ends_at: number;
   /** What the restore has undone. Empty if the tracker joins others, which have the later changes. */
   readonly access_steps: readonly string[];
   /** Set if the backup's state differs from a replay of its log. */
@@ -132,18 +138,52 @@ interface RestoredFiles {
   readonly bucket?: BucketAccess | null;
 }
 
+interface RestoreRequest {
+  /** Absolute. */
+  readonly file: string;
+  readonly log: GatheredLog;
+  /** Whether to move a stopped server's data aside. */
+  readonly isReplacing: boolean;
+  /** A daemon that already runs on this computer. */
+  readonly daemon: RunningDaemonInfo | null;
+  readonly files?: RestoredFiles;
+}
+
 /**
- * Restores the tracker, the options and the certificates, and returns the remaining manual steps.
- * @param file absolute.
- * @param daemon a daemon that already runs on this computer.
+ * Restores the tracker with its archived log, the options and the certificates. Returns the remaining manual steps.
  * @throws MtError
  */
-export async function restoreServer(file: string, daemon: RunningDaemonInfo | null, files?: RestoredFiles) {
-  requireNoServerData();
-  refuseDirectory(file);
+export async function restoreServer(request: RestoreRequest) {
+  const { file, log, isReplacing, daemon, files } = request;
+  const { result, aside } = isReplacing
+    ? await withDataAside({ hasKey: log.facts.has_key }, () => installBackup(request))
+    : { result: await installBackup(request), aside: null };
 
+  const { restored, options } = result;
+  const { counts, alone, suspended_links, log_entries, log_ends_at } = restored;
+  const steps = remainingSteps(restored, options, daemon, files);
+  if (aside) steps.push(`Delete the replaced server's data in ${aside} once you need nothing from it. It has secrets.`);
+  const warning = [restored.warning ?? [], log.warnings].flat().join(' ');
+  const text = [
+    ...(warning ? [warning] : []),
+    `Restored ${counts}. ${logEndText(restored)}`,
+    'The remaining steps:',
+    ...steps.map((step, at) => `${at + 1}. ${step}`),
+  ].join('\n');
+  return { json: { file, alone, suspended_links, log_entries, log_ends_at, steps, ...(warning && { warning }) }, text };
+}
+
+/** Says how far a restore reaches. */
+export function logEndText({ log_entries, log_ends_at }: Pick<Restored, 'log_entries' | 'log_ends_at'>): string {
+  const added = log_entries > 0 ? `, ${plural(log_entries, 'entry', 'entries')} after the backup` : '';
+  return `The log ends at ${formatLogTime(log_ends_at)}${added}. Options and keys are the backup's.`;
+}
+
+async function installBackup({ file, log, daemon, files }: RestoreRequest) {
+  requireNoServerData();
   const here = keysIn(daemon?.data_dir ?? defaultPeerDir(process.env));
-  const restored = await runMt<Restored>(['trackerd', 'restore', file, `--server=${here.join()}`]);
+  const flags = [...log.flags, `--server=${here.join()}`, `--former=${JSON.stringify(log.former)}`];
+  const restored = await runMt<Restored>(['trackerd', 'restore', file, ...flags]);
 
   const { options: saved = {}, certificates = {} } = restored.server ?? {};
   const options = Object.fromEntries(Object.entries(saved).filter(([name]) => !NOT_RESTORED.includes(name)));
@@ -170,15 +210,7 @@ export async function restoreServer(file: string, daemon: RunningDaemonInfo | nu
       `Correct that, delete ${ownTrackerDir(process.env)}, and restore again.`,
     );
   }
-
-  const steps = remainingSteps(restored, options, daemon, files);
-  const { counts, alone, suspended_links, warning } = restored;
-  const text = [
-    ...(warning ? [warning] : []),
-    `Restored ${counts}. The remaining steps:`,
-    ...steps.map((step, at) => `${at + 1}. ${step}`),
-  ].join('\n');
-  return { json: { file, alone, suspended_links, steps, ...(warning && { warning }) }, text };
+  return { restored, options };
 }
 
 /** Returns the backup's bucket, or the recovery file's if that is the same store. */
@@ -191,7 +223,7 @@ function restoredBucket(saved: BucketDocument, named: BucketAccess | null | unde
  * Throws if `path` is a directory. The error names the newest backup in it, because an older one would restore access
  * that was revoked.
  */
-function refuseDirectory(path: string): void {
+export function refuseDirectory(path: string): void {
   const names = orNull(() => readdirSync(path));
   if (names === null) return;
   const commands = newestBackups(names).map((name) => `mt server restore ${shellWord(join(path, name))}`);
@@ -213,12 +245,12 @@ export function requireNoServerData(): void {
   throw new MtError(
     'DESTINATION_EXISTS',
     `A server has run on this computer, and a restore would replace its data in ${used.join(' and ')}`,
-    `Nothing was changed. To replace that server, run mt server stop, and move that data and cluster.key out of ${stateDir(process.env)}. A container ends with its server, so there see: mt help containers/restoring-a-backup`,
+    `Nothing was changed. To replace that server, run mt server stop, and add --replace. A container ends with its server, so there see: mt help containers/restoring-a-backup`,
   );
 }
 
 function remainingSteps(
-  { server, alone, suspended_links, access_steps }: Restored,
+  { server, alone, suspended_links, access_steps, log_ends_at }: Restored,
   options: ServerOptions,
   here: RunningDaemonInfo | null,
   files: RestoredFiles | undefined,
@@ -242,20 +274,24 @@ function remainingSteps(
   // Without restored files, say where else they may be: in folders that the backup could not list, or off-site.
   if (server && !files) steps.push(...unknownFolderSteps(server), ...offsiteSteps(server));
 
-  // The old server, and what has happened since the backup.
+  // The old server, and what has happened since its log ends.
   if (!server || !alone)
     steps.push('Retire the old server, so that nobody waits for it: mt computers --forget <computer>');
   if (suspended_links !== 0)
     steps.push(
       `Resume the links that show later content or take uploads (${suspended_links} suspended), if they are still wanted: mt link <group_id> lists them, and --resume <link_id> resumes one.`,
     );
+  const end = formatLogTime(log_ends_at);
   return [
     ...steps,
     'Uploads that no other computer had fetched are only on the old server. If it has survived, run mt gateway --spooled --copy-to uploads there, and put those files into their groups again. Review them first: some may have been deleted or replaced since.',
     'Browsers log in again, and WebDAV apps need new app passwords.',
     ...access_steps,
-    'Repeat what else has withdrawn access since the backup: removals from groups, roles, passwords, revoked links and invitations, purges.',
-    'Retire again each computer that was retired since the backup, such as a stolen one. Until then it has its access back.',
+    `Repeat what else has withdrawn access after ${end}: removals from groups, roles, passwords, revoked links and invitations, purges.`,
+    'Retire again each computer that was retired after that, such as a stolen one. Until then it has its access back.',
+    ...(alone
+      ? ['The server is closed, so members see an outage. Unless this is a rehearsal, let them in: mt server open']
+      : []),
   ];
 }
 

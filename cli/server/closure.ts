@@ -3,6 +3,7 @@
 //   restore, or an archive that is ahead ──▶ closed ──mt server open──▶ open
 //   start ──▶ held ──every archive is listed──▶ open or closed
 
+import { formatLogTime } from '../../codec/archive/until.ts';
 import type { Entry, ProgramReport } from '../../codec/control/supervision.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
@@ -112,11 +113,6 @@ function closedMessage(mark: ClosedMark): string {
   const effect = 'The server is closed, so members and visitors see an outage.';
   if (mark.cause === 'ahead')
     return `${effect} Its data is older than its log archive. Restore it: mt help backup/a-server-that-is-closed`;
-  const since = mark.cause === 'restored' ? formatLogEnd(mark.ends_at) : 'its last backup';
+  const since = mark.cause === 'restored' ? formatLogTime(mark.ends_at) : 'its last backup';
   return `${effect} Repeat each removal and purge that came after ${since}, then run: mt server open`;
-}
-
-/** Formats the time at which a log ends. It is in UTC, because operators on other computers read it too. */
-export function formatLogEnd(atMs: number): string {
-  return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }

@@ -3,7 +3,7 @@
 import type { ServerBackup } from '../../codec/control/server-backup.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 
-const NEWER_FILES = 'The store then publishes the files there that are newer than the backup.';
+const NEWER_FILES = 'The store then publishes the files there that the restored log lacks.';
 
 /**
  * @param directory of this server's store.
@@ -26,7 +26,7 @@ export function storeSteps(server: ServerBackup, directory: string | null, isFil
 export function bucketSteps(address: string | null): string[] {
   if (address === null) return [];
   return [
-    `The store serves the files in ${address}, and publishes the saves that are newer than the backup. It stores no change until it owns the bucket. Unless this is a rehearsal, run: mt server bucket take`,
+    `The store serves the files in ${address}. It stores no change until it owns the bucket. Unless this is a rehearsal, run: mt server bucket take`,
   ];
 }
 

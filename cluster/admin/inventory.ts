@@ -13,7 +13,7 @@ import { storedField } from '../state/queries/store-queries.ts';
 import { LIMIT } from '../state/storage/database.ts';
 import { paged } from '../state/storage/sequences.ts';
 import { readBackupInfo } from './backup-info.ts';
-import { requireBackupFile } from './restore.ts';
+import { requireBackupFile } from './extend-backup.ts';
 import type { Subcommand } from './subcommand.ts';
 import { verifyArchive } from './verify.ts';
 import { withArchive } from './with-archive.ts';

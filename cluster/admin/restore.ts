@@ -1,13 +1,21 @@
 // mt-trackerd restore: puts a backup in place of a lost tracker, with its key. A cluster's only tracker is founded
 // anew, as by `recover`. One of several only gets the data and joins the others, since a second cluster beside them
 // would diverge.
-import { chmodSync, copyFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, copyFileSync, mkdirSync, mkdtempDisposableSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { formatLogTime } from '../../codec/archive/until.ts';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
+import {
+  type ClosedMark,
+  type FormerTimeline,
+  removeClosedMark,
+  writeClosedMark,
+} from '../../codec/system/files/closed-mark.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { currentMembers, rosterOf } from '../node/replication/roster.ts';
@@ -25,10 +33,10 @@ import { lockDataDir } from '../process/data-dir.ts';
 import { hasData, recordStart } from '../process/last-start.ts';
 import { writeOwnInfo } from '../process/own-cluster.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
-import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
-import { inspectForRecovery, planNewCluster, type RecoverySummary, suspensionLines } from './recover.ts';
+import { type BackupInfo, writeBackupInfo } from './backup-info.ts';
+import { LOG_OPTIONS, logRequestOf, readExtendedBackup } from './extend-backup.ts';
+import { planNewCluster, type RecoverySummary, suspensionLines } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';
-import { withArchive } from './with-archive.ts';
 
 /**
  * The subdirectory of the data directory in which data is prepared, so that an interrupted restore can be run again.
@@ -36,16 +44,21 @@ import { withArchive } from './with-archive.ts';
 const STAGING = 'restoring';
 
 export const restore: Subcommand = {
-  usage: 'FILE [tracker_info_file tracker_number] [--data-dir DIR] [--cluster-key FILE] [--json]',
-  summary: 'replace a lost tracker from a backup: its data, and its key if the backup has it',
+  usage:
+    'FILE [tracker_info_file tracker_number] [--log DIR] [--until WHEN] [--data-dir DIR] [--cluster-key FILE] [--json]',
+  summary:
+    'replace a lost tracker from a backup: its data, its key if the backup has it, and the later changes in a log archive',
   async run(argv, env) {
     const options = { 'data-dir': { type: 'string' }, 'cluster-key': { type: 'string' } } as const;
     const { values, positionals } = parseOptions(argv, {
       ...options,
+      ...LOG_OPTIONS,
       json: { type: 'boolean' },
       // For `mt server restore`, which gets its part of the backup in the output. Lists the keys that this computer
       // still has.
       server: { type: 'string' },
+      // With it: the `FormerTimeline` as JSON. A tracker that is restored alone is then closed.
+      former: { type: 'string' },
     });
     const [typed, ...place] = positionals;
     if (typed === undefined) throw usage('Name the backup file');
@@ -56,8 +69,11 @@ export const restore: Subcommand = {
     const args = parseTrackerArguments([...flags, '--', ...place], env);
     requireNoData(args.dataDir);
     requireKeyOutside(args.clusterKey, args.dataDir);
-    const file = resolveTypedPath(typed, env);
-    const { found, saved } = await readBackup(file);
+    using scratch = mkdtempDisposableSync(join(tmpdir(), 'mt-restore-'));
+    const request = logRequestOf(values, env);
+    const backup = await readExtendedBackup(resolveTypedPath(typed, env), request, join(scratch.path, DATABASE_FILE));
+    const { file, found, saved, appendedCount } = backup;
+    const warning = [found.warning ?? [], backup.warnings].flat().join(' ');
     const info = args.isOwn
       ? ownInfoOf(found, saved.founders)
       : readTrackerInfo(args.trackerInfoFile, args.trackerInfoShown);
@@ -67,6 +83,7 @@ export const restore: Subcommand = {
     const server = values.server === undefined ? undefined : saved.server;
     const retired = server?.computers.filter((fingerprint) => !values.server!.includes(fingerprint)) ?? [];
     const planned = isAlone ? { ...planNewCluster(args.number, info, found), retired } : null;
+    const mark = isAlone && values.former !== undefined ? closedMarkOf(JSON.parse(values.former), found) : null;
 
     const unlock = lockDataDir(args, info.addresses.length);
     try {
@@ -74,7 +91,7 @@ export const restore: Subcommand = {
       if (!isInstalled) writeClusterKey(args.clusterKey, pem);
       if (args.isOwn) writeOwnInfo(args.trackerInfoFile, info.addresses, fingerprints[0]!, env);
       recordStart(args.dataDir, { key_path: args.clusterKey, key_fingerprints: fingerprints });
-      installData(file, args.dataDir, planned);
+      installData(file, args.dataDir, { planned, mark });
     } catch (error) {
       throw isMtError(error) ? error : fileError(error, `The backup cannot be restored into ${args.dataDir}`);
     } finally {
@@ -85,16 +102,20 @@ export const restore: Subcommand = {
       data_dir: args.dataDir,
       cluster_key: args.clusterKey,
       last_index: found.lastIndex,
+      log_entries: appendedCount,
+      log_ends_at: found.lastAt,
       alone: isAlone,
       suspended_links: isAlone ? found.openLinkCount : 0,
       access_steps: isAlone ? found.accessSteps : [],
       start,
-      ...(found.warning && { warning: found.warning }),
+      ...(warning && { warning }),
       ...(values.server !== undefined && { counts: found.counts, server }),
     };
     const lines = [
       `Restored tracker ${args.number} into ${args.dataDir}: ${found.counts}.`,
-      ...(found.warning ? [found.warning] : []),
+      ...(values.log ? [`The log archive added ${appendedCount} to the backup's entries.`] : []),
+      `Its log ends at ${formatLogTime(found.lastAt)}.`,
+      ...(warning ? [warning] : []),
       `The cluster key is ${args.clusterKey}.`,
       ...(saved.fingerprints.length + info.keyFingerprints.length > 0
         ? []
@@ -114,31 +135,6 @@ function requireNoData(dataDir: string): void {
     `The data directory ${dataDir} already has a tracker's data`,
     'Stop that tracker and move the directory away, or name an empty one with --data-dir DIR.',
   );
-}
-
-/** Throws PATH_NOT_FOUND unless the path is a regular file. */
-export function requireBackupFile(file: string): void {
-  if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
-    throw new MtError(
-      'PATH_NOT_FOUND',
-      `There is no backup file at ${file}`,
-      'Name the file that mt server backup or mt trackerd backup wrote.',
-    );
-  }
-}
-
-async function readBackup(file: string): Promise<{ found: RecoverySummary; saved: BackupInfo }> {
-  requireBackupFile(file);
-  return withArchive(file, (archive) => {
-    // A plain copy of a data directory lacks the votes that were cast after it was made.
-    if (archive.origin === null) {
-      const suggestion = 'To found a cluster on a copy of a data directory, use: mt trackerd recover';
-      throw new MtError('INVALID_ARGUMENT', `${file} was not written by mt trackerd backup`, suggestion);
-    }
-    return { found: inspectForRecovery(archive, file), saved: readBackupInfo(file) };
-  }).catch((error: unknown) => {
-    throw isMtError(error, 'INTEGRITY') ? new MtError(error.code, error.message, 'Use another backup.') : error;
-  });
 }
 
 /**
@@ -194,7 +190,17 @@ function chooseKey(saved: BackupInfo, path: string, info: TrackerInfo): { pem: s
   );
 }
 
-function installData(file: string, dataDir: string, planned: NewCluster | null): void {
+function closedMarkOf(former: FormerTimeline, { lastAt, lastIndex }: RecoverySummary): ClosedMark {
+  const last_index = Math.max(former.last_index, lastIndex);
+  return { cause: 'restored', ends_at: lastAt, former: { ...former, last_index } };
+}
+
+/** Installs the database last, so that the data never exists without its closed mark. */
+function installData(
+  file: string,
+  dataDir: string,
+  { planned, mark }: { planned: NewCluster | null; mark: ClosedMark | null },
+): void {
   const staging = join(dataDir, STAGING);
   const database = join(staging, DATABASE_FILE);
   rmSync(staging, { recursive: true, force: true });
@@ -204,6 +210,8 @@ function installData(file: string, dataDir: string, planned: NewCluster | null):
     chmodSync(database, 0o600);
     writeBackupInfo(database, null);
     if (planned) foundNewCluster(staging, planned);
+    if (mark) writeClosedMark(dataDir, mark);
+    else removeClosedMark(dataDir);
     const others = readdirSync(staging).filter((name) => name !== DATABASE_FILE);
     for (const name of [...others, DATABASE_FILE]) {
       syncFileSync(join(staging, name));
@@ -220,7 +228,7 @@ function nextSteps(args: TrackerArguments, address: Address | undefined, isAlone
   return [
     ...(address ? [`Members look for it at ${formatAddress(address)}, so this computer needs that address.`] : []),
     isAlone
-      ? 'Their computers publish again what changed after the backup. Access is as it was then, so repeat every later removal, retired computer, change of a role, password or second factor, revoked invitation or link, and purge.'
+      ? 'Their computers publish again what changed after that. Access is as it was then, so repeat every later removal, retired computer, change of a role, password or second factor, revoked invitation or link, and purge.'
       : `It will join the other trackers. Only if most of them are lost too, first run: ${recover.map((word) => shellWord(word)).join(' ')}`,
   ];
 }

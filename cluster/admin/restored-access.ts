@@ -1,6 +1,7 @@
 // Tells the operator what a restore has undone. A backup cannot know what happened after it, so each step states the
 // access that is in force again, and the command that changes it.
 
+import { formatLogTime } from '../../codec/archive/until.ts';
 import { isInvitationExhausted } from '../state/access/open-invitations.ts';
 import type { State } from '../state/model/state.ts';
 
@@ -16,7 +17,7 @@ export function restoredAccessSteps(state: State, nowMs: number): string[] {
   );
   const withRole = active.filter((user) => operators.roleOf(user) !== undefined);
   const withApp = active.filter((user) => factors.authenticatorOf(user) !== undefined);
-  const time = `${new Date(state.now).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+  const time = formatLogTime(state.now);
 
   return [
     `Every suspension and removal after ${time} is undone. These accounts can log in: ${listOf(active)}. To shut one out again: mt trackerd users suspend <user_id>`,

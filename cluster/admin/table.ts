@@ -3,6 +3,7 @@
 import { backup } from './backup.ts';
 import { displayName } from './display-name.ts';
 import { events } from './events.ts';
+import { extendBackup } from './extend-backup.ts';
 import { groups } from './groups.ts';
 import { init } from './init.ts';
 import { inventory } from './inventory.ts';
@@ -33,6 +34,7 @@ export const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   verify,
   backup,
   inventory,
+  extend_backup: extendBackup,
   restore,
   recover,
   relay,

@@ -39,3 +39,14 @@ export const serverBackupSchema = v.object({
 });
 /** What `mt server backup` stores beside the tracker's data, such as options and certificates. */
 export type ServerBackup = v.InferOutput<typeof serverBackupSchema>;
+
+/** The answer of `mt-trackerd extend_backup`. */
+export interface BackupFacts {
+  readonly cluster_id: string;
+  /** The backup's commit index. */
+  readonly commit: number;
+  readonly has_key: boolean;
+  readonly server: ServerBackup | undefined;
+  /** With `--output`: why later changes are left out. */
+  readonly warnings: readonly string[];
+}

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../../codec/errors.ts';
+import { parseTime } from '../../../codec/text/typed-time.ts';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
-import { parseTime } from '../../input/moment.ts';
 import { formatTime, plural } from '../../render/units.ts';
 import type { Copy } from '../../server/offsite/copies.ts';
 import { type ForgetPlan, forgetBefore } from '../../server/offsite/maintenance.ts';

@@ -1,9 +1,11 @@
 import { resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { parseUntil } from '../../../codec/archive/until.ts';
 import { EXIT_OF } from '../../../codec/errors.ts';
 import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
+import { RESTORE_FLAGS } from '../../common/restore-flags.ts';
 import { columnsOf } from '../../render/screen.ts';
 import { restoredText, restoreOffsite } from '../../server/offsite/restore.ts';
 
@@ -25,8 +27,9 @@ It needs only the recovery file and the repository. The exit number is 9 if file
     }),
   };
   static override flags = {
-    copy: Flags.string({ description: 'This copy, not the newest', helpValue: 'ID' }),
-    'files-only': Flags.boolean({ description: 'Only the folders, not the server' }),
+    copy: Flags.string({ description: 'This copy, not the newest. --until then defaults to backup', helpValue: 'ID' }),
+    'files-only': Flags.boolean({ description: 'Only the folders, not the server', exclusive: ['replace'] }),
+    ...RESTORE_FLAGS,
   };
   static override errors = [
     'INVALID_ARGUMENT',
@@ -35,6 +38,7 @@ It needs only the recovery file and the repository. The exit number is 9 if file
     'PATH_NOT_FOUND',
     'TIMEOUT',
     'INTEGRITY',
+    'DATA_DIR_LOCKED',
     'DISK_FULL',
     'PERMISSION',
     'NEEDS_ATTENTION',
@@ -49,7 +53,9 @@ It needs only the recovery file and the repository. The exit number is 9 if file
       recoveryFile: this.absolutePath(args.recovery_file),
       directory: resolve(this.absolutePath(args.directory)),
       copyId: flags.copy,
-      isFilesOnly: flags['files-only'],
+      isFilesOnly: flags['files-only'] === true,
+      isReplacing: flags.replace,
+      until: flags.until === undefined ? null : parseUntil(flags.until, Date.now()),
       daemon: status && { ...status, folders: await this.folders() },
       warn: (sentence) => this.warning(sentence),
     });

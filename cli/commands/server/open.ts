@@ -4,6 +4,7 @@ import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
 import { type ClosedMark, readClosedMark } from '../../../codec/system/files/closed-mark.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { Closure } from '../../server/closure.ts';
+import { doubtAbout } from '../../server/former-timeline.ts';
 import { querySupervisor, requestOpening } from '../../server/socket.ts';
 
 export default class ServerOpen extends BaseCommand<'server open'> {
@@ -40,7 +41,15 @@ A restored server is closed. First repeat each removal and purge that came after
 
   /** @throws MtError NEEDS_ATTENTION if the log archive may have changes that the tracker lacks. */
   async #requireNoDoubt(mark: ClosedMark): Promise<void> {
-    if (mark.cause === 'restored') return;
+    if (mark.cause === 'restored') {
+      const doubt = await doubtAbout(mark.former, this.signal);
+      if (doubt === null) return;
+      throw new MtError(
+        'NEEDS_ATTENTION',
+        `The server stays closed. ${doubt}`,
+        'Make sure that the old server is off. To get its later changes, stop this one, and restore again with --replace. To open it without them, add --yes.',
+      );
+    }
     const doubt =
       mark.cause === 'ahead' ? 'The log archive has changes that this server lacks' : 'Why it was closed is unknown';
     throw new MtError(

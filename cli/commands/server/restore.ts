@@ -1,14 +1,23 @@
 import * as Args from '@oclif/core/args';
+import { parseUntil } from '../../../codec/archive/until.ts';
+import { RESTORE_FLAGS } from '../../common/restore-flags.ts';
 import { NO_AT_LOGIN, ServerCommand } from '../../common/server-command.ts';
-import { restoreServer } from '../../server/backup.ts';
+import { refuseDirectory, requireNoServerData, restoreServer } from '../../server/backup.ts';
+import { gatherLog, requireUsableLog } from '../../server/former-timeline.ts';
+import { requireStoppedServer } from '../../server/replace.ts';
 
 export default class ServerRestore extends ServerCommand<'server restore'> {
-  static override description = 'Replaces a lost server from a backup, on another computer.';
-  static override examples = ['mt server restore lab.backup'];
+  static override description = `Replaces a lost server from a backup, and from the log that was archived after it.
+
+It reads the log beside the backup, in the server's --backup directory and in its bucket. The server is then closed until mt server open.`;
+  static override examples = [
+    'mt server restore lab.backup',
+    { description: 'Without the changes of the last two hours:', command: 'mt server restore lab.backup --until 2h' },
+  ];
   static override args = {
     file: Args.string({ required: true, ignoreStdin: true, description: 'The backup to read' }),
   };
-  static override flags = NO_AT_LOGIN;
+  static override flags = { ...RESTORE_FLAGS, ...NO_AT_LOGIN };
   static override errors = [
     'INVALID_ARGUMENT',
     'UNTRUSTED_CLUSTER',
@@ -17,12 +26,21 @@ export default class ServerRestore extends ServerCommand<'server restore'> {
     'DATA_DIR_LOCKED',
     'DISK_FULL',
     'PERMISSION',
+    'NEEDS_ATTENTION',
     'DESTINATION_EXISTS',
   ] as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(ServerRestore);
-    const { json, text } = await restoreServer(this.absolutePath(args.file), await this.daemon());
+    const { args, flags } = await this.parseLine(ServerRestore);
+    const file = this.absolutePath(args.file);
+    const until = parseUntil(flags.until ?? 'end', Date.now());
+    if (flags.replace) await requireStoppedServer();
+    else requireNoServerData();
+    refuseDirectory(file);
+
+    using log = await gatherLog({ file, until, signal: this.signal });
+    if (flags.replace) await requireUsableLog(file, log, this.signal);
+    const { json, text } = await restoreServer({ file, log, isReplacing: flags.replace, daemon: await this.daemon() });
     this.printVerbatim(json, text);
   }
 }

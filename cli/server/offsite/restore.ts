@@ -3,6 +3,8 @@
 
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { formatUntil, parseUntil, type Until } from '../../../codec/archive/until.ts';
+import type { BackupFacts } from '../../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { homeDir, ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
@@ -16,8 +18,11 @@ import { requireTopFolderLocation, tagStoredDirectory } from '../../../codec/sys
 import { syncRecursively } from '../../../codec/system/process/syncfs.ts';
 import { wrap } from '../../render/text.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
-import { type RunningDaemonInfo, requireNoServerData, restoreServer } from '../backup.ts';
+import { logEndText, type RunningDaemonInfo, requireNoServerData, restoreServer } from '../backup.ts';
 import { hasDocument } from '../files.ts';
+import { type GatheredLog, gatherLog, requireUsableLog } from '../former-timeline.ts';
+import { requireStoppedServer } from '../replace.ts';
+import { runMt } from '../run-mt.ts';
 import { exportInventory } from './bucket-export.ts';
 import {
   BACKUP_FILE,
@@ -39,8 +44,8 @@ import { KEEP_DAYS } from './start.ts';
 import { accessOf, type RecoveredStore, readRecovery } from './variables.ts';
 
 /**
- * A directory that exists in the destination while a restore is unfinished. Its files `copy`, `fetched-<snapshot>` and
- * `server` record the progress.
+ * A directory that exists in the destination while a restore is unfinished. Its files `copy`, `until`,
+ * `fetched-<snapshot>` and `server` record the progress.
  */
 const PROGRESS = '.mt-restoring';
 const UNPUBLISHED = '.unpublished';
@@ -50,6 +55,9 @@ interface RestoreRequest extends OffsiteContext {
   readonly directory: string;
   readonly copyId: string | undefined;
   readonly isFilesOnly: boolean;
+  readonly isReplacing: boolean;
+  /** null without `--until`. */
+  readonly until: Until | null;
   /** A daemon that already runs on this computer. */
   readonly daemon: RunningDaemonInfo | null;
   warn(sentence: string): void;
@@ -89,6 +97,9 @@ export interface OffsiteRestoreResult {
   readonly missing: number;
   readonly set_aside: number;
   readonly groups: readonly RestoredGroup[];
+  /** Absent with `--files-only`. */
+  readonly log_entries?: number;
+  readonly log_ends_at?: number;
   readonly steps: readonly string[];
 }
 
@@ -106,10 +117,12 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
   // An interrupted restore has left its copy's id. Only then may the directory contain files.
   const begun = orNull(() => readFileSync(join(progress, 'copy'), 'utf8'));
   if (begun === null) requireUnused(directory);
-  if (!isFilesOnly && !hasUnfinishedServer(progress)) requireNoServerData();
+  if (request.isReplacing) await requireStoppedServer();
+  else if (!isFilesOnly && !hasUnfinishedServer(progress)) requireNoServerData();
 
   const catalog = await readCatalog(new Restic({ variables, signal }));
-  const copy = chooseCopy(catalog, request.copyId ?? begun ?? undefined);
+  const until = untilOf(request, progress);
+  const copy = chooseCopy(catalog, request.copyId ?? begun ?? copyBefore(catalog, until));
   if (begun !== null && begun !== copy.id) {
     const advice = 'Leave out --copy to finish it, or name another directory.';
     throw new MtError(
@@ -129,19 +142,25 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
     const job = { ...request, restic, scratch, store, document: await fetchDocument(restic, copy, scratch) };
     if (!isFilesOnly && allPlaces(job).some(({ isStore }) => isStore))
       requireTopFolderLocation(directory, [], homeDir(process.env));
+    const file = join(scratch, BACKUP_FILE);
+    const hasLog = !isFilesOnly || job.document.format === 3;
+    const bucket = store && accessOf(store);
+    using log = hasLog ? await gatherLog({ file, until, bucket, isBucketOnly: isFilesOnly, signal }) : null;
+    if (!isFilesOnly) await requireUsableLog(file, log!, signal);
     unmarkDeletedGroups(job);
     requireFreeSpace(job);
 
     using inventory = new Inventory(scratch);
     // A server with a bucket may have no folder to verify, and then need not wait for a listing of every file.
-    if (isFilesOnly || allPlaces(job).length > 0) await inventory.load(signal);
+    if (allPlaces(job).length > 0) await inventory.load(signal);
+    replaceFileSync(join(progress, 'until'), formatUntil(until), { isDurable: true });
     replaceFileSync(join(progress, 'copy'), copy.id, { isDurable: true });
     const groups: RestoredGroup[] = [];
     for (const group of job.document.groups) groups.push(await restoreGroup(job, inventory, group));
-    if (isFilesOnly && job.document.format === 3) await fetchBucket(job, inventory, groups);
+    if (isFilesOnly && log) await fetchBucket(job, log, groups);
     await syncRecursively(directory);
 
-    const steps = isFilesOnly ? [] : await installServer(job, variables.RESTIC_REPOSITORY!);
+    const server = isFilesOnly ? { steps: [] } : await installServer(job, log!, variables.RESTIC_REPOSITORY!);
     rmSync(join(progress, 'copy'));
 
     const total = (field: 'missing' | 'set_aside'): number => groups.reduce((sum, group) => sum + group[field], 0);
@@ -151,16 +170,33 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
       missing: total('missing'),
       set_aside: total('set_aside'),
       groups,
-      steps,
+      ...server,
     };
   });
   rmSync(progress, { recursive: true, force: true });
   return restored;
 }
 
+/** Returns where to stop in the log. An interrupted restore continues with its own choice. */
+function untilOf({ until, copyId }: RestoreRequest, progress: string): Until {
+  const begun = orNull(() => parseUntil(readFileSync(join(progress, 'until'), 'utf8'), Date.now()));
+  return until ?? begun ?? { kind: copyId === undefined ? 'end' : 'backup' };
+}
+
+/** Returns the id of the newest copy before the time of `--until`, if that is a time. @throws MtError */
+function copyBefore({ copies }: Catalog, until: Until): string | undefined {
+  if (until.kind !== 'time' || copies.length === 0) return undefined;
+  const copy = copies.find(({ at }) => at <= until.atMs);
+  if (copy) return copy.id;
+  const message = `No copy is older than ${formatTime(until.atMs)}`;
+  throw new MtError('PATH_NOT_FOUND', message, 'See the copies: mt offsite list --recovery FILE');
+}
+
 /** Formats the result of `mt offsite restore`, with the steps that remain. */
-export function restoredText({ copy_id, at, groups, steps }: OffsiteRestoreResult, columns: number): string {
+export function restoredText(result: OffsiteRestoreResult, columns: number): string {
+  const { copy_id, at, groups, log_entries = 0, log_ends_at, steps } = result;
   const lines = [`Restored the copy ${copy_id} of ${formatTime(at)}.`];
+  if (log_ends_at !== undefined) lines.push(...wrap(logEndText({ log_entries, log_ends_at }), columns));
   for (const { group_id, path, missing, set_aside, set_aside_in, in_bucket } of groups) {
     const place = path ?? (in_bucket === undefined ? null : "the store's bucket");
     lines.push(`${group_id} ${place ? `is in ${place}` : 'has no folder in this copy'}.`);
@@ -199,22 +235,34 @@ async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup):
   return { ...first, missing: Math.min(...restored.map((folder) => folder.missing)) };
 }
 
-/** Exports the store's bucket, and updates the results of its groups. It goes apart from any folder of a member. */
-async function fetchBucket(job: Job, inventory: Inventory, groups: RestoredGroup[]): Promise<void> {
+/**
+ * Exports the store's bucket as its archived log lists it, and updates the results of its groups. It goes apart from
+ * any folder of a member.
+ */
+async function fetchBucket(job: Job, log: GatheredLog, groups: RestoredGroup[]): Promise<void> {
   if (job.store === null) {
     const advice = 'Name the recovery file that mt server start wrote when the store moved there.';
     throw new MtError('INVALID_ARGUMENT', `The files are in a bucket, and ${job.recoveryFile} lacks its key`, advice);
   }
+  const extended = join(job.scratch, 'extended');
+  makePrivateDirectory(extended);
+  const words = ['extend_backup', join(job.scratch, BACKUP_FILE), `--output=${join(extended, BACKUP_FILE)}`];
+  const { warnings } = await runMt<BackupFacts>(['trackerd', ...words, ...log.flags], { signal: job.signal });
+  for (const warning of warnings) job.warn(warning);
+  using inventory = new Inventory(extended);
+  await inventory.load(job.signal);
+
   const directory = allPlaces(job).length > 0 ? join(job.directory, '+store') : job.directory;
   const exported = await exportInventory({ ...job, directory, inventory, access: accessOf(job.store) });
   for (const { group_id, path, missing } of exported.groups) {
     const index = groups.findIndex((group) => group.group_id === group_id);
-    if (groups[index]!.path === null || missing < groups[index]!.missing)
+    if (index < 0) groups.push({ group_id, path, missing, set_aside: 0, set_aside_in: null });
+    else if (groups[index]!.path === null || missing < groups[index]!.missing)
       groups[index] = { ...groups[index]!, path, missing };
   }
   if (exported.unlisted > 0)
     job.warn(
-      `${plural(exported.unlisted, 'content')} that the copy does not list, such as newer saves, can be found in ${join(directory, '+unlisted')}`,
+      `${plural(exported.unlisted, 'content')} that the log does not list can be found in ${join(directory, '+unlisted')}`,
     );
 }
 
@@ -336,34 +384,37 @@ function hasUnfinishedServer(progress: string): boolean {
   return begunIn === ownTrackerDir(process.env) && !hasDocument('last-start');
 }
 
-/** Restores the server from the copy's backup. @returns the remaining manual steps. */
-async function installServer(job: Job, address: string): Promise<string[]> {
+/** Restores the server from the copy's backup. Returns where its log ends, and the remaining manual steps. */
+async function installServer(job: Job, log: GatheredLog, address: string) {
   const { keep, limit, groups } = job.document;
   const progress = join(job.directory, PROGRESS);
   const trackerDir = ownTrackerDir(process.env);
-  if (hasUnfinishedServer(progress) && existsSync(trackerDir))
+  if (!job.isReplacing && hasUnfinishedServer(progress) && existsSync(trackerDir))
     renameSync(trackerDir, `${trackerDir}.interrupted-${Date.now()}`);
-  requireNoServerData();
+  if (!job.isReplacing) requireNoServerData();
   replaceFileSync(join(progress, 'server'), trackerDir, { isDurable: true });
 
   const folderSteps = new Map(
     groups.filter(({ folder }) => folder).map((group) => [group.group_id, stepsOf(job, group)]),
   );
   const storeDirectory = groups.some(({ store_folder }) => store_folder) ? job.directory : undefined;
-  const { json } = await restoreServer(join(job.scratch, BACKUP_FILE), job.daemon, {
-    folderSteps,
-    storeDirectory,
-    bucket: job.store && accessOf(job.store),
+  const { json } = await restoreServer({
+    file: join(job.scratch, BACKUP_FILE),
+    log,
+    isReplacing: job.isReplacing,
+    daemon: job.daemon,
+    files: { folderSteps, storeDirectory, bucket: job.store && accessOf(job.store) },
   });
+  if (json.warning) job.warn(json.warning);
 
   const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
-  return [
+  const steps = [
     ...json.steps,
-    ...(json.warning ? [json.warning] : []),
     'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
     'In groups that you do not manage, do that as an operator: mt operator forget <user_id> <computer>',
     `Unless this is a rehearsal, resume the copies${hasDocument('offsite-restored') ? '' : ', with --ping if you had it'}: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
   ];
+  return { log_entries: json.log_entries, log_ends_at: json.log_ends_at, steps };
 }
 
 function stepsOf(job: Job, group: CopiedGroup): string[] {
@@ -385,7 +436,7 @@ function warningsOf({ copies }: Catalog, copy: Copy, isFilesOnly: boolean): stri
   return [
     copy !== copies[0] &&
       !isFilesOnly &&
-      `This is not the newest copy. It brings back all access that was withdrawn after ${formatTime(copy.at)}.`,
+      `This is not the newest copy. It brings back all access that was withdrawn after its log ends.`,
     !copy.complete &&
       `This copy is incomplete.${complete ? ` The newest complete one is ${shortId(complete)}, of ${formatTime(complete.at)}.` : ''}`,
   ].filter((warning) => warning !== false);

@@ -1,7 +1,7 @@
 // Ages and local times as people type them.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseTime } from '../../../cli/input/moment.ts';
+import { parseTime } from '../../../codec/text/typed-time.ts';
 
 const test = suite('moments');
 const at = (local: string) => new Date(local).getTime();

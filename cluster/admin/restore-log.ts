@@ -1,0 +1,196 @@
+// Appends the log archive to a copy of a backup, which makes it a later backup. persistence/segment-choice.ts decides
+// which entries; this file reads and writes them, and explains what stands in the way.
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { KIND_NAME, sha256 } from '../../codec/archive/checksum.ts';
+import {
+  decodeSegment,
+  parseSegmentName,
+  SEGMENT_BYTES_MAX,
+  type Segment,
+  type SegmentEntry,
+  type SegmentName,
+} from '../../codec/archive/segment.ts';
+import { formatLogTime, type Until } from '../../codec/archive/until.ts';
+import { closing } from '../../codec/closing.ts';
+import { MtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
+import type { Archive } from '../persistence/archive.ts';
+import { attach } from '../persistence/attachments.ts';
+import { openDatabase } from '../persistence/database.ts';
+import { EventLog } from '../persistence/event-log.ts';
+import { ManifestTable } from '../persistence/manifest-table.ts';
+import { RaftSnapshotTable } from '../persistence/raft-snapshot-table.ts';
+import { RecordTable } from '../persistence/record-table.ts';
+import {
+  type Choice,
+  type ChoiceInput,
+  chooseEntries,
+  type IntactSegment,
+  type Obstacle,
+  type Run,
+  usableEnds,
+} from '../persistence/segment-choice.ts';
+import type { Entry } from '../raft/types.ts';
+import { decodeCommand } from '../state/log/commands.ts';
+import { withArchive } from './with-archive.ts';
+
+export interface LogRequest {
+  /** Each has plain segments, or is the `--backup` directory that contains them. */
+  readonly directories: readonly string[];
+  readonly until: Until;
+  /** Why another place could not be read, as a sentence without its full stop. */
+  readonly unread?: string | undefined;
+}
+
+/** The segments of a backup's timeline, and the entries that a restore takes from them. */
+export class LogPlan {
+  /** Sentences about files that are not used. */
+  readonly warnings: string[] = [];
+  readonly #request: LogRequest;
+  readonly #paths = new Map<IntactSegment, string>();
+  readonly #input: ChoiceInput;
+  readonly #choice: Choice;
+
+  /** Reads the backup and the segments, and changes nothing. @throws MtError */
+  static read(backupFile: string, request: LogRequest): Promise<LogPlan> {
+    return withArchive(backupFile, (archive) => new LogPlan(archive, request));
+  }
+
+  private constructor(archive: Archive, request: LogRequest) {
+    const { directories, until, unread } = request;
+    const clusterId = archive.origin!.cluster_id;
+    const commit = archive.commit();
+    const damaged: SegmentName[] = [];
+    let foreignCount = 0;
+    for (const directory of until.kind === 'backup' ? [] : directories) {
+      for (const file of segmentFilesIn(directory, clusterId).filter(({ last }) => last >= commit)) {
+        const segment = orNull(() => readSegment(file));
+        if (segment === null) damaged.push(file);
+        else if (segment.clusterId === clusterId) this.#paths.set(summaryOf(segment), file.path);
+        else foreignCount++;
+      }
+    }
+    if (foreignCount > 0) this.warnings.push(`Segments of another server's log are not used (${foreignCount}).`);
+
+    const segments = [...this.#paths.keys()];
+    this.#request = request;
+    this.#input = { uncommitted: uncommittedOf(archive), segments, damaged, hasUnreadPlace: !!unread, until };
+    this.#choice = chooseEntries(this.#input);
+  }
+
+  /** Whether the archive has an entry to append. */
+  get hasEntries(): boolean {
+    return this.#choice.entries.some(({ segment }) => segment !== null);
+  }
+
+  /** Why `until` is not reached, with the points that are; null if it is. */
+  get refusal(): MtError | null {
+    const { obstacle } = this.#choice;
+    if (obstacle === null) return null;
+    const code = obstacle.kind === 'unread' ? 'NEEDS_ATTENTION' : 'INTEGRITY';
+    return new MtError(code, this.#describe(obstacle), this.adviceBefore());
+  }
+
+  /** Lists the values of `--until` that work. @param index an entry that cannot be applied. */
+  adviceBefore(index?: number): string {
+    const ends = usableEnds(this.#input, index).map(
+      ({ name, atMs }) => `--until ${name} (${atMs === null ? 'the time of the backup' : formatLogTime(atMs)})`,
+    );
+    return `Nothing was changed. To restore without the later changes, add ${[...ends, '--until backup'].join(', or ')}.`;
+  }
+
+  /**
+   * Appends the chosen entries to a copy of the backup, and counts them as committed.
+   * @throws MtError INTEGRITY if a segment has changed since it was read.
+   */
+  appendTo(copy: string): void {
+    using db = closing(openDatabase(copy));
+    const records = new RecordTable(db);
+    const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });
+    const log = new EventLog(db, records, new ManifestTable(db), snapshots);
+    const hardState = records.read('hard_state')!;
+    let { commit } = hardState;
+    let segment: Segment | undefined;
+
+    db.transaction(() => {
+      for (const { index, chain, segment: source } of this.#choice.entries) {
+        if (source === null) continue;
+        commit = index;
+        if (index <= log.lastIndex() && textOf(log.chainAt(index)) === chain) continue;
+        if (segment?.name !== source.name) segment = readSegment({ name: source.name, path: this.#paths.get(source)! });
+        log.truncateFrom(index);
+        log.append([logEntryOf(segment.entries[index - segment.first]!)]);
+        if (textOf(log.chainAt(index)) !== chain)
+          throw new MtError('INTEGRITY', `The log segment ${source.name} has changed during the restore`);
+      }
+      const term = Math.max(hardState.term, log.term(log.lastIndex()) ?? 0);
+      records.write('hard_state', { ...hardState, term, commit });
+    })();
+    // A backup is one file.
+    db.pragma('journal_mode = DELETE');
+  }
+
+  #describe(obstacle: Obstacle): string {
+    switch (obstacle.kind) {
+      case 'gap':
+        return `The log archive has a gap: entry ${obstacle.index} is missing or damaged`;
+      case 'histories':
+        return `The log archive has two histories, which differ at entry ${obstacle.index}`;
+      case 'unread':
+        return `The log archive may have later changes, and cannot be read: ${this.#request.unread}`;
+      case 'unusable':
+        return 'The segment of --until is missing or damaged, is older than the backup, or does not continue it';
+    }
+  }
+}
+
+type SegmentFile = SegmentName & { readonly path: string };
+
+/** Lists the files with a segment's name, also those in the subdirectory that `mt server` names after the cluster. */
+function segmentFilesIn(directory: string, clusterId: string): SegmentFile[] {
+  let names: string[];
+  try {
+    names = readdirSync(directory).sort();
+  } catch (cause) {
+    throw fileError(cause, `The log archive in ${directory} cannot be read`, directory);
+  }
+  return names.flatMap((name) => {
+    const path = join(directory, name);
+    if (name.endsWith(`-${clusterId.slice(0, 8)}.log`)) return segmentFilesIn(path, clusterId);
+    const parsed = parseSegmentName(name);
+    return parsed ? { ...parsed, path } : [];
+  });
+}
+
+function readSegment({ name, path }: Pick<SegmentFile, 'name' | 'path'>): Segment {
+  const stats = statSync(path);
+  if (stats.isFile() && stats.size <= SEGMENT_BYTES_MAX) return decodeSegment(name, readFileSync(path));
+  throw new MtError('INTEGRITY', `${path} is no log segment`);
+}
+
+function summaryOf({ name, first, previousChain, entries }: Segment): IntactSegment {
+  return { name, first, previousChain: textOf(previousChain), entries: entries.map(runEntryOf) };
+}
+
+function uncommittedOf(archive: Archive): Run {
+  const { log } = archive;
+  const first = archive.commit() + 1;
+  const entries = Array.from(log.rows(first, log.lastIndex() + 1), runEntryOf);
+  return { first, previousChain: textOf(log.chainAt(first - 1)), entries };
+}
+
+function runEntryOf(entry: { chain: Uint8Array; kind: number; data: Uint8Array }): Run['entries'][number] {
+  const atMs = KIND_NAME[entry.kind] === 'command' ? orNull(() => decodeCommand(entry.data).at) : null;
+  return { chain: textOf(entry.chain), atMs };
+}
+
+function logEntryOf({ index, term, kind, data, attachment }: SegmentEntry): Entry {
+  if (attachment) attach(data, { hash: sha256(attachment), bytes: attachment });
+  return { index, term, kind: KIND_NAME[kind]!, data, sizeBytes: data.length + (attachment?.length ?? 0) };
+}
+
+function textOf(chain: Uint8Array): string {
+  return Buffer.from(chain).toString('base64');
+}

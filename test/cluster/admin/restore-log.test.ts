@@ -1,0 +1,125 @@
+// A backup plus its archived log, with a real tracker's entries in one process.
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { readExtendedBackup } from '../../../cluster/admin/extend-backup.ts';
+import { verifyArchive } from '../../../cluster/admin/verify.ts';
+import { withArchive } from '../../../cluster/admin/with-archive.ts';
+import { SNAPSHOTS_DEFAULT } from '../../../cluster/node/base/settings.ts';
+import { makeBackup } from '../../../cluster/persistence/backup.ts';
+import { chooseEntries, type IntactSegment, usableEnds } from '../../../cluster/persistence/segment-choice.ts';
+import { decodeCommand } from '../../../cluster/state/log/commands.ts';
+import { type EncodedSegment, encodeSegment, type SegmentEntry } from '../../../codec/archive/segment.ts';
+import { parseUntil } from '../../../codec/archive/until.ts';
+import type { MtError } from '../../../codec/errors.ts';
+import { safety } from '../../harness/safety.ts';
+import { until } from '../../harness/until.ts';
+import { LocalCluster } from '../in-process.ts';
+
+const test = suite('a restore with a log archive');
+const COMMIT = 3;
+
+/** A segment of history `a`, or of `b`, which differs from it after `fork`. An entry's time is its index. */
+function modelSegment(history: string, first: number, last: number, fork: number): IntactSegment {
+  const chainAt = (index: number): string => `${index > fork ? history : 'a'}${index}`;
+  const indexes = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+  const entries = indexes.map((index) => ({ chain: chainAt(index), atMs: index }));
+  return { name: `${first}-${chainAt(last)}`, first, previousChain: chainAt(first - 1), entries };
+}
+
+test('the choice never skips an entry, takes all or names an obstacle, and its advice works', () => {
+  const spans = fc.array(fc.tuple(fc.constantFrom('a', 'a', 'a', 'b'), fc.integer({ min: 1, max: 9 }), fc.nat(4)));
+  const property = fc.property(spans, fc.nat(12), fc.nat(2), fc.boolean(), (drawn, fork, tail, hasUnreadPlace) => {
+    const segments = drawn.map(([history, first, more]) => modelSegment(history, first, first + more, fork));
+    const uncommitted = modelSegment('a', COMMIT + 1, COMMIT + tail, fork);
+    const input = { uncommitted, segments, damaged: [], hasUnreadPlace };
+    const { entries, obstacle } = chooseEntries({ ...input, until: { kind: 'end' } });
+
+    const chains = entries.map(({ chain }) => chain);
+    safety.equal(
+      entries.map(({ index, previousChain }) => [index, previousChain]),
+      chains.map((_, at) => [COMMIT + 1 + at, chains[at - 1] ?? `a${COMMIT}`]),
+    );
+    const archived = segments.flatMap((segment) => segment.entries).filter(({ atMs }) => atMs! >= COMMIT);
+    const isWhole = archived.every(({ chain }) => chain === `a${COMMIT}` || chains.includes(chain));
+    safety.is(obstacle === null, isWhole && !hasUnreadPlace);
+
+    for (const { name, last } of usableEnds({ ...input, until: { kind: 'end' } })) {
+      const chosen = chooseEntries({ ...input, until: { kind: 'segment', name } });
+      assert.equal([chosen.obstacle, chosen.entries.at(-1)!.index], [null, last]);
+    }
+    const timed = chooseEntries({ ...input, until: { kind: 'time', atMs: 6 } });
+    safety.ok(timed.entries.every(({ atMs }) => atMs! <= 6));
+    if (timed.obstacle === null && archived.some(({ atMs }) => atMs! >= 6)) safety.is(timed.entries.at(-1)!.index, 6);
+  });
+  fc.assert(property, { numRuns: 2_000 });
+});
+
+test('the result is exact, and a missing, cut or contradicting segment stops it unless --until avoids that', async () => {
+  const cluster = await LocalCluster.start(1, SNAPSHOTS_DEFAULT);
+  try {
+    const backup = join(cluster.dir, 'backup');
+    const ann = await (await cluster.client(1)).signUp('ann');
+    makeBackup(cluster.dataDir(1), backup, Date.now(), () => {});
+    for (const group_id of ['a', 'b', 'c']) {
+      const beganMs = Date.now();
+      await until('the clock has advanced', () => Date.now() > beganMs + 2, { everyMs: 2 });
+      await ann.command('create_group', { group_id });
+    }
+    await cluster.stopOne(1);
+
+    const hashOf = (path: string) => withArchive(path, (archive) => verifyArchive(archive).report.split('\n').at(-1));
+    const { id, rows } = await withArchive(cluster.dataDir(1), ({ identity, log }) => ({
+      id: identity!.cluster_id!,
+      rows: Array.from(log.rows(1, log.lastIndex() + 1), (row) => ({ ...row, index: row.log_index, attachment: null })),
+    }));
+    const last = rows.length;
+    const segment = (first: number, end: number, change: Partial<SegmentEntry> = {}, clusterId = id): EncodedSegment =>
+      encodeSegment(
+        clusterId,
+        rows[first - 2]!.chain,
+        rows.slice(first - 1, end).map((row) => ({ ...row, ...change })),
+      );
+    const copy = join(cluster.dir, 'copy');
+    const restore = (segments: readonly EncodedSegment[], typed = 'end', unread?: string): Promise<string> => {
+      const directory = join(cluster.dir, 'log');
+      rmSync(directory, { recursive: true, force: true });
+      mkdirSync(directory);
+      for (const { name, bytes } of segments) writeFileSync(join(directory, name), bytes);
+      const request = { directories: [directory], until: parseUntil(typed, Date.now()), unread };
+      return readExtendedBackup(backup, request, copy).then(
+        ({ found }) => found.counts.split(', ')[1]!,
+        ({ message, suggestion }: MtError) => `${message}. ${suggestion}`,
+      );
+    };
+
+    const a = segment(2, last - 2);
+    const b = segment(last - 1, last - 1);
+    const c = segment(last, last);
+    const cut = { ...c, bytes: c.bytes.subarray(0, -1) };
+    const rival = segment(last, last, { term: 9 });
+    const foreign = segment(last, last, { term: 9 }, 'f'.repeat(32));
+    const timeOf = (index: number): string => new Date(decodeCommand(rows[index - 1]!.data).at).toISOString();
+
+    safety.is(await restore([a, b, c, segment(last - 2, last - 1), foreign]), '3 groups');
+    safety.is(await hashOf(copy), await hashOf(cluster.dataDir(1)));
+    safety.match(await restore([a, c]), new RegExp(`gap: entry ${last - 1} .* --until ${a.name} \\(.* UTC\\)`));
+    safety.match(await restore([a, b, cut]), new RegExp(`gap.* --until ${b.name}`));
+    safety.is(await restore([a, segment(last - 1, last), cut]), '3 groups');
+    const forked = await restore([a, b, c, rival]);
+    for (const part of ['two histories', c.name, rival.name]) safety.match(forked, part);
+    safety.is(await restore([a, b, c, rival], rival.name), '3 groups');
+    safety.match(await restore([a, b, c], 'end', 'The bucket is silent'), 'The bucket is silent');
+    safety.is(await restore([a, b, c], timeOf(last - 1), 'The bucket is silent'), '2 groups');
+    safety.is(await restore([a, c], a.name), '1 group');
+    safety.match(await restore([a, c], c.name), 'does not continue');
+    safety.is(await restore([a, c], 'backup'), '0 groups');
+    safety.match(await restore([a, b, c], '1h'), 'Use an older backup');
+  } finally {
+    await cluster.stop();
+  }
+});
+
+test.run();

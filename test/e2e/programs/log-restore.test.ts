@@ -1,0 +1,82 @@
+// A server with a directory store is lost after its last backup, and restored from the backup and its log archive.
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { hostIn } from '../../harness/gateway.ts';
+import { safety } from '../../harness/safety.ts';
+import { withComputers } from '../../harness/server.ts';
+import { StoredTeam } from '../../harness/stored-team.ts';
+import { until } from '../../harness/until.ts';
+
+const test = suite('a restore with the log archive');
+
+test(
+  'renames, deletions and a removal hold, the server is closed, and a disk image is noticed',
+  withComputers(async (add, world) => {
+    const team = new StoredTeam(world, add);
+    const { server, bob } = team;
+    const write = (name: string, text: string): void => writeFileSync(bob.path('Team', name), text);
+    const listed = async (): Promise<string[]> =>
+      (await server.ok<{ files: { file_name: string }[] }>('list_files', 'lab')).files.map((file) => file.file_name);
+    await team.found('--backup', server.path('Backups'));
+    const eve = add('eve');
+    eve.env.MT_PEERD_ADDRESS = `${hostIn(world, 21)}:18000`;
+    await eve.ok('join', (await server.ok<{ code: string }>('invite', 'lab')).code, 'eve', 'pw-eve');
+    await eve.ok('sync', 'lab', 'Team');
+    write('scan.pdf', 'first scan');
+    write('old.txt', 'old');
+    await team.settle();
+    await server.ok('server', 'backup', 'lab.backup');
+
+    await server.ok('remove_member', 'lab', 'eve');
+    renameSync(bob.path('Team', 'scan.pdf'), bob.path('Team', 'first.pdf'));
+    rmSync(bob.path('Team', 'old.txt'));
+    await team.settle();
+    write('scan.pdf', 'second scan');
+    await team.settle();
+    const { url } = await server.status();
+    await server.fails('DATA_DIR_LOCKED', 'server', 'restore', 'lab.backup', '--replace');
+    await server.ok('server', 'stop');
+
+    const restored = await server.ok<{ log_entries: number }>('server', 'restore', 'lab.backup', '--replace');
+    assert.ok(restored.log_entries > 0);
+    await server.ok('server', 'start');
+    const { is_closed, warnings } = await server.status();
+    safety.ok(is_closed && warnings.some(({ code }) => code === 'SERVER_CLOSED'));
+    safety.equal([(await fetch(`${url}/`)).status, (await fetch(`${url}/healthz`)).status], [503, 200]);
+    safety.is.not((await bob.mt('list_files', 'lab', '--timeout', '2')).code, 0);
+    safety.equal(await listed(), ['first.pdf', 'scan.pdf']);
+
+    // The old server's archive grows.
+    const log = readdirSync(server.path('Backups')).filter((name) => name.endsWith('.log'));
+    const later = `${'9'.padStart(16, '1')}-${'9'.padStart(16, '1')}-00000000`;
+    const former = JSON.parse(readFileSync(server.state('own-tracker', 'closed.json'), 'utf8')).former.directories[0];
+    assert.ok(log.some((name) => former.endsWith(name)));
+    writeFileSync(`${former}/${later}`, '');
+    safety.match(await server.fails('NEEDS_ATTENTION', 'server', 'open'), 'has grown');
+    rmSync(`${former}/${later}`);
+    await server.ok('server', 'open');
+    write('secret.txt', 'secret');
+    await team.settle();
+    safety.equal(await listed(), ['first.pdf', 'scan.pdf', 'secret.txt']);
+    safety.is(readFileSync(server.state('stored-groups', 'lab', 'first.pdf'), 'utf8'), 'first scan');
+    safety.not.ok(existsSync(eve.path('Team', 'secret.txt')));
+
+    // The tracker goes back to a disk image.
+    await server.ok('server', 'stop');
+    cpSync(server.state('own-tracker'), server.path('image'), { recursive: true });
+    await server.ok('server', 'start');
+    await server.ok('create_group', 'later');
+    await server.ok('server', 'stop');
+    rmSync(server.state('own-tracker'), { recursive: true });
+    renameSync(server.path('image'), server.state('own-tracker'));
+    await server.ok('server', 'start');
+    await until('the server closes', async () => (await server.status()).is_closed, { everyMs: 300 });
+    safety.match(await server.fails('NEEDS_ATTENTION', 'server', 'open'), '--replace');
+    assert.equal(await server.ok('server', 'open', '--yes'), { was_closed: true, is_new_timeline: true });
+    assert.not.ok((await server.status()).is_closed);
+    await team.settle();
+  }),
+);
+
+test.run();
