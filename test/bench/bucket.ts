@@ -162,6 +162,7 @@ async function measureLoss({ team, s3, world, add }: Site): Promise<void> {
   await next.text('offsite', 'restore', 'lab.recovery', 'Restored');
   print('mt offsite restore', (performance.now() - beganMs) / 1_000, 's');
   await next.text('server', 'start');
+  await next.ok('server', 'open');
   await next.ok('login', 'ann', 'pw-ann');
   const isServed = async () => (await next.mt('cat', 'lab', 'small/0/0.bin', '--timeout', '2')).code === 0;
   await until('the store serves a file', isServed, PATIENT);

@@ -127,6 +127,7 @@ testOrSkip(test, 'a server is one container with one volume, and another volume 
       '/old/lab.backup',
     );
     await start(second);
+    mt(second, 'server', 'open', '--yes');
     mt(second, 'login', 'ann', 'a password');
     assert.match(mt(second, 'list_members', 'lab'), 'ann');
   } finally {

@@ -187,4 +187,6 @@ export async function requireRestoredTeam(server: Container): Promise<void> {
     SLOWLY,
   );
   assert.is(status.earlier_backup, null);
+  assert.ok(status.is_closed);
+  await until('it opens', () => server.mt('server', 'open').catch(() => null), SLOWLY);
 }

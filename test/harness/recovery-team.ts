@@ -69,6 +69,7 @@ export class Team {
   async restore(recoveryFile = this.recoveryFile): Promise<OffsiteRestoreResult> {
     const restored = await this.server.ok<OffsiteRestoreResult>('offsite', 'restore', recoveryFile, 'back');
     await this.server.ok('server', 'start');
+    await this.server.ok('server', 'open');
     await this.server.ok('login', 'ann', 'pw-ann');
     return restored;
   }

@@ -51,6 +51,7 @@ for (const release of releasesSince('0.5.0'))
 
           await next.ok('server', 'restore', server.path('lab.backup'));
           safety.is((await next.ok('server', 'start', '--backup', 'Backups')).url, origin);
+          await next.ok('server', 'open');
           await next.ok('join', invitation.code, 'bob', 'pw-bob-of-lab');
           await next.ok('logout');
           await next.ok('login', 'ann', 'pw-ann');
@@ -95,6 +96,7 @@ for (const release of releasesSince('0.6.0'))
           const restored = await next.ok('offsite', 'restore', recovery, 'back', '--copy', released!.copy_id);
           safety.is(restored.missing, 0);
           await next.ok('server', 'start', '--backup', 'Backups');
+          await next.ok('server', 'open');
           await next.ok('login', 'ann', 'pw-ann');
           await next.ok('sync', 'lab', 'back/lab');
           await next.ok('wait', 'lab');

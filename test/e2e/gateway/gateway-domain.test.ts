@@ -156,6 +156,7 @@ testOrSkip(
       const { orderCount } = pebble;
       await next.ok('server', 'restore', 'lab.backup');
       await next.ok('server', 'start');
+      await next.ok('server', 'open');
       assert.equal([await site.visit(), pebble.orderCount], [serial, orderCount]);
       assert.is((await next.ok('server', 'renew')).domain, DOMAIN);
       assert.not.ok([serial, null].includes(await site.visit()));

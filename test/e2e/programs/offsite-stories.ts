@@ -190,6 +190,7 @@ async function restoreServer(site: Site): Promise<Computer> {
   );
   for (const step of steps.filter((one) => one.startsWith('mt ')))
     await next.text(...step.split(' ').slice(1), ...(step.startsWith('mt login') ? ['pw-ann'] : []));
+  await next.ok('server', 'open');
   assert.is((await next.ok('ignore', 'lab', '--why', 'salaries.txt')).ignored, true);
   assert.is((await answerOf(next, 9, 'offsite')).state, 'off');
   return next;

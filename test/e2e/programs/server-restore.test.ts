@@ -113,6 +113,7 @@ async function story(homes: Homes, add: (name: string, netns?: string) => Comput
   assert.match(said[0]!, /suspension and removal .* is undone.*: ann, bob\.[\s\S]*--second-factor required/);
   homes.move('dave', 30, 10);
   said.push(await next.text('server', 'start'), await joinHere(next), await next.text('sync', 'lab', 'Team'));
+  await next.ok('server', 'open');
   safety.not.match(said.join(), /create_group|Make a group/);
   assert.match(said[0]!, `Provide ${packages}`);
   assert.match(said[1]!, 'No download is offered');

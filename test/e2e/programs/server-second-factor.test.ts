@@ -82,6 +82,7 @@ testOrSkip(
     onLoopback(next, world);
     assert.match(await next.text('server', 'restore', 'lab.backup'), 'used recovery codes work again');
     await next.ok('server', 'start');
+    await next.ok('server', 'open');
     await next.fails('INVALID_INVITATION', 'join', issued, 'ann', 'the second one');
     await joinAgain(next);
   }),

@@ -85,6 +85,7 @@ testOrSkip(
     renameSync(server.state(), server.path('before-restore'));
     await server.ok('server', 'restore', newest);
     await server.ok(...start);
+    await server.ok('server', 'open');
     await server.ok('login', 'ann', 'pw-ann');
     assert.match(await server.text('list_groups'), 'lab');
     assert.is((await server.status()).earlier_backup, null);

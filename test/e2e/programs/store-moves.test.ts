@@ -109,6 +109,7 @@ testOrSkip(test, 'a late store gets every version, and keeps them through moves 
     const next = site.computer();
     await next.ok('offsite', 'restore', site.recoveryFile, 'back');
     await next.ok('server', 'start');
+    await next.ok('server', 'open');
     await next.ok('login', 'ann', 'pw-ann');
     await expectAll(next);
 
@@ -141,6 +142,7 @@ testOrSkip(test, 'a planned move keeps everything, and an older backup has the n
       for (const part of [stored, `mt offsite start ${site.path('bucket')}`]) safety.match(steps.join('\n'), part);
       cpSync(stored, next.path('groups'), { recursive: true });
       await next.ok('server', 'start', '--store', 'groups');
+      await next.ok('server', 'open');
       await next.ok('login', 'ann', 'pw-ann');
       return next;
     };
@@ -190,6 +192,7 @@ testOrSkip(
       const next = site.computer();
       await next.ok('offsite', 'restore', site.recoveryFile, 'back');
       await next.ok('server', 'start');
+      await next.ok('server', 'open');
       await next.ok('login', 'ann', 'pw-ann');
       await next.ok('sync', 'lab', 'back/lab');
       await expectServed(next, 'film', 'Raw/film.mov');

@@ -145,6 +145,7 @@ testOrSkip(
       const { steps } = await next.ok<OffsiteRestoreResult>('offsite', 'restore', site.recoveryFile, 'back');
       assert.not.match(steps.join('\n'), /mt (sync|keep)/);
       assert.is((await next.ok<{ store: { path: string } }>('server', 'start')).store.path, next.path('back'));
+      await next.ok('server', 'open');
       await untilWarned(next, 'OFFSITE', /since this server was restored/);
       await next.ok('offsite', 'stop');
       await untilNoWarning(next);
@@ -210,6 +211,7 @@ testDirectory(
       const contents = ['lab', 'lab+store', 'lab.unpublished'].map((name) => contentOf(next.path('back', name)));
       safety.equal(contents, [{ 'plan.txt': 'plan' }, { 'plan.txt': 'plan' }, { 'salaries.txt': 'private' }]);
       await next.ok('server', 'start');
+      await next.ok('server', 'open');
       await next.ok('login', 'ann', 'pw-ann');
       assert.is(await next.text('cat', 'lab', 'plan.txt'), 'plan');
       await next.ok('sync', 'lab', 'back/lab');

@@ -68,6 +68,7 @@ testOrSkip(
       const next = site.computer();
       await next.ok('offsite', 'restore', site.recoveryFile, 'back');
       await next.ok('server', 'start');
+      await next.ok('server', 'open');
       await next.ok('login', 'ann', 'pw-ann');
       const isInTrash = async (): Promise<boolean> => /letter/.test(await next.text('list_files', 'lab', '--removed'));
       await until('the store has declared its archive', isInTrash, POLL);

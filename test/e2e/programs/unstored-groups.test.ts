@@ -38,6 +38,7 @@ test(
     onLoopback(next, world);
     safety.match(await next.text('server', 'restore', server.path('lab.backup')), '--spooled');
     await next.ok('server', 'start');
+    await next.ok('server', 'open');
     await next.ok('login', 'ann', 'pw-ann');
     await next.ok('sync', 'lab', 'Team');
     cpSync(server.path('uploads/lab'), next.path('Team'), { recursive: true });
