@@ -187,6 +187,24 @@ atPage(
   },
 );
 
+atPage('editing a file of a group without a folder starts one with only that file', {}, async ({ page, a, b }) => {
+  const projects = new Folder(b.member, 'projects');
+  await b.member.ok('create_group', projects.group);
+  await a.member.ok('join_group', projects.group);
+  await b.member.ok('accept_request', projects.group, a.member.name);
+  projects.write({ 'budget.csv': 'budget', 'rest.txt': 'rest' });
+  await (await projects.sync()).ok('wait');
+  await a.member.ok('top_folder', a.member.path('Top'));
+
+  await page.goto(new URL('/#/group/projects', page.url()).href);
+  await page.getByLabel('Select budget.csv').check();
+  await page.getByRole('button', { name: /^(Edit|Keep) on this computer$/ }).click();
+  await row(page, 'budget.csv').getByText('Synced').waitFor();
+  assert.equal(new Folder(a.member, projects.group, a.member.path('Top/projects')).content(), {
+    'budget.csv': 'budget',
+  });
+});
+
 atPage('the warning about a single copy ends when the file arrives', {}, async ({ page, b }) => {
   await click(page, 'Pause');
   await page.getByText(': paused').waitFor();
