@@ -30,6 +30,10 @@ export const LINK_KEPT_BYTES_MAX = 2 ** 30;
 /** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
 export const LINKS_PER_GROUP_MAX = 10_000;
 export const LINKS_PER_USER_MAX = 1_000;
+/** How long after its expiry a link can still be extended. */
+export const EXPIRED_LINK_DAYS = 30;
+/** The most uploads that get a name which their visitor typed afterwards. */
+export const LATE_NAMED_FILES_MAX = 1_000;
 /** Trackers keep app passwords in memory, and check those of a group whenever a directory is moved or removed. */
 export const APP_PASSWORDS_PER_USER_MAX = 100;
 export const APP_NAME_LENGTH_MAX = 64;

@@ -164,6 +164,12 @@ export const RULES_SINCE = {
   logo: 11,
   /** A link's `hidden`, `set_link_hidden`, and a commit's `merged`. */
   linkScreening: 12,
+  /** An expired link keeps its record for a time, and can be extended. */
+  expiredLinks: 12,
+  /** `name_visitor`, and the reply to `link_upload`. */
+  lateVisitorNames: 12,
+  /** The `viewed` of a reported download. */
+  reportedViews: 12,
   /** The `items` of `purge`, `delete_leftover` and `report_leftover`. */
   completePurges: 12,
   /** A demotion revokes the invitations above the new role that the member has used. */

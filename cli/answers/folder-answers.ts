@@ -73,7 +73,10 @@ export const FOLDER_ANSWERS = {
 
   link: {
     'With a path': resultOf('create_link'),
-    'With only a group': v.strictObject({ links: resultOf('list_links').entries.links, ...ignoredUploadsField }),
+    'With only a group': v.strictObject({
+      ...v.pick(resultOf('list_links'), ['links', 'expired_links']).entries,
+      ...ignoredUploadsField,
+    }),
     'With `--revoke`': v.strictObject(linkFields),
     'With `--extend`': v.strictObject({ ...linkFields, expires_at: countSchema }),
     'With `--change`': v.strictObject({ ...linkFields, shows_hidden: v.boolean() }),

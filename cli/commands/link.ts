@@ -47,6 +47,7 @@ import {
   disclosureWarnings,
   LINK_MAKER_LABELS,
   reachNotes,
+  targetOf,
 } from '../render/links.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { quoteForShell } from '../render/quoted.ts';
@@ -185,7 +186,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     if (flags.change !== undefined) return await this.#change(group_id, linkIdOf(group_id, flags.change), flags.hidden);
     if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
     if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
-    if (flags.extend !== undefined) return await this.#extend(group_id, linkIdOf(group_id, flags.extend), flags.days!);
+    if (flags.extend !== undefined) return await this.#extend(group_id, linkIdOf(group_id, flags.extend), flags);
     if (flags.allow !== undefined) return await this.#allow(group_id, flags.allow as LinkMakers, flags.yes);
     if (args.path === undefined) return await this.#list(group_id);
     await this.#create(group_id, args.path, flags);
@@ -250,10 +251,12 @@ The link shows a file or a directory as it is now, to anybody who has its addres
 
   async #list(group_id: string): Promise<void> {
     const request = { group_id, timeout_ms: this.timeoutMs, check: 'thorough' as const };
-    const { allow, links } = await this.rpc('list_links', request, { unbounded: true });
+    const { allow, links, expired_links } = await this.rpc('list_links', request, { unbounded: true });
     const ignored_uploads = await ignoredUploadsOf(this.rpc.bind(this), group_id);
 
-    if (links.length === 0) this.note(`${group_id} has no links.`);
+    const all = [...links, ...(expired_links ?? [])];
+
+    if (all.length === 0) this.note(`${group_id} has no links.`);
     if (allow !== 'members') this.note(`${LINK_MAKER_LABELS[allow]} may make links.`);
     const rowOf = (link: LinkRow) => [
       link.link_id,
@@ -261,12 +264,17 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       link.user_id,
       formatTime(link.expires_at),
       describeLink(link),
-      link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state,
+      expired_links?.includes(link) ? 'expired' : stateOf(link),
       link.upload ? '' : describeDownloads(link, formatTime),
       describeReceived(link),
     ];
-    this.printResult({ links, ...(ignored_uploads.length > 0 && { ignored_uploads }) }, () =>
-      table(links.some(({ upload }) => upload) ? COLUMNS : COLUMNS.slice(0, -1), links.map(rowOf)),
+    const json = {
+      links,
+      ...(expired_links && { expired_links }),
+      ...(ignored_uploads.length > 0 && { ignored_uploads }),
+    };
+    this.printResult(json, () =>
+      table(all.some(({ upload }) => upload) ? COLUMNS : COLUMNS.slice(0, -1), all.map(rowOf)),
     );
 
     for (const link of links) {
@@ -276,6 +284,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     if (ignored_uploads.length > 0) this.warning(escapeForTerminal(describeIgnoredUploads(group_id, ignored_uploads)));
     if (links.some(({ state }) => state === 'suspended'))
       this.note(`To resume one: mt link ${group_id} --resume <link_id>`);
+    if (expired_links) this.note(`To extend one: mt link ${group_id} --extend <link_id> --days ${LINK_DAYS_DEFAULT}`);
   }
 
   async #revoke(group_id: string, link_id: string): Promise<void> {
@@ -289,10 +298,13 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     this.done({ group_id, link_id, shows_hidden: hidden }, `The link ${link_id} now ${effect}.`);
   }
 
-  async #extend(group_id: string, link_id: string, days: string): Promise<void> {
-    const life_ms = parseDays('--days', days, LINK_TTL_MS_MAX);
-    const link = (await this.rpc('list_links', { group_id })).links.find((row) => row.link_id === link_id);
+  async #extend(group_id: string, link_id: string, flags: LinkFlags): Promise<void> {
+    const life_ms = parseDays('--days', flags.days!, LINK_TTL_MS_MAX);
+    const { links, expired_links = [] } = await this.rpc('list_links', { group_id });
+    const link = [...links, ...expired_links].find((row) => row.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
+    if (expired_links.includes(link))
+      await this.#confirmIf(describeExposedUploads(targetOf(link), links), 'Extend the link?', flags.yes);
     const { expires_at } = await this.rpc('extend_link', { group_id, link_id, life_ms });
     this.done({ group_id, link_id, expires_at }, `The link ${link_id} now lasts until ${formatTime(expires_at)}.`);
     if (link.state === 'suspended')
@@ -334,6 +346,10 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     await this.rpc('allow_links', { group_id, allow });
     this.done({ group_id, allow }, `${LINK_MAKER_LABELS[allow]} may make links in ${group_id} now.`);
   }
+}
+
+function stateOf(link: LinkRow): string {
+  return link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state;
 }
 
 /** Reads a new link's mode, lifetime, upload limits and texts from the flags. @throws MtError INVALID_ARGUMENT */

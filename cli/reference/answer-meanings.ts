@@ -356,6 +356,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   hidden: 'The first files that visitors can read although they have a hidden or ignored name',
   'link.left_out, create_link.left_out': 'The first files that the link leaves out, because a name begins with a dot',
   shows_hidden: 'It also shows names that begin with a dot',
+  expired_links: 'The links that have expired, and can still be extended',
   deleted_files: 'The files that a plain link leaves out, because they were deleted',
   unkept: 'The first files that an edit may take out of the link, because no keeper or archive has them',
   unhosted: "The first files that need a member's computer to be on",

@@ -47,6 +47,7 @@ export const AUDIT_TYPES: Readonly<Record<string, readonly [meaning: string, ...
     'link_id',
     'path',
     'snapshot',
+    'viewed',
     'count',
   ],
   downloads_counted: ["A credential's further downloads of a day, without their paths", 'kind', 'link_id', 'count'],
@@ -118,6 +119,7 @@ export const AUDIT_DETAILS: Readonly<Record<string, readonly [type: string, mean
   store: ['`true`', "The member is the server's store"],
   stored: ['string', 'As in `mt store`'],
   url: ['string or null', 'null if the address was removed'],
+  viewed: ['`true`', 'The viewer read it, to show it or as the next picture'],
   uses: ['number', 'How many people the invitation admits'],
   version: ['number', "The version of the log's rules"],
 };

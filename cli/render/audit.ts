@@ -105,7 +105,8 @@ const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
   server_named: ({ detail }) => `changed the server's name ${named(detail)}`,
   gateway_changed: ({ detail }) => `set the server's address to ${detail.url ?? 'none'}`,
   limits_changed: () => "changed the server's limits or policies",
-  downloaded: ({ path, detail }) => `downloaded ${path}${fromSnapshot(detail)}${through(detail)}${times(detail)}`,
+  downloaded: ({ path, detail }) =>
+    `${detail.viewed ? 'viewed' : 'downloaded'} ${path}${fromSnapshot(detail)}${through(detail)}${times(detail)}`,
   downloads_counted: ({ group, detail }) =>
     `downloaded ${plural(Number(detail.count), 'more file')} from ${group}${through(detail)}`,
 };

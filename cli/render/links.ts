@@ -68,14 +68,21 @@ export function describeEndedLinks(
   return `${length === 1 ? '1 link stops' : `${length} links stop`} working for good. Changing the setting back does not undo that.`;
 }
 
+interface LinkTarget {
+  readonly path: string;
+  readonly mode: LinkMode;
+  readonly hidden?: boolean | undefined;
+}
+
+export function targetOf({ path, upload, newest, shows_hidden }: LinkRow): LinkTarget {
+  return { path, mode: upload ? 'upload' : newest ? 'newest' : 'fixed', hidden: shows_hidden };
+}
+
 /**
  * Warns that visitors' uploads would be visible through a download link, if this link joined the others. The result
  * contains untrusted paths. @returns null if they would not.
  */
-export function describeExposedUploads(
-  { path, mode, hidden = false }: { path: string; mode: LinkMode; hidden?: boolean | undefined },
-  links: readonly LinkRow[],
-): string | null {
+export function describeExposedUploads({ path, mode, hidden }: LinkTarget, links: readonly LinkRow[]): string | null {
   if (mode === 'upload') {
     const outer = links.find((link) => link.newest && isShownBy(link.path, path, link.shows_hidden));
     if (!outer) return null;

@@ -90,8 +90,8 @@ export function ticketBearerStatus(
 ): 'valid' | 'logged_out' | 'left' {
   const daemon = state.users.get(user_id)?.daemons.get(fingerprint);
   if (!daemon?.session) {
-    const isMeant = ({ terms, suspension }: Link) =>
-      terms.fingerprint === fingerprint && terms.maker.id === user_id && suspension === null;
+    const isMeant = ({ terms, isOpen }: Link) =>
+      terms.fingerprint === fingerprint && terms.maker.id === user_id && isOpen;
     const isApp = state.appPasswords.withKey(user_id, fingerprint).some(({ terms }) => terms.group.id === group_id);
     return isApp || state.gateway.linksIn(group_id).some(isMeant) ? 'valid' : 'logged_out';
   }

@@ -481,12 +481,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ...(['text', 'text', 'text', 'text', 'text', 'text', 'flag', 'text', 'count'] as const),
       ...(['count', 'count', 'count', 'count', 'count', 'count'] as const),
       ...(['count', 'count', 'count', 'text', 'text'] as const),
-      ...(['text', 'flag', 'text', 'text', 'flag', 'count', 'text', 'text', 'text', 'flag'] as const),
+      ...(['text', 'flag', 'text', 'text', 'flag', 'count', 'text', 'text', 'text', 'flag', 'flag'] as const),
     ],
     (resolver, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
       const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash, ...later] = more;
       const [computer = '', isLive = false, loss, doubt, isPartial = false, purged = 0, ...texts] = later;
-      const [directories, title = '', note = '', showsHidden = false] = texts;
+      const [directories, title = '', note = '', showsHidden = false, isExpired = false] = texts;
       const link = new Link({
         id,
         group: resolver.group(group),
@@ -513,7 +513,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
       link.losses = { isPartial, purged };
       const pairs = directories ? directories.split(' ').map((pair) => pair.split(':')) : [];
       link.directories = new Map(pairs.map(([key, entryId]) => [key!, Number(entryId)]));
-      return added(Object.assign(link, { files, bytes }), (record) => resolver.state.gateway.addLink(record));
+      return added(Object.assign(link, { files, bytes, isExpired }), (record) =>
+        resolver.state.gateway.addLink(record),
+      );
     },
     15,
   ),

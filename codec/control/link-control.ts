@@ -4,7 +4,13 @@ import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { LINK_DAYS_DEFAULT, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../limits.ts';
 import { DAY_MS } from '../time.ts';
-import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } from '../tracker/link-api.ts';
+import {
+  linkIdSchema,
+  linkListEntries,
+  linkPasswordSchema,
+  linkRowSchema,
+  newLinkEntries,
+} from '../tracker/link-api.ts';
 import { change, read } from './control-method.ts';
 
 /** What a link discloses. The lists may be cut; their counts are not. */
@@ -79,7 +85,11 @@ export const linkControl = {
    */
   list_links: read(
     { group_id: idSchema, check: v.optional(v.picklist(['quick', 'thorough'])) },
-    v.strictObject(linkListEntries),
+    v.strictObject({
+      ...linkListEntries,
+      /** The links that have expired, and can still be extended. Absent if there are none. */
+      expired_links: v.optional(v.array(linkRowSchema)),
+    }),
   ),
   /** Lists the first files that only a gateway has, and that this computer's folder or the group's rules ignore. */
   list_ignored_uploads: read({ group_id: idSchema }, v.strictObject({ uploads: v.array(ignoredUploadSchema) })),

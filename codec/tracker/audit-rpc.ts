@@ -14,6 +14,7 @@
 //   downloaded          `kind` (browser, app or link), `link_id`, `path` and `count`. There is one row for each
 //                       credential, file and hour, with the first address.
 //                       `snapshot`, if one was read. It is null where `path` is.
+//                       `viewed`, if the file was only shown in the viewer. Views have rows of their own.
 //   downloads_counted   The same without `path`, for a credential's downloads beyond DOWNLOADS_NAMED_PER_DAY_MAX rows.
 //
 // A row about a link or a file has `path`, which is null outside the operator's own groups. The flags in `detail` are
@@ -76,6 +77,8 @@ const downloadSchema = v.strictObject({
   path: v.nullable(v.union([v.literal(''), groupPathSchema])),
   /** The snapshot that `path` was read from. */
   snapshot: since(RULES_SINCE.snapshotPasswords, v.optional(idSchema)),
+  /** The viewer has read the file, which is no download of a link. */
+  viewed: since(RULES_SINCE.reportedViews, v.optional(v.literal(true))),
   address: v.pipe(v.string(), v.maxLength(HOST_LENGTH_MAX)),
   /** The requests that began at the first byte. A player's further ranges add none. */
   count: v.pipe(countSchema, v.maxValue(REPORTED_COUNT_MAX)),

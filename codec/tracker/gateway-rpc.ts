@@ -23,7 +23,7 @@ import {
   sha256Schema,
   tokenSchema,
 } from '../ids.ts';
-import { MANIFEST_BYTES_MAX, OTHER_ADDRESSES_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
+import { LATE_NAMED_FILES_MAX, MANIFEST_BYTES_MAX, OTHER_ADDRESSES_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { batchReads } from './batch.ts';
@@ -35,6 +35,7 @@ import {
   linkListEntries,
   linkModeSchema,
   linkPasswordSchema,
+  listedLinkSchema,
   newLinkEntries,
   visitorNameSchema,
 } from './link-api.ts';
@@ -75,6 +76,11 @@ const passSchema = v.strictObject({
 /** What a gateway presents to the trackers to read on behalf of a link's visitor or an app. */
 export type LinkPass = v.InferOutput<typeof passSchema>;
 
+export const lateNameEntries = {
+  log_indexes: v.pipe(v.array(countSchema), v.maxLength(LATE_NAMED_FILES_MAX)),
+  visitor_name: visitorNameSchema,
+};
+
 const linkViewSchema = v.strictObject({
   link_id: linkIdSchema,
   user_id: idSchema,
@@ -87,6 +93,8 @@ const linkViewSchema = v.strictObject({
   is_partial: v.boolean(),
   /** This upload link takes no files while its group is archived. */
   is_closed: v.optional(v.literal(true)),
+  /** A download link shows what arrives through this upload link. */
+  is_shown: v.optional(v.literal(true)),
   /**
    * The revision of the latest purge that took files out of the link, also out of the revisions before it,
    * or of the latest `set_link_hidden`.
@@ -241,8 +249,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         from: v.nullable(linkIdSchema),
         /** Look for the files of fixed links that no computer has. */
         check: v.optional(v.literal(true)),
+        /** Also list the expired links that can still be extended. */
+        expired: v.optional(v.literal(true)),
       }),
-      result: v.strictObject({ ...linkListEntries, next: v.nullable(linkIdSchema) }),
+      result: v.strictObject({ ...linkListEntries, links: v.array(listedLinkSchema), next: v.nullable(linkIdSchema) }),
     },
     /**
      * For members: what a link shows now, sorted by path, or would show if it were resumed. Pass
@@ -323,8 +333,11 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         directory: v.optional(visitorDirectorySchema),
         visitor_name: v.optional(visitorNameSchema),
       }),
-      result: nothing,
+      /** `log_index`, since log rules 12, identifies the upload for `name_visitor`. */
+      result: v.strictObject({ log_index: v.optional(countSchema) }),
     },
+    /** Records a name that a visitor has typed after these uploads. The gateway vouches that they are that visitor's. */
+    name_visitor: { params: v.strictObject({ request, pass: passSchema, ...lateNameEntries }), result: nothing },
 
     /** Renews the leases of the caller's spools. If one is not `online`, the gateway must `resume_spools`. */
     gateway_heartbeat: {

@@ -113,6 +113,10 @@ export const linkRowSchema = v.strictObject({
 });
 export type LinkRow = v.InferOutput<typeof linkRowSchema>;
 
+/** A link as the trackers list it. */
+export const listedLinkSchema = v.strictObject({ ...linkRowSchema.entries, is_expired: v.optional(v.literal(true)) });
+export type ListedLink = v.InferOutput<typeof listedLinkSchema>;
+
 /** The links that a retirement has suspended. Absent if there are none. */
 export const suspendedLinksSchema = v.optional(v.array(v.strictObject({ group_id: idSchema, link_id: linkIdSchema })));
 export type SuspendedLinks = NonNullable<v.InferOutput<typeof suspendedLinksSchema>>;

@@ -6,6 +6,7 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { CreatedLink } from '../../../codec/control/link-control.ts';
 import type { Id } from '../../../codec/ids.ts';
 import {
+  EXPIRED_LINK_DAYS,
   LINK_DAYS_DEFAULT,
   LINK_TTL_MS_MAX,
   LINK_UPLOAD_BYTES_DEFAULT,
@@ -29,6 +30,7 @@ import {
   disclosureWarnings,
   LINK_MAKER_LABELS,
   reachNotes,
+  targetOf,
 } from '../../render/links.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
@@ -54,6 +56,7 @@ const GB_BYTES = 2 ** 30;
 /** Keeps the limit in bytes a safe integer. */
 const GB_MAX = 1_000_000;
 const KEPT_FOR_30_DAYS = 'If a file is changed, this link offers the old version for only 30 more days.';
+const EXPIRED = `expired: it can be extended for ${EXPIRED_LINK_DAYS} days after its end`;
 const SHOWS_HIDDEN = 'Anybody who has this link will be able to read its hidden files, such as .env.';
 const MODES: Readonly<Record<LinkMode, string>> = {
   fixed: 'Download it as it is now',
@@ -82,7 +85,7 @@ export function LinkButton({ groupId, entry, isOpen }: LinkButtonProps) {
     label: 'Make a link to this folder',
     text: (
       <>
-        <Icon name="cloud" />
+        <Icon name="link" />
         <span class="if-wide">Make a link</span>
       </>
     ),
@@ -244,6 +247,8 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const { data, problem, refresh } = useQuery('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (data === null) return <Loading problem={problem} />;
 
+  const { expired_links: expired = [] } = data;
+  const all = [...data.links, ...expired.toReversed()];
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
     attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
@@ -257,7 +262,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
 
   return (
     <div class="links">
-      {data.links.length === 0 && (
+      {all.length === 0 && (
         <div class="empty">
           <h2>No links</h2>
           <p class="quiet">
@@ -268,7 +273,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
         </div>
       )}
       <ul class="cards">
-        {data.links.map((link) => (
+        {all.map((link) => (
           <li key={link.link_id}>
             <Icon name={link.has_password ? 'lock' : 'cloud'} />
             <span class="name">
@@ -281,20 +286,29 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
                   link.downloads !== undefined &&
                   ` · downloaded: ${describeDownloads(link, formatWhen)}`}
               </span>
+              {expired.includes(link) && <strong>{EXPIRED}</strong>}
               {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}
-              {mayChange(link) && !link.upload && (
+              {mayChange(link) && !link.upload && !expired.includes(link) && (
                 <HiddenCheckbox
                   checked={link.shows_hidden === true}
                   onChange={(hidden) => setHidden(link.link_id, hidden)}
                 />
               )}
             </span>
-            {link.state === 'suspended' && mayChange(link) && (
+            {link.state === 'suspended' && mayChange(link) && !expired.includes(link) && (
               <ResumeButton groupId={group_id} link={link} onResumed={refresh} />
             )}
             {mayChange(link) && link.state !== 'gone' && (
               <DialogButton text="Extend" label={`Extend the link to ${link.path || 'all files'}`}>
-                {(close) => <ExtendDialog groupId={group_id} link={link} onExtended={refresh} onClose={close} />}
+                {(close) => (
+                  <ExtendDialog
+                    groupId={group_id}
+                    link={link}
+                    unexpired={data.links}
+                    onExtended={refresh}
+                    onClose={close}
+                  />
+                )}
               </DialogButton>
             )}
             {mayChange(link) && (
@@ -355,13 +369,17 @@ function MakersSetting({ groupId: group_id, allow, onChanged }: MakersProps) {
 interface ExtendProps {
   readonly groupId: Id;
   readonly link: LinkRow;
+  /** The group's links that have not expired. */
+  readonly unexpired: readonly LinkRow[];
   readonly onExtended: () => Promise<void>;
   readonly onClose: () => void;
 }
 
-function ExtendDialog({ groupId, link, onExtended, onClose }: ExtendProps) {
+function ExtendDialog({ groupId, link, unexpired, onExtended, onClose }: ExtendProps) {
+  const isExpired = !unexpired.includes(link);
+  const exposure = isExpired && describeExposedUploads(targetOf(link), unexpired);
   const daysLeft = Math.min(Math.max(Math.ceil((link.expires_at - Date.now()) / DAY_MS), 1), DAYS_MAX);
-  const [days, setDays] = useState(String(Math.min(daysLeft + LINK_DAYS_DEFAULT, DAYS_MAX)));
+  const [days, setDays] = useState(String(Math.min((isExpired ? 0 : daysLeft) + LINK_DAYS_DEFAULT, DAYS_MAX)));
   const life_ms = Number(days) * DAY_MS;
   const isLater = Number(days) >= daysLeft && Number(days) <= DAYS_MAX;
 
@@ -380,7 +398,12 @@ function ExtendDialog({ groupId, link, onExtended, onClose }: ExtendProps) {
       onSubmit={extend}
       onClose={onClose}
     >
-      <p>The link ends on {formatWhen(link.expires_at)}. Its address stays the same when you extend it.</p>
+      <p>
+        {isExpired
+          ? 'The link has expired. It will work again for everybody who has its address.'
+          : `The link ends on ${formatWhen(link.expires_at)}. Its address stays the same when you extend it.`}
+      </p>
+      {exposure && <p>{exposure}</p>}
       <DaysField min={daysLeft} value={days} onInput={setDays} />
       <p role="status">
         {isLater ? `It will end on ${formatWhen(Date.now() + life_ms)}.` : `Enter ${daysLeft} to ${DAYS_MAX} days.`}

@@ -22,6 +22,7 @@ import { useDrop } from '../transfers/use-drop.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 import { Deliveries, type Delivery, type Outcome, recall, remember } from './delivery.ts';
+import { LateName } from './late-name.ts';
 
 const EMPTY_DIRECTORY: Skip = { skipped: 'This folder is empty.' };
 /** The task of a file that arrived before a reload. It counts as uploaded. */
@@ -34,6 +35,7 @@ const form = document.querySelector('form')!;
 const endpoint = form.dataset.endpoint!;
 const nameField = form.querySelector<HTMLInputElement>('[name=visitor_name]')!;
 const NAME_KEY = 'visitor name';
+const lateName = new LateName(endpoint, nameField);
 const deliveries = new Deliveries(endpoint);
 /** The deliveries that a reload has cut off, until they continue. */
 const interrupted = signal(deliveries.unfinished);
@@ -50,6 +52,9 @@ function UploadPage(): JSX.Element {
 
   return (
     <>
+      <p class="quiet" role="status">
+        {lateName.status}
+      </p>
       {interrupted.value.map((delivery) => (
         <p key={delivery.listing.key} class="problem" role="status">
           {describeInterruption(delivery)}
@@ -101,14 +106,15 @@ function Picker({ text, isForDirectory }: { text: string; isForDirectory: boolea
 
 function send(items: readonly DroppedItem[]): void {
   document.getElementById('room')?.remove();
+  const visitorKey = lateName.beginDrop();
   // A picker returns the files in any order.
   enqueue(
     items.toSorted((a, b) => (a.path < b.path ? -1 : 1)),
-    planDrop,
+    (some) => planDrop(some, visitorKey),
   );
 }
 
-async function planDrop(items: readonly DroppedItem[]): Promise<(Task | Skip)[]> {
+async function planDrop(items: readonly DroppedItem[], visitorKey: string | null): Promise<(Task | Skip)[]> {
   const plans = new Map<number, Task | Skip>();
   const files: { path: string; content: File; at: number }[] = [];
   for (const [at, item] of items.entries()) {
@@ -127,7 +133,12 @@ async function planDrop(items: readonly DroppedItem[]): Promise<(Task | Skip)[]>
     ofDrop.push(delivery);
     for (const [position, { path, content, at }] of some.entries()) {
       const index = indexes[position]!;
-      const metadata = { filename: path, key: `${key}-${index}`, ...(directory && { directory_key: key }) };
+      const metadata = {
+        filename: path,
+        key: `${key}-${index}`,
+        ...(directory && { directory_key: key }),
+        ...(visitorKey && { visitor_key: visitorKey }),
+      };
       const task = taskOf(content, metadata, (outcome) => {
         delivery.mark(index, outcome);
         forgetIfComplete();

@@ -1,6 +1,7 @@
 // The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or
 // a password.
 
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { requireNonOperator, requireOperator, requireOperatorRole, seesPaths } from '../../state/access/operator.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -108,6 +109,8 @@ const reportDownloads: Handler<'report_downloads'> = async (
   await context.engine.readBarrier(timeoutMs);
   // Nobody else may fill the log.
   requireReporter(context.state(), fingerprint);
+  // Under earlier rules a view counts as a download, rather than missing from the trail.
+  if (context.state().version < RULES_SINCE.reportedViews) for (const download of downloads) delete download.viewed;
   return proposeAs(
     context.engine,
     { request, session: null, fingerprint },

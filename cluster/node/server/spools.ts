@@ -17,6 +17,7 @@ import { isMember, mayUseGroup, ticketBearerStatus } from '../../state/lookups.t
 import { addressOf } from '../../state/model/records.ts';
 import { findLink } from '../../state/queries/link-queries.ts';
 import { syncedGroups } from '../../state/queries/receivers.ts';
+import { countsAsGateway } from '../../state/rules/gateway/gateway-keys.ts';
 import { checkSpooled, listSpoolClaims, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
 import { placeCall } from './call-peer.ts';
 import { hasStoredReply, proposeAs, requireMember } from './commands.ts';
@@ -54,6 +55,16 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
   };
   const requester = { request, session: null, fingerprint };
   return proposeAs(context.engine, requester, 'link_upload', payload, { timeoutMs, manifest });
+};
+
+const nameVisitor: Handler<'name_visitor'> = async (context, { fingerprint }, params, { timeoutMs }) => {
+  const { request, pass, ...named } = params;
+  await context.engine.readBarrier(timeoutMs);
+  requireUnlocked(context, pass);
+  // Nobody else may fill the log.
+  if (!countsAsGateway(context.state(), fingerprint)) throw new MtError('FORBIDDEN', 'Only a gateway names visitors');
+  const payload = { secret_hash: hashLinkSecret(pass.secret), ...named };
+  return proposeAs(context.engine, { request, session: null, fingerprint }, 'name_visitor', payload, { timeoutMs });
 };
 
 export function decodeUploadManifest(bytes: Uint8Array) {
@@ -174,6 +185,7 @@ const watchCalls: Handler<'watch_calls'> = (context, caller, _params, call) =>
 export const spoolHandlers = {
   upload,
   link_upload: linkUpload,
+  name_visitor: nameVisitor,
   gateway_heartbeat: heartbeat,
   resume_spools: logged('resume_spools'),
   release_spooled: logged('release_spooled'),

@@ -156,6 +156,7 @@ const RIGHTS: { readonly [T in CommandType]: Row<T> } = {
   store_login:                  [yes,         no,          no,          yes,         yes],
   unlock_failed:                [yes,         no,          no,          yes,         yes],
   link_upload:                  [byRule,      no,          no,          byRule,      yes],
+  name_visitor:                 [byRule,      no,          no,          yes,         yes],
   app_edit:                     [byRule,      no,          no,          byRule,      byRule],
   app_upload:                   [byRule,      no,          no,          byRule,      byRule],
   resume_spools:                [yes,         no,          no,          yes,         yes],

@@ -22,6 +22,7 @@ import { auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/a
 import { hashedCodeSchema, recoveryHashesSchema, totpSecretSchema } from '../../../codec/tracker/factor-rpc.ts';
 import {
   browserSchema,
+  lateNameEntries,
   spoolPayloads,
   uploadEntries,
   visitorDirectorySchema,
@@ -245,6 +246,7 @@ export const payloads = {
       ...contentFields,
     }),
   ),
+  name_visitor: since(RULES_SINCE.lateVisitorNames, v.strictObject({ secret_hash: sha256Schema, ...lateNameEntries })),
   ...spoolPayloads,
   // App passwords: codec/tracker/app-rpc.ts.
   create_app_password: since(RULES_SINCE.appPasswords, v.strictObject(createAppPasswordEntries)),

@@ -81,6 +81,15 @@ export class Events {
     return type === 'received' ? this.visitors.first('age', 'tree = ? AND log_index = ?', tree, log_index) : undefined;
   }
 
+  /** Sets the visitor's name of a log entry, provided that the history has it as an upload through this maker's link. */
+  nameVisitor({ number: tree }: Group, { maker, logIndex }: { maker: string; logIndex: number }, name: string): void {
+    const event = this.table.first('age', "tree = ? AND log_index = ? AND type = 'received'", tree, logIndex);
+    if (event?.user !== maker) return;
+    const before = this.visitorOf(event);
+    if (before) this.visitors.delete(before);
+    this.visitors.insert({ tree, log_index: logIndex, name });
+  }
+
   /** Yields the group's events after a key, oldest first, optionally for one file only. */
   after({ number }: Group, key: EventKey, file: string | null = null): Generator<HistoryEvent> {
     return paged<HistoryEvent>((last, limit) => {

@@ -83,6 +83,11 @@ export class Link extends StateRecord {
    */
   loss: (typeof LINK_ENTRY_SUSPENSIONS)[number] | null = null;
   doubt: (typeof LINK_TRUST_SUSPENSIONS)[number] | null = null;
+  /**
+   * The link has expired, and `terms.endsAt` is when its record is deleted. Until then it follows its entry, and is
+   * suspended or revoked like any other, since it may be extended.
+   */
+  isExpired = false;
   losses: LinkLosses = { isPartial: false, purged: 0 };
   /** What has arrived through an upload link. */
   files = 0;
@@ -99,6 +104,11 @@ export class Link extends StateRecord {
     return this.doubt ?? this.loss;
   }
 
+  /** Whether it is neither suspended nor recorded as expired. */
+  get isOpen(): boolean {
+    return this.suspension === null && !this.isExpired;
+  }
+
   row(): Row {
     const { id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, password } = this.terms;
     const { endsAt, expiresAt, filesMax, bytesMax, isLive, computer, title, note, showsHidden } = this.terms;
@@ -106,7 +116,8 @@ export class Link extends StateRecord {
     const { isPartial, purged } = this.losses;
     const later = [computer, isLive, this.loss ?? '', this.doubt ?? '', isPartial, purged];
     const directories = [...this.directories].map(([key, id]) => `${key}:${id}`).join(' ');
-    if (showsHidden) later.push(directories, title, note, true);
+    if (this.isExpired) later.push(directories, title, note, showsHidden, true);
+    else if (showsHidden) later.push(directories, title, note, true);
     else if (title || note) later.push(directories, title, note);
     else if (directories) later.push(directories);
     const more = later.some(Boolean) ? later : [];
@@ -322,10 +333,14 @@ export class GatewayRecords {
     link.terms = { ...link.terms, ...target, revision: link.terms.group.tree?.revision ?? 0 };
   }
 
-  setExpiry(link: Link, end: Pick<LinkTerms, 'endsAt' | 'expiresAt'>): void {
+  setExpiry(
+    link: Link,
+    { isExpired, ...end }: Pick<LinkTerms, 'endsAt' | 'expiresAt'> & Pick<Link, 'isExpired'>,
+  ): void {
     this.#records.update(link);
     this.linksByExpiry.delete(link);
     link.terms = { ...link.terms, ...end };
+    link.isExpired = isExpired;
     this.linksByExpiry.insert(link, link);
   }
 

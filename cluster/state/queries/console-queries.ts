@@ -152,7 +152,7 @@ export function listAllLinks(state: State, actor: Actor, { user_id, ...params }:
       if (id < afterGroup || !state.gateway.hasLinksIn(id)) continue;
       for (const link of state.gateway.linksIn(id)) {
         const isMeant = (maker ?? link.terms.maker) === link.terms.maker && !isPastDate(link.terms, nowMs);
-        if (isMeant && (id > afterGroup || link.terms.id > afterId)) yield link;
+        if (isMeant && !link.isExpired && (id > afterGroup || link.terms.id > afterId)) yield link;
       }
     }
   }

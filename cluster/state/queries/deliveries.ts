@@ -47,6 +47,11 @@ interface Known {
 /** Every member's desktop polls, so each event is read only once. */
 const cache = new WeakMap<Group, Known>();
 
+/** Has the group's events read again, after a visitor's name has changed. */
+export function forgetDeliveries(group: Group): void {
+  cache.delete(group);
+}
+
 /** Returns the recent deliveries through the caller's upload links, newest first. */
 export function listDeliveries(state: State, actor: Actor, nowMs: number): { deliveries: Delivery[] } {
   const { daemon } = requireSession(state, actor);

@@ -1,7 +1,7 @@
 // What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the
 // uploads that wait at a gateway.
 
-import type { LinkedFile, LinkRow } from '../../../codec/tracker/link-api.ts';
+import type { LinkedFile, LinkRow, ListedLink } from '../../../codec/tracker/link-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { mayCreateLink, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
@@ -29,16 +29,22 @@ const PATHS_READ_MAX = 2_000;
 export function listLinks(
   state: State,
   actor: Actor,
-  params: GroupParams & { readonly from: string | null; readonly check?: true | undefined },
+  params: GroupParams & {
+    readonly from: string | null;
+    readonly check?: true | undefined;
+    readonly expired?: true | undefined;
+  },
   servablePiecesOf = allPiecesServable,
   nowMs = 0,
 ) {
   const group = requireGroupAsMember(state, actor, params.group_id);
+  const isExpired = (link: Link): boolean => link.isExpired || isPastDate(link.terms, nowMs);
+  const withExpired = params.expired && state.version >= RULES_SINCE.expiredLinks;
   const all = state.gateway
     .linksIn(group.id, params.from ?? undefined)
-    .filter(({ terms }) => !isPastDate(terms, nowMs));
+    .filter((link) => withExpired || !isExpired(link));
 
-  const links: LinkRow[] = [];
+  const links: ListedLink[] = [];
   let readCount = 0;
   for (const link of all) {
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
@@ -47,7 +53,10 @@ export function listLinks(
         ? checkFiles(state, link, makeAvailabilityOf(servablePiecesOf))
         : null;
     const use = state.version >= RULES_SINCE.audit && downloadsOf(state, link);
-    links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
+    const row: ListedLink = { ...rowOf(link), ...use, ...checked?.fields };
+    if (link.suspension) row.state = 'suspended';
+    if (isExpired(link)) row.is_expired = true;
+    links.push(row);
     readCount += checked?.readCount ?? 0;
   }
 

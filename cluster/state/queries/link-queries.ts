@@ -67,7 +67,7 @@ export function requireLink(state: State, secretHash: string, elapsedMs: number,
 /** Returns the public link with this secret hash, or null if it is unknown, expired or suspended. */
 export function findLink(state: State, secretHash: string, elapsedMs: number): Link | null {
   const link = state.gateway.links.get(secretHash.slice(0, LINK_ID_LENGTH));
-  const isOpen = link?.terms.secretHash === secretHash && link.terms.endsAt > elapsedMs && link.suspension === null;
+  const isOpen = link?.terms.secretHash === secretHash && link.terms.endsAt > elapsedMs && link.isOpen;
   return isOpen ? link : null;
 }
 
@@ -94,6 +94,7 @@ export function linkViewOf(state: State, link: Link): LinkView {
     revision: mode === 'fixed' ? revision : null,
     is_partial: isPartial,
     ...(mode === 'upload' && group.isArchived && { is_closed: true }),
+    ...(mode === 'upload' && showsUploads(state, link) && { is_shown: true }),
     ...(mode === 'upload' && state.version >= RULES_SINCE.visitorDirectories && { takes_directories: true }),
     ...(mode === 'upload' && state.version >= RULES_SINCE.visitorNames && { takes_names: true }),
     ...(purged > 0 && { purged }),
@@ -107,6 +108,14 @@ export function linkViewOf(state: State, link: Link): LinkView {
     },
     room: mode === 'upload' ? room : null,
   };
+}
+
+/** Reports whether another link shows what arrives through this one, or will once it is resumed. */
+function showsUploads({ gateway }: State, { terms: { group, path } }: Link): boolean {
+  return gateway.linksIn(group.id).some((other) => {
+    const { mode, path: root } = other.terms;
+    return mode === 'newest' && !other.isExpired && (path === root || isBelow(path, root)) && !isHidden(other, path);
+  });
 }
 
 interface PathParams {

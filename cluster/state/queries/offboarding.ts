@@ -59,6 +59,11 @@ export function linksOf(state: State, user: User, groups: readonly Group[] = gro
   return groups.flatMap(({ id }) => state.gateway.linksIn(id)).filter(({ terms }) => terms.maker === user);
 }
 
+/** Counts the links that have not expired. A change affects the others too, but no visitor notices that. */
+export function countUnexpired(links: readonly Link[]): number {
+  return links.filter(({ isExpired }) => !isExpired).length;
+}
+
 /** Returns the links that were, or may have been, created on this computer. */
 function linksMadeOn(state: State, { user, fingerprint }: Daemon): Link[] {
   return linksOf(state, user).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
@@ -93,7 +98,7 @@ export function planSuspension(state: State, user: User, viewer: Viewer): Suspen
   return {
     user_id: user.id,
     computers: computers.filter(({ session }) => session !== null).length,
-    suspended_links: linksOf(state, user).filter(({ doubt }) => doubt === null).length,
+    suspended_links: countUnexpired(linksOf(state, user).filter(({ doubt }) => doubt === null)),
     only_copies: sum(
       departures.map(
         (departure) => withRecorded(state, departure.group, user, lostFiles(state, departure, viewer)).count,
@@ -147,7 +152,9 @@ export function planComputerRetirement(
     only_copies: all.flatMap(({ only_copies }) => only_copies),
     ...(unnamed > 0 && { unnamed }),
     ...otherLosses(state, departures, viewer),
-    suspended_links: links.filter(({ terms, doubt }) => doubt === null && (stolen || terms.mode !== 'fixed')).length,
+    suspended_links: countUnexpired(
+      links.filter(({ terms, doubt }) => doubt === null && (stolen || terms.mode !== 'fixed')),
+    ),
     ended_app_passwords: (theft?.apps ?? apps).length,
     ended_browsers: stolen ? browsers.length : 0,
     ended_invitations: stolen ? openInvitationCount(state, user) + revoked_invitations.length : 0,
@@ -165,7 +172,7 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
   return {
     ...makeNamer(viewer)(group, withRecorded(state, group, user, lostFiles(state, departure, viewer))),
     ...otherLosses(state, [departure], viewer),
-    ended_links: linksOf(state, user, [group]).length,
+    ended_links: countUnexpired(linksOf(state, user, [group])),
     ...invitationEffects(state, user, invitationsInto(state, group), viewer),
     still_in: groupsOf(user).flatMap((other) => (other === group ? [] : other.id)),
   };
@@ -187,7 +194,7 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
       ...(guests.length > 0 && { guests }),
       ...name(group, withRecorded(state, group, user, lostFiles(state, departure, viewer))),
       ...otherLosses(state, [departure], viewer),
-      links: linksOf(state, user, [group]).length,
+      links: countUnexpired(linksOf(state, user, [group])),
     };
   });
 

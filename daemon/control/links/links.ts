@@ -15,7 +15,7 @@ import type { CreatedLink, linkControl } from '../../../codec/control/link-contr
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { leafName, pathOfFileName } from '../../../codec/group-path.ts';
 import { versionUrlOf } from '../../../codec/http/version-address.ts';
-import type { SuspendedLinks } from '../../../codec/tracker/link-api.ts';
+import type { LinkRow, SuspendedLinks } from '../../../codec/tracker/link-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
@@ -128,12 +128,18 @@ async function listLinks(
   { group_id, check }: { group_id: string; check?: true | undefined },
   wait: CallSettings,
 ) {
-  const read = (from: string | null) => client.read('list_links', { group_id, from, ...(check && { check }) }, wait);
+  const read = (from: string | null) =>
+    client.read('list_links', { group_id, from, expired: true, ...(check && { check }) }, wait);
   let { next, ...all } = await read(null);
   while (next !== null) {
     const page = await read(next);
     all.links.push(...page.links);
     next = page.next;
   }
-  return { ...all, links: all.links.sort((a, b) => a.expires_at - b.expires_at) };
+
+  const links: LinkRow[] = [];
+  const expired_links: LinkRow[] = [];
+  for (const { is_expired, ...link } of all.links.sort((a, b) => a.expires_at - b.expires_at))
+    (is_expired ? expired_links : links).push(link);
+  return { ...all, links, ...(expired_links.length > 0 && { expired_links }) };
 }

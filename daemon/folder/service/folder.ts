@@ -181,7 +181,10 @@ export function trackersOf(client: TrackerClient, group_id: string, signal: Abor
     listLinkIds: async () => {
       const ids = new Set<string>();
       try {
-        for await (const { links } of pagesOf((from) => client.read('list_links', { group_id, from }, call)))
+        // An expired link may be extended, so its copies stay.
+        for await (const { links } of pagesOf((from) =>
+          client.read('list_links', { group_id, from, expired: true }, call),
+        ))
           for (const { link_id } of links) ids.add(link_id);
       } catch (error) {
         // A user's links end when the user becomes a guest.

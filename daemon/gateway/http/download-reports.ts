@@ -42,8 +42,8 @@ export class DownloadReports {
   }
 
   add(download: ReportedDownload): void {
-    const keyOf = ({ credential, group_id, snapshot, path }: ReportedDownload) =>
-      JSON.stringify([credential, group_id, snapshot, path]);
+    const keyOf = ({ credential, group_id, snapshot, viewed, path }: ReportedDownload) =>
+      JSON.stringify([credential, group_id, snapshot, viewed, path]);
     const hasCapacity = this.#pending.size < PENDING_MAX || this.#pending.has(keyOf(download));
     // One path that the trackers refuse would hide the other downloads of its report.
     const isValid = download.path === '' || v.is(groupPathSchema, download.path);
@@ -62,7 +62,7 @@ export class DownloadReports {
     const key = JSON.stringify([download.credential, download.group_id, download.path, download.address]);
     const count = this.#viewedAtMs.has(key) ? 0 : download.count;
     if (count > 0) this.#viewedAtMs.set(key, nowMs);
-    this.add({ ...download, count });
+    this.add({ ...download, viewed: true, count });
   }
 
   async close(): Promise<void> {

@@ -137,15 +137,15 @@ export function uploadPage(
     return page(title, html`<h1>${title}</h1><p>${refusal}</p>`, firmOf(link));
   }
 
-  const recipient =
-    link.title === undefined
-      ? 'Other visitors cannot see them.'
-      : `Your files go to ${makerOf(link)}, and other visitors cannot see them.`;
+  const recipient = link.title !== undefined && `Your files go to ${makerOf(link)}. `;
+  const audience = link.is_shown
+    ? 'Visitors who have a download link to this folder can see them.'
+    : 'Other visitors cannot see them.';
   const nameField = html`<label>Your name<input name="visitor_name" maxlength="${LINK_TEXT_LENGTH_MAX.name}" autocomplete="name"></label>`;
   const room = html`<p class="quiet" id="room">There is room for ${files} ${files === 1 ? 'file' : 'files'} and ${formatSize(bytes)}.</p>`;
   return page(
     title,
-    html`<h1>${title}</h1>${noteOf(link)}<p class="quiet">${recipient} The link works until ${timeOf(link.expires_at)}.</p>${sent === null && room}
+    html`<h1>${title}</h1>${noteOf(link)}<p class="quiet">${recipient}${audience} The link works until ${timeOf(link.expires_at)}.</p>${sent === null && room}
 <form method="post" action="/s/${word}" enctype="multipart/form-data" data-endpoint="/d/${word}">
 ${nameField}<label>Files<input type="file" name="files" multiple required></label><button type="submit">Upload</button></form>
 <div id="queue"></div><ul class="files">${answers ?? null}</ul>

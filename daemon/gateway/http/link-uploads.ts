@@ -5,11 +5,11 @@ import { Busboy } from '@fastify/busboy';
 import * as v from 'valibot';
 import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { fileNameOfPath, join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
 import { decodeName } from '../../../codec/http/webdav.ts';
-import { isValidFileName } from '../../../codec/ids.ts';
+import { isValidFileName, printable } from '../../../codec/ids.ts';
 import { LINK_UPLOAD_DEPTH_MAX } from '../../../codec/limits.ts';
 import { Slots } from '../../../codec/service/slots.ts';
 import { storedFormat } from '../../../codec/stored-format.ts';
@@ -22,7 +22,8 @@ import { ignoreRulesOf } from '../../control/files/group-lookups.ts';
 import type { Sender } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';
-import { bodyOf, contentLengthOf, parseMtime, requireWholeBody, whileAllowed } from './exchange.ts';
+import { bodyOf, contentLengthOf, parseMtime, readBody, requireWholeBody, whileAllowed } from './exchange.ts';
+import { LateNames } from './late-names.ts';
 import { CONCURRENCY, TIMEOUTS } from './limits.ts';
 import type { LinkVisit } from './link-visit.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
@@ -44,6 +45,7 @@ interface Details {
   readonly mtimeMs?: number | undefined;
   readonly directoryKey?: string | undefined;
   readonly visitorName?: string | undefined;
+  readonly visitorKey?: string | undefined;
 }
 
 /** The stored JSON keys of a partial tus upload through a link. */
@@ -51,7 +53,13 @@ export const LINK_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
   metadata: 'metadata',
   details: [
     'details',
-    storedFormat({ name: 'name', mtimeMs: 'mtimeMs', directoryKey: 'directoryKey', visitorName: 'visitorName' }),
+    storedFormat({
+      name: 'name',
+      mtimeMs: 'mtimeMs',
+      directoryKey: 'directoryKey',
+      visitorName: 'visitorName',
+      visitorKey: 'visitorKey',
+    }),
   ],
 });
 
@@ -63,6 +71,7 @@ interface IncomingFile extends Details {
 
 export class LinkUploads {
   readonly #context: RouteContext;
+  readonly #lateNames: LateNames;
   readonly #slots = new Slots(CONCURRENCY.linkUploads);
   /**
    * The bytes that running PUTs and forms have announced or sent, by link. Together with the link's partial uploads,
@@ -72,6 +81,7 @@ export class LinkUploads {
 
   constructor(context: RouteContext) {
     this.#context = context;
+    this.#lateNames = new LateNames(context.client);
   }
 
   async put(visit: LinkVisit): Promise<void> {
@@ -96,13 +106,14 @@ export class LinkUploads {
       path: `/d/${address.word}`,
       sender: senderOf(visit),
       sizeBytesMax: Math.min(link.room!.bytes, spool.sizeBytesMax),
-      admit: async ({ filename: name, mtime, directory_key: directoryKey, visitor_name }, sizeBytes) => {
+      admit: async ({ filename: name, mtime, directory_key: directoryKey, visitor_name, visitor_key }, sizeBytes) => {
         if (name === undefined) throw new PublicError('INVALID_NAME', 'Upload-Metadata must have a filename');
         const details = {
           name,
           mtimeMs: parseMtime('mtime', mtime),
           directoryKey,
           visitorName: parseVisitorName(visitor_name),
+          visitorKey: visitor_key ? parseVisitorKey(visitor_key) : undefined,
         };
         await spool.refreshSyncedGroups(link.group_id, sizeBytes);
         return { user_id: link.user_id, group_id: link.group_id, path: pathFor(visit, details), details };
@@ -116,6 +127,14 @@ export class LinkUploads {
       }),
     };
     await serveTus(exchange, spool, endpoint, address.rest);
+  }
+
+  /** Receives a name that was typed after the files: a form with `visitor_key` and `visitor_name`. */
+  async name(visit: LinkVisit): Promise<void> {
+    const form = new URLSearchParams(await readBody(visit.exchange));
+    const name = parseVisitorName(form.get('visitor_name') ?? '');
+    if (name === undefined) throw new PublicError('INVALID_ARGUMENT', 'A name cannot be empty');
+    await this.#lateNames.set(visit, parseVisitorKey(form.get('visitor_key') ?? ''), name);
   }
 
   /** Receives a multipart form. @returns a result for each file that was read, and the error that stopped the rest. */
@@ -207,7 +226,7 @@ export class LinkUploads {
     for (const staged of idle.slice(0, last + 1)) spool.staging.discard(staged);
   }
 
-  #publisher({ exchange, pass, link }: LinkVisit, { name, mtimeMs, directoryKey, visitorName }: Details) {
+  #publisher({ exchange, pass, link }: LinkVisit, { name, mtimeMs, directoryKey, visitorName, visitorKey }: Details) {
     const { client, peers, log } = this.#context;
     return async (manifest: Uint8Array<ArrayBuffer>, request?: RequestId): Promise<void> => {
       const date = mtimeMs !== undefined && { mtime_ms: mtimeMs };
@@ -222,7 +241,10 @@ export class LinkUploads {
         ...directory,
         ...visitor,
       };
-      await client.command('link_upload', params, request && { request });
+      const { log_index: logIndex } = await client.command('link_upload', params, request && { request });
+      // The file has arrived, so a failure to name it must not fail the upload.
+      if (visitorKey !== undefined && logIndex !== undefined)
+        await this.#lateNames.add({ pass, link }, visitorKey, { logIndex, name: visitorName }).catch(nullOn());
       const facts = { link: link.link_id, group: link.group_id, size: decodeManifest(manifest).size };
       log.info({ ...facts, visitor: exchange.visitor }, 'a file arrived through a link');
     };
@@ -241,6 +263,11 @@ function parseVisitorName(typed: string | undefined): string | undefined {
   return name;
 }
 
+function parseVisitorKey(key: string): string {
+  if (/^[0-9a-f]{16}$/.test(key)) return key;
+  throw new PublicError('INVALID_ARGUMENT', 'visitor_key must be 16 hex digits');
+}
+
 /**
  * Validates an uploaded name, and returns its path in the group, before the trackers number it.
  * @throws MtError INVALID_NAME, INVALID_ARGUMENT, FORBIDDEN
@@ -255,8 +282,11 @@ function pathFor({ link, exchange }: LinkVisit, { name, directoryKey }: Details)
     exchange.response.setHeader('upload-skipped', '1');
     throw new PublicError('INVALID_NAME', 'This is a program’s lock file or cache, which the link does not take');
   }
-  if (!names.every(isPlainName) || rules.ignoredBy(path, false) !== null)
-    throw new PublicError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
+  for (const [depth, level] of names.entries()) {
+    const isDirectory = depth < names.length - 1;
+    const levelPath = join(link.path, names.slice(0, depth + 1).join('/'));
+    if (!isPlainName(level) || rules.ignoredBy(levelPath, isDirectory) !== null) throw nameRefusal(level, isDirectory);
+  }
   if (directoryKey === undefined) return path;
 
   const advice = 'Upload its files, or a ZIP archive of it.';
@@ -265,6 +295,14 @@ function pathFor({ link, exchange }: LinkVisit, { name, directoryKey }: Details)
   if (!v.is(visitorDirectorySchema, { key: directoryKey, path: parentOf(name) }))
     throw new PublicError('INVALID_ARGUMENT', 'directory_key must be 16 hex digits, and filename must be a path');
   return path;
+}
+
+/** Returns the error for a file's own name, or for that of a directory above it. */
+function nameRefusal(name: string, isDirectory: boolean): MtError {
+  const subject = isDirectory ? `The folder “${maskBidi(printable(name))}”` : 'A file';
+  const reason = /[\s.]$/.test(name) ? ', since it ends with a dot or a space' : '';
+  const advice = `Rename ${isDirectory ? 'the folder' : 'it'}, and send it again.`;
+  return new PublicError('INVALID_NAME', `${subject} cannot have this name here${reason}`, advice);
 }
 
 /**

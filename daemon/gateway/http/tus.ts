@@ -12,6 +12,7 @@
 //
 //   directory_key  16 random hex digits, shared by the files of one directory. `filename` is then a path
 //   visitor_name   the name that the visitor typed. It may differ in a repeated creation, which keeps the first
+//   visitor_key    likewise: 16 random hex digits, with which a name can follow the files (late-names.ts)
 //
 // A member's upload also has these:
 //
@@ -142,9 +143,10 @@ async function create<D>(call: Call<D>): Promise<void> {
   if (staged) {
     const { id } = staged;
     const first = parseMetadata(endpoint.format.parse(staged.details).metadata);
+    const anyVisitor = { visitor_name: '', visitor_key: '' };
     if (
       staged.size_bytes !== sizeBytes ||
-      !isDeepStrictEqual({ ...first, visitor_name: '' }, { ...metadata, visitor_name: '' })
+      !isDeepStrictEqual({ ...first, ...anyVisitor }, { ...metadata, ...anyVisitor })
     )
       throw new PublicError('INVALID_ARGUMENT', 'Another upload has this key');
     await endpoint.whileAllowed(staged, { isChecked: false }, () => catchUp(call, id));

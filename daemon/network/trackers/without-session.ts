@@ -15,6 +15,7 @@ export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   ...['browser_login', 'browser_join', 'open_link', 'unlock_link', 'link_upload', 'report_downloads'],
   ...['link_find_entry', 'link_list_directory', 'link_locate_file', 'link_get_manifest', 'link_call_peer'],
   'link_locate_batch',
+  'name_visitor',
   ...['open_app', 'open_snapshot', 'app_stat', 'app_edit', 'app_upload'],
   ...['gateway_heartbeat', 'resume_spools', 'release_spooled', 'end_spool', 'check_spooled', 'list_spool_claims'],
   ...['spool_call_peer', 'spool_check_holders', 'check_senders', 'watch_calls'],

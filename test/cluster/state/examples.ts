@@ -115,6 +115,7 @@ const PAYLOADS: Payloads = {
     password: passwordOf('link'),
   },
   unlock_failed: { link_id: INVITATION, remote: '192.0.2.7', visitor: '198.51.100.1' },
+  name_visitor: { secret_hash: manifest_hash, log_indexes: [1], visitor_name: 'Léa' },
   link_upload: { secret_hash: manifest_hash, name: 'Größe.txt', address: ADDRESS, ...content },
   revoke_link: { ...G, link_id: INVITATION },
   edit_entries: { ...G, edits: [{ path: 'a', to: 'b', replace: false }] },

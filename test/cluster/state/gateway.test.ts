@@ -314,7 +314,7 @@ test('a link to the newest reaches no version from before it, and no directory t
 test('a link ends for good when it is revoked, expires, or its maker loses the right', () => {
   const endings: Record<string, (world: StateWorld) => unknown> = {
     revoked: (world) => ok(world.run('ann', 'revoke_link', { ...G, link_id: idOf('s') })),
-    expired: (world) => world.passHours(2),
+    expired: (world) => world.passHours(31 * 24),
     reader: (world) => {
       ok(world.run('ann', 'change_role', { ...G, user_id: 'bob', role: 'reader' }));
       refused(makeLink(world, 'bob', 't'), 'FORBIDDEN');

@@ -6,6 +6,7 @@ import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LOGO_BYTES_MAX } from '../../../codec/content/logo.ts';
+import type { LinkRow } from '../../../codec/tracker/link-api.ts';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
 import { inspectWidths } from '../../cli/page/inspect.ts';
 import { Folder } from '../../harness/folders.ts';
@@ -337,9 +338,59 @@ testCase('an open directory makes a link, and asks about an upload link inside a
   await page.getByText('client has a download link, so its visitors will see the uploaded files.').waitFor();
   await inspectWidths(page, 'exposed');
   await click(page, 'Create it anyway');
-  await page.getByLabel('Address of the link').waitFor();
+  await page.goto(await page.getByLabel('Address of the link').inputValue());
+  await page.getByText('Visitors who have a download link to this folder can see them.').waitFor();
   assert.match((await ann.mt('link', 'lab', 'client')).stderr, 'It shows');
   assert.match((await ann.mt('link', 'lab', 'client', '--newest')).stderr, 'client/inbox has an upload link');
+});
+
+testCase(
+  'a name that is typed after the files is sent, and a refused name of a directory is blamed on it',
+  async () => {
+    await member.ask('make_directory', { group_id: 'lab', path: 'late' });
+    const upload = await link('late', '--upload');
+    const source = new Folder(ann, 'lab', join(world.dir, 'Late'));
+    source.write({ 'a.txt': 'a', 'Smith & Co./b.txt': 'b' });
+    await gateway.visitor().send(`${upload.bytes}/stranger.txt`, { method: 'PUT', body: 'x' });
+    const page = await newPage();
+    await page.goto(upload.page);
+    await pickDirectory(page, source.path(''));
+    await heading(page, '1 of 2 uploaded, 1 failed');
+    await page.getByText('The folder “Smith & Co.” cannot have this name here, since it ends with a dot').waitFor();
+    await page.getByLabel('Your name').fill('Ida Berg');
+    await page.getByText('Your name was sent too.').waitFor();
+    await inspectWidths(page, 'late-name');
+    const history = (await ann.mt('history', 'lab')).stdout;
+    assert.match(history, /late\/Late\/a.txt, from a visitor who gave the name “Ida Berg”/);
+    safety.not.match(history, /stranger.txt.*Ida/);
+  },
+);
+
+testCase('an expired link is extended in the list, and a view of its photos is no download', async () => {
+  for (const name of ['1', '2', '10', '3']) await member.upload('lab', `shots/${name}.png`, blackPng(64, 48));
+  const brief = await link('shots', '--live', '--days', '0.00001');
+  await until('the link has expired', async () => (await gateway.visitor().status(brief.page)) === 404);
+  assert.match((await ann.mt('link', 'lab')).stdout, new RegExp(`${brief.id}.* expired`));
+  const page = await newPage({ isMember: true });
+  await page.goto('/#/group/lab/links');
+  await page.getByText('expired: it can be extended').scrollIntoViewIfNeeded();
+  await inspectWidths(page, 'expired');
+  await click(page, 'Extend the link to shots');
+  await inspectWidths(page, 'extend-expired');
+  await click(page, 'Extend link');
+  await page.getByText('The link now lasts until').waitFor();
+
+  await page.goto(brief.page);
+  assert.equal(await page.locator('.tile .name').allTextContents(), ['1.png', '2.png', '3.png', '10.png']);
+  await page.getByText('2.png').click();
+  await until('the view is audited', async () =>
+    /viewed "shots\/2.png"/.test((await ann.mt('operator', 'audit')).stdout),
+  );
+  const downloads = async () =>
+    (await ann.ok<{ links: LinkRow[] }>('link', 'lab')).links.find(({ link_id }) => link_id === brief.id)!.downloads;
+  assert.is(await downloads(), 0);
+  await page.getByRole('link', { name: 'Download', exact: true }).click();
+  await until('the download is counted', async () => (await downloads()) === 1);
 });
 
 testCase("a purge names an item's version that stays, and takes it once that is ticked", async () => {

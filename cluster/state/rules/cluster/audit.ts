@@ -303,7 +303,7 @@ export const auditRules = {
     const writer = new Writer(state);
     const namedCounts = new Map<string, number>();
     for (const [position, download] of downloads.entries()) {
-      const { credential, group_id, path, snapshot, count } = download;
+      const { credential, group_id, path, snapshot, viewed, count } = download;
       const group = state.groups.get(group_id);
       const fields = fieldsOf(download, group);
       const isLink = credential.kind === 'link';
@@ -312,8 +312,8 @@ export const auditRules = {
       const downloader = isLink ? credential.link_id : `${credential.user_id}:${credential.fingerprint}`;
       const ofDay = `download ${downloader} ${Math.floor(state.now / DAY_MS)} `;
       const source = snapshot === undefined ? group_id : `${group_id}/${snapshot}`;
-      const detail = { ...fields.detail, ...(snapshot && { snapshot }) };
-      const tally = `${ofDay}${Math.floor(state.now / HOUR_MS)} ${source} ${path}`;
+      const detail = { ...fields.detail, ...(snapshot && { snapshot }), ...(viewed && { viewed }) };
+      const tally = `${ofDay}${Math.floor(state.now / HOUR_MS)}${viewed ? 'v' : ''} ${source} ${path}`;
       const isNew = state.audit.withTally(tally) === undefined;
 
       // Beyond the credential's daily limit of rows, downloads are counted without their paths.
@@ -323,9 +323,10 @@ export const auditRules = {
       if (isNamed) writer.tally(tally, count, { ...fields, detail, type: 'downloaded', path: path || '/' });
       else writer.tally(`more ${ofDay}${group_id}`, count, { ...fields, type: 'downloads_counted' });
 
-      if (isLink) writer.tally(totalTallyOf(credential.link_id), count, {}, { at: state.now, elapsed: state.elapsed });
+      if (isLink && !viewed)
+        writer.tally(totalTallyOf(credential.link_id), count, {}, { at: state.now, elapsed: state.elapsed });
       // A link's visitors are left out of the group's history, whose quota they would otherwise use up.
-      else if (group && isNamed && isNew && path !== '') {
+      if (!isLink && group && isNamed && isNew && path !== '') {
         const event = { type: 'fetched', user: credential.user_id, file: fileNameOfPath(path), version: 0 };
         state.events.add(group, { ...event, log_index: state.index, position, at: state.now, hidden: true });
       }

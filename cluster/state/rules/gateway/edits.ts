@@ -1,7 +1,9 @@
 // Changes of a tree by somebody who has no folder: a browser, or the visitor of an upload link. Each becomes steps of a
 // commit, which pass the same checks of rights, locks and quotas.
+
 import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
 import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotArchived } from '../../access/archived.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
@@ -10,6 +12,7 @@ import type { Payloads } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
 import { Daemon, type Group, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { forgetDeliveries } from '../../queries/deliveries.ts';
 import { requireLink, requireTarget } from '../../queries/link-queries.ts';
 import { isInFolder } from '../../tree/folders.ts';
 import { followMoves } from '../../tree/follow-moves.ts';
@@ -89,6 +92,15 @@ export const editRules = {
     link.files++;
     link.bytes += content.size;
     if (directory) rememberDirectory(state, link, directory.key, path);
+    return state.version >= RULES_SINCE.lateVisitorNames ? { log_index: tx.index } : {};
+  },
+
+  name_visitor({ state, actor, elapsed }, { secret_hash, log_indexes, visitor_name }) {
+    const { group, maker, mode } = requireLink(state, toHex(secret_hash), elapsed).terms;
+    if (mode !== 'upload') throw new MtError('FORBIDDEN', 'This link takes no uploads');
+    if (!countsAsGateway(state, actor.fingerprint!)) throw unknownGateway();
+    for (const logIndex of log_indexes) state.events.nameVisitor(group, { maker: maker.id, logIndex }, visitor_name);
+    forgetDeliveries(group);
     return {};
   },
 } satisfies Partial<Rules>;

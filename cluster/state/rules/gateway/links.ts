@@ -5,6 +5,8 @@
 //    │  └──resumed──┐                                                                   │
 //    └──────────▶ suspended ────────────────────the same causes─────────────────────────┘
 //
+// Since rules 12, an expired link ends only for its visitors at first, and can be extended for EXPIRED_LINK_DAYS.
+//
 // A link that shows later content or takes uploads is suspended when its computer is retired, when its maker's password
 // is reset, and in a recovery. Every link is suspended when its maker is suspended or removed, or its computer is
 // reported as stolen. link-targets.ts handles a deleted, moved or replaced entry.
@@ -13,7 +15,8 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
-import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
+import { EXPIRED_LINK_DAYS, LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 import { LINK_ID_LENGTH, type LinkMode, type SuspendedLinks } from '../../../../codec/tracker/link-api.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { countFailure, requireNotThrottled } from '../../access/attempts.ts';
@@ -31,6 +34,7 @@ import type { Span } from '../../model/spans.ts';
 import type { State } from '../../model/state.ts';
 import { changeTree } from '../../model/tree-records.ts';
 import { requireLinkIn } from '../../queries/link-queries.ts';
+import { countUnexpired, linksOf } from '../../queries/offboarding.ts';
 import { findEntry } from '../../queries/path-queries.ts';
 import { linksShowing } from '../../tree/link-losses.ts';
 import { narrowScope, wholeTree } from '../../tree/path-history.ts';
@@ -92,6 +96,7 @@ export const linkRules = {
       showsHidden: hidden,
     };
 
+    dropExpiredIfFull(state, group);
     state.gateway.addLink(new Link(terms));
     tx.emit({ type: 'link_made', link_id: id, group_id, user_id: maker.id, file_name: fileNameOfPath(path) });
     return { link_id: id, expires_at: terms.expiresAt, gateway_url: url };
@@ -110,19 +115,20 @@ export const linkRules = {
     return {};
   },
 
-  /** Postpones a link's expiry. A suspended link stays suspended. */
+  /** Postpones a link's expiry, also one that has passed. A suspended link stays suspended. */
   extend_link(tx, { group_id, link_id, life_ms }) {
     const link = requireManagedLink(tx, group_id, link_id, 'extend');
-    const { endsAt, expiresAt, maker, path } = link.terms;
+    const { endsAt, expiresAt, group, maker, path } = link.terms;
     // An expired link keeps its record until the leader logs `expire`.
-    if (endsAt <= tx.elapsed || isPastDate(link.terms, tx.now))
+    if (tx.state.version < RULES_SINCE.expiredLinks && (endsAt <= tx.elapsed || isPastDate(link.terms, tx.now)))
       throw new MtError('NO_SUCH_LINK', `The link ${link_id} has expired`, 'Make a new link.');
+    if (link.isExpired) requireRightToLink(tx.state, group, maker);
     const expires_at = tx.now + life_ms;
-    if (expires_at < expiresAt) {
+    if (expires_at < expiresAt && !link.isExpired) {
       const advice = 'The days count from now, so give more of them.';
       throw new MtError('INVALID_ARGUMENT', `The link ${link_id} already lasts longer than that`, advice);
     }
-    tx.state.gateway.setExpiry(link, { endsAt: tx.elapsed + life_ms, expiresAt: expires_at });
+    tx.state.gateway.setExpiry(link, { endsAt: tx.elapsed + life_ms, expiresAt: expires_at, isExpired: false });
     const file_name = fileNameOfPath(path);
     tx.emit({ type: 'link_extended', link_id, group_id, user_id: maker.id, file_name, expires_at });
     return { expires_at };
@@ -230,8 +236,10 @@ export function suspendLinksOf(
   const { user, fingerprint } = daemon;
   const links = openLinksOf(tx.state, user, group).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
   for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
-  const suspended_links = links.map(({ terms }) => ({ group_id: terms.group.id, link_id: terms.id }));
-  return links.length === 0 ? {} : { suspended_links };
+  const suspended_links = links
+    .filter(({ isExpired }) => !isExpired)
+    .map(({ terms }) => ({ group_id: terms.group.id, link_id: terms.id }));
+  return suspended_links.length === 0 ? {} : { suspended_links };
 }
 
 /**
@@ -241,7 +249,7 @@ export function suspendLinksOf(
 export function suspendLinksOfUser(tx: Transaction, user: User): number {
   const links = openLinksOf(tx.state, user, null);
   for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
-  return links.length;
+  return countUnexpired(links);
 }
 
 /** Returns the user's links that show later content or take uploads. @param group null for all of the user's groups. */
@@ -301,19 +309,34 @@ export function expireLinksAndBrowsers(tx: Transaction): void {
   for (let count = 0; count < EXPIRED_PER_COMMAND_MAX && isExpiryDue(state, tx.elapsed); count++) {
     const [link] = state.gateway.linksByExpiry.values();
     const [session] = state.gateway.sessionsByExpiry.values();
-    if (link && link.terms.endsAt <= tx.elapsed) endLink(tx, link, 'expired');
+    if (link && link.terms.endsAt <= tx.elapsed) expireLink(tx, link);
     else endSession(tx, session!, 'revoked');
   }
+}
+
+function expireLink(tx: Transaction, link: Link): void {
+  if (link.isExpired || tx.state.version < RULES_SINCE.expiredLinks) return endLink(tx, link, 'expired');
+  const { endsAt, expiresAt } = link.terms;
+  tx.state.gateway.setExpiry(link, { endsAt: endsAt + EXPIRED_LINK_DAYS * DAY_MS, expiresAt, isExpired: true });
+  emitLinkEnded(tx, link, 'expired');
+}
+
+/** Deletes the group's longest expired link if the group has no room for another record. */
+function dropExpiredIfFull({ gateway }: State, group: Group): void {
+  const links = gateway.linksIn(group.id);
+  if (links.length < LINKS_PER_GROUP_MAX) return;
+  const [oldest] = links.filter(({ isExpired }) => isExpired).sort((a, b) => a.terms.endsAt - b.terms.endsAt);
+  gateway.removeLink(oldest!);
 }
 
 /** Deletes a public link, and emits an event with the reason. */
 export function endLink(tx: Transaction, link: Link, reason: LinkEnd): void {
   tx.state.gateway.removeLink(link);
-  emitLinkEnded(tx, link, reason);
+  if (!link.isExpired || reason === 'revoked') emitLinkEnded(tx, link, reason);
 }
 
 export function suspendLink(tx: Transaction, link: Link, cause: Partial<Pick<Link, 'loss' | 'doubt'>>): void {
-  if (link.suspension === null) emitLinkEnded(tx, link, 'suspended');
+  if (link.isOpen) emitLinkEnded(tx, link, 'suspended');
   tx.state.gateway.setSuspension(link, cause);
 }
 
@@ -362,11 +385,9 @@ function requireRightToLink(state: State, group: Group, user: User, addedCount =
     );
     throw new MtError('FORBIDDEN', `${who} make links in ${group.id}`, advice);
   }
-  if (
-    gateway.linksIn(group.id).length + addedCount <= LINKS_PER_GROUP_MAX &&
-    gateway.linkCountOf(user) < LINKS_PER_USER_MAX
-  )
-    return;
+  const hasUserRoom =
+    gateway.linkCountOf(user) < LINKS_PER_USER_MAX || countUnexpired(linksOf(state, user)) < LINKS_PER_USER_MAX;
+  if (hasUserRoom && countUnexpired(gateway.linksIn(group.id)) + addedCount <= LINKS_PER_GROUP_MAX) return;
   throw new MtError(
     'FORBIDDEN',
     `A group may have ${LINKS_PER_GROUP_MAX} links, and a user ${LINKS_PER_USER_MAX}`,

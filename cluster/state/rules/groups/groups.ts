@@ -27,7 +27,13 @@ import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { departureOf } from '../../queries/computer-queries.ts';
 import type { SoleCopies } from '../../queries/copy-queries.ts';
 import { lostFiles } from '../../queries/losses.ts';
-import { invitationEffects, linksOf, NO_VIEWER, otherManagedGroups } from '../../queries/offboarding.ts';
+import {
+  countUnexpired,
+  invitationEffects,
+  linksOf,
+  NO_VIEWER,
+  otherManagedGroups,
+} from '../../queries/offboarding.ts';
 import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
 import {
@@ -160,7 +166,8 @@ export const groupRules = {
     requireLastCopiesKnown(tx, member, last_copies);
 
     // Counted first, because the removal ends these links and invitations.
-    const ended_links = tx.state.version >= RULES_SINCE.operators ? linksOf(tx.state, member.user, [group]).length : 0;
+    const ended_links =
+      tx.state.version >= RULES_SINCE.operators ? countUnexpired(linksOf(tx.state, member.user, [group])) : 0;
     const { revoked_invitations } = invitationEffects(
       tx.state,
       member.user,

@@ -72,6 +72,23 @@ test("a delivery has one link's files up to a long pause, and outlasts the link"
   assert.equal(seen(), []);
 });
 
+test('a gateway names the visitor of earlier uploads, and of no other log entry', () => {
+  const { world, send, listed } = team();
+  const other = world.index;
+  send('acme', 'a');
+  const log_indexes = [other, world.index];
+  assert.is(listed()[0]!.visitor_names, undefined);
+  const name = (key: string, visitor_name: string) =>
+    world.run(key, 'name_visitor', { secret_hash: secretHashOf('acme'), log_indexes, visitor_name });
+  safety.not.ok(name('stranger', 'Mallory').reply.ok);
+  for (const typed of ['Id', 'Ida']) ok(name('gateway', typed));
+  assert.equal(listed()[0]!.visitor_names, ['Ida']);
+  const tree = world.state.groups.get('g')!.number;
+  safety.is(world.state.events.visitorOf({ tree, log_index: other, type: 'received' }), undefined);
+  world.restart();
+  assert.equal(listed()[0]!.visitor_names, ['Ida']);
+});
+
 test('only the maker sees a delivery, as a member, and without the name of a deleted directory', () => {
   const { world, send, seen } = team();
   send('acme', 'a', 'lawsuit');

@@ -101,6 +101,21 @@ test("only a recorded gateway reports, and a link's crowd adds a bounded number 
   assert.is(world.state.audit.totalOf(LINK.link_id)!.count, 1_500);
 });
 
+test("a view has a row of its own, and is not among a link's downloads", () => {
+  const world = firm();
+  ok(world.run('gateway', 'report_downloads', { downloads: [{ ...visit('a'), viewed: true }, visit('a')] }));
+  assert.equal(
+    rows(world)
+      .slice(-2)
+      .map(({ detail }) => [detail.viewed, detail.count]),
+    [
+      [true, 1],
+      [undefined, 1],
+    ],
+  );
+  assert.is(world.state.audit.totalOf(LINK.link_id)!.count, 1);
+});
+
 test('every filter gives the same rows in both directions, with pages of any size', () => {
   const world = firm();
   ok(world.run('bob', 'remove_member', { group_id: 'g', user_id: 'cat' }));

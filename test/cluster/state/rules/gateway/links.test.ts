@@ -14,6 +14,7 @@ import {
 } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
+import { LINKS_PER_USER_MAX } from '../../../../../codec/limits.ts';
 import { finishLinkChecks } from '../../../../../daemon/control/links/link-inspection.ts';
 import type { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { safety } from '../../../../harness/safety.ts';
@@ -447,7 +448,7 @@ test('an extended link ends at its new date, and the others at theirs', () => {
   safety.is(standing(world, 's'), 'ended');
 });
 
-test('extending revives no revoked, expired or suspended link', () => {
+test('extending revives no revoked or suspended link', () => {
   const { world } = team();
   for (const secret of ['revoked', 'suspended']) ok(makeLink(world, 'bob', secret));
   ok(world.runCluster('suspend_links', {}));
@@ -455,9 +456,77 @@ test('extending revives no revoked, expired or suspended link', () => {
   safety.is(standing(world, 'suspended'), 'top/pub recovered');
   ok(world.run('ann', 'revoke_link', { ...G, link_id: idOf('revoked') }));
   refused(extend(world, 'bob', 'revoked', 2), 'NO_SUCH_LINK');
-  ok(makeLink(world, 'bob', 'expired', { life_ms: 1_000 }));
-  world.at += 2_000;
-  refused(extend(world, 'bob', 'expired', 2), 'NO_SUCH_LINK');
+});
+
+test('an expired link is closed, and can be extended for 30 days, except under rules 11', () => {
+  const { world } = team();
+  for (const secret of ['s', 'late']) ok(makeLink(world, 'bob', secret));
+  world.passHours(29 * 24);
+  safety.is(standing(world, 's'), 'ended');
+  const { links } = listLinks(world.state, world.actor('ann'), { ...G, from: null, expired: true });
+  assert.equal(
+    links.map(({ is_expired }) => is_expired),
+    [true, true],
+  );
+  refused(extend(world, 'cat', 's', 2), 'FORBIDDEN');
+  ok(extend(world, 'bob', 's', 2));
+  assert.is(standing(world, 's'), 'top/pub');
+  world.passHours(2 * 24);
+  safety.is(standing(world, 's'), 'ended');
+  refused(extend(world, 'bob', 'late', 2), 'NO_SUCH_LINK');
+
+  const old = team(StateWorld.ofToday(11)).world;
+  ok(makeLink(old, 'bob', 's', { life_ms: 1_000 }));
+  old.at += 2_000;
+  refused(extend(old, 'bob', 's', 2), 'NO_SUCH_LINK');
+});
+
+const WHILE_EXPIRED: [string, Change][] = [
+  ...CHANGES.map(([name, change]): [string, Change] => [name, change]),
+  ['its maker loses the right', (_ann, world) => ok(world.run('ann', 'allow_links', { ...G, allow: 'admins' }))],
+  ['the trackers are restored', (_ann, world) => ok(world.runCluster('suspend_links', {}))],
+  [
+    'its computer is stolen',
+    (_ann, world) => ok(world.run('bob', 'retire_stolen_computer', { fingerprint: fingerprintOf('laptop') })),
+  ],
+];
+for (const [name, change] of WHILE_EXPIRED) {
+  test(`a link that is extended after its expiry fares like one that never expired when ${name}`, () => {
+    const { world, ann } = team();
+    ok(world.login('bob', 'laptop'));
+    const kinds = Object.entries({ newest: {}, live: { live: true }, fixed: { mode: 'fixed' } } as const);
+    for (const [kind, terms] of kinds) {
+      ok(makeLink(world, 'laptop', `expired ${kind}`, terms));
+      ok(makeLink(world, 'laptop', kind, { ...terms, life_ms: 9 * 3_600_000 }));
+    }
+    world.passHours(2);
+    change(ann, world);
+    for (const [kind] of kinds) {
+      extend(world, 'ann', `expired ${kind}`, 2);
+      safety.is(standing(world, `expired ${kind}`), standing(world, kind), kind);
+    }
+  });
+}
+
+test("expired links do not count towards their maker's limit, until one is extended", () => {
+  const { world } = team();
+  ok(makeLink(world, 'bob', 'expired'));
+  world.passHours(2);
+  for (let count = 0; count < LINKS_PER_USER_MAX; count++) ok(makeLink(world, 'bob', `s${count}`));
+  refused(extend(world, 'bob', 'expired', 2), 'FORBIDDEN');
+});
+
+test('the visitors of an upload link are told whether a download link shows their files', () => {
+  const { world, ann } = team();
+  ok(makeLink(world, 'bob', 'in', { mode: 'upload', live: true, life_ms: 9 * 3_600_000 }));
+  const isShown = () => linkViewOf(world.state, open(world, 'in')).is_shown === true;
+  ok(makeLink(world, 'bob', 'fixed', { mode: 'fixed', path: 'top' }));
+  ok(makeLink(world, 'bob', 'hr', { path: 'hr' }));
+  assert.not.ok(isShown());
+  ann.commit([ann.move('top/pub', 'hr/in')]);
+  safety.ok(isShown());
+  world.passHours(2);
+  assert.not.ok(isShown());
 });
 
 test.run();
