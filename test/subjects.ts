@@ -9,6 +9,7 @@ type Subject = readonly [file: string, summary: string, ...nodeFlags: string[]];
 /** The files are relative to the script's directory, such as test/bench/. */
 export const SUBJECTS: Record<string, Record<string, Subject>> = {
   bench: {
+    archive: ['log-archive.ts', "the log archive: a save's delay and requests, and a restore"],
     bucket: ['bucket.ts', 'the store in a bucket, beside a directory'],
     budgets: ['budgets.ts', 'the times and memory that tests record'],
     cli: ['cli.ts', 'the start of mt'],

@@ -1,5 +1,5 @@
-// Runs `mt server backup` daily, soon after each change of access or of an option, when the log archive has no base, and
-// when all backups were deleted.
+// Runs `mt server backup` daily, soon after each change of access or of an option, when the log archive has no base,
+// and when all backups were deleted.
 import { readdirSync, rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -42,7 +42,7 @@ export function onSupervisorNotice(handler: (notice: SupervisorNotice) => void):
 }
 
 /**
- * Sends a request to this program's supervisor, and returns the result. Requests take turns, since a response has no id.
+ * Sends a request to this program's supervisor, and returns the result. Requests are queued: a response has no id.
  * @throws MtError the supervisor's error.
  */
 export function requestFromSupervisor<Q extends keyof SupervisorRequests>(question: Q): Promise<SupervisorRequests[Q]> {

@@ -1,9 +1,9 @@
 // npm run bench -- archive [--only save|restore]: the log archive of `mt server`.
 //
-//   save      [--saves 10]                      one member's saves, archived in `--backup` and in a bucket. The bucket is
-//                                               the harness's S3 server, which delays each request by 30 ms. Needs restic.
-//   restore   [--files 100000] [--week 14000]   `mt server restore` of a backup with that many files, without and with a
-//                                               week's saves, each in a segment of its own: 20 people, 100 saves a day.
+//   save      [--saves 10]   One member's saves, archived in `--backup` and in a bucket. The bucket is the harness's S3
+//             server, which delays each request by 30 ms. It needs restic.
+//   restore   [--files 100000] [--week 14000]   `mt server restore` of a backup with that many files, without and with
+//             a week's saves, each in a segment of its own: 20 people, 100 saves a day.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

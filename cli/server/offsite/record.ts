@@ -71,7 +71,7 @@ export function updateRecord(settings: OffsiteSettings, change: Partial<OffsiteR
 }
 
 /**
- * Returns the times of this server's last, last complete and oldest copies, and those that the log archive may continue.
+ * Returns the times of this server's last, last complete and oldest copies, and the log archive's bases.
  * @param copies all that the repository has, newest first.
  */
 export function copyTimesOf(

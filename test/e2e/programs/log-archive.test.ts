@@ -1,4 +1,5 @@
-// `mt server` archives its log: through kills and outages, and after a return to a disk image. CASE=text runs one story.
+// `mt server` archives its log: through kills and outages, and after a return to a disk image.
+// CASE=text runs one story.
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -133,6 +133,7 @@ function copyAt(hour: number, groups = 'A', series = 'own', key = 'key'): Copy {
     series,
     key,
     sequence: hour,
+    index: hour,
     at: hour * HOUR_MS,
     complete: /^[A-Z]+$/.test(groups),
     files: 0,
