@@ -159,8 +159,9 @@ export class BackupSchedule {
   }
 
   /** Reports whether the directory has its marker, but no backup. `#wake` ends the wait for a hung disk. */
-  #isEmptied(id: string): Promise<boolean> {
+  async #isEmptied(id: string): Promise<boolean> {
     this.#isListingDue = false;
+    if ((await silentDiskAt(this.#directory)) || this.#stopping.signal.aborted) return false;
     return new Promise((resolve) => {
       this.#wake = () => resolve(false);
       readdir(this.#directory).then(

@@ -32,7 +32,6 @@ export class LogArchives {
   readonly #listed = Promise.withResolvers<void>();
   readonly #stopping = new AbortController();
   #writer: ArchiveWriter | null = null;
-  #directory: LogDirectory | null = null;
 
   /** @param paths null for a place that the server does not have. */
   constructor(paths: Record<PlaceName, string | null>, onAhead: () => void) {
@@ -60,10 +59,7 @@ export class LogArchives {
     if (path === undefined || this.#stopping.signal.aborted) return;
     const writer: ArchiveWriter = new ArchiveWriter({
       source: new LogClient(serverDir()),
-      open: (clusterId) => {
-        this.#directory = new LogDirectory(path, clusterId, (names) => this.backupBases.onListed(names));
-        return this.#directory;
-      },
+      open: (clusterId) => new LogDirectory(path, clusterId, (names) => this.backupBases.onListed(names)),
       bases: async () => this.backupBases.all,
       onChange: () => this.onStatus('backup', writer.status),
     });
@@ -82,9 +78,7 @@ export class LogArchives {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#writer?.stop();
-    // Node waits for its threads when it exits, and one of them may wait for the disk forever.
-    if (this.#directory?.isBusy)
-      process.once('exit', () => this.#directory?.isBusy && process.kill(process.pid, 'SIGKILL'));
+    if (this.#writer) process.once('exit', killIfDiskHangs);
   }
 
   onStatus(name: PlaceName, status: ArchiveStatus): void {
@@ -162,4 +156,9 @@ function behindMessage(
 
 function isOverdue(sinceMs: number | null): boolean {
   return sinceMs !== null && Date.now() - sinceMs > DELAY_MS_MAX;
+}
+
+/** Node waits for its threads when it exits, and one of them may wait for the backup's disk forever. */
+function killIfDiskHangs(): void {
+  if (process.getActiveResourcesInfo().includes('FSReqPromise')) process.kill(process.pid, 'SIGKILL');
 }

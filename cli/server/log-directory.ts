@@ -16,8 +16,6 @@ const UNFINISHED = 'segment.unfinished';
 
 /** The segments of one timeline in a backup directory. */
 export class LogDirectory implements ArchivePlace {
-  /** Whether a call waits for the disk. */
-  isBusy = false;
   readonly #path: string;
   readonly #onBackups: (names: readonly string[]) => void;
 
@@ -80,7 +78,6 @@ export class LogDirectory implements ArchivePlace {
     const directory = dirname(this.#path);
     const silent = await silentDiskAt(directory);
     if (silent) throw new MtError('TIMEOUT', `The disk at ${silent} does not answer`);
-    this.isBusy = true;
     try {
       const names = await readdir(directory).catch(unless('ENOENT', [] as string[]));
       this.#onBackups(names);
@@ -89,8 +86,6 @@ export class LogDirectory implements ArchivePlace {
       return await work();
     } catch (error) {
       throw error instanceof MtError ? error : fileError(error, `${this.#path} cannot be ${verb}`);
-    } finally {
-      this.isBusy = false;
     }
   }
 }

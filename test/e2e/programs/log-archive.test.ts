@@ -134,10 +134,10 @@ story(
     };
     for (const [at, [call, path]] of Object.entries(steps).entries()) {
       const { pid } = await server.status();
-      const end = await tamper(pid!, `${call}:signal=KILL`, path);
+      // strace ends with the process. It would hang if it were detached from one that is dying.
+      await tamper(pid!, `${call}:signal=KILL`, path);
       await server.mt('create_user', `user-${at}`, 'pw-user');
       await until(`the supervisor is killed at ${call}`, () => !server.pids().includes(pid!));
-      await end();
       await server.die();
       segmentsIn(backups);
       await server.ok('server', 'start');
