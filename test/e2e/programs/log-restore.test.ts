@@ -2,9 +2,12 @@
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostIn } from '../../harness/gateway.ts';
+import { contentOf } from '../../harness/folders.ts';
+import { hostIn, whyNo } from '../../harness/gateway.ts';
+import { writeFiles } from '../../harness/offsite.ts';
 import { safety } from '../../harness/safety.ts';
 import { withComputers } from '../../harness/server.ts';
+import { testOrSkip } from '../../harness/skip.ts';
 import { StoredTeam } from '../../harness/stored-team.ts';
 import { until } from '../../harness/until.ts';
 
@@ -76,6 +79,53 @@ test(
     assert.equal(await server.ok('server', 'open', '--yes'), { was_closed: true, is_new_timeline: true });
     assert.not.ok((await server.status()).is_closed);
     await team.settle();
+  }),
+);
+
+testOrSkip(
+  test,
+  'an off-site copy that is older than the log brings back no rename, purge or rewound save, also after two restores',
+  whyNo('restic'),
+  withComputers(async (add, world) => {
+    const team = new StoredTeam(world, add);
+    const { server, bob } = team;
+    const save = async (files: Record<string, string>): Promise<void> => {
+      writeFiles(bob.path('Team'), files);
+      await team.settle();
+    };
+    await team.found('--backup', server.path('Backups'));
+    await save({ 'plan.txt': 'good', 'scan.pdf': 'scan', 'old.txt': 'old', 'leak.txt': 'leak' });
+    await server.ok('snapshot', 'lab', 'good');
+    await server.ok('offsite', 'start', server.path('repository'), '--recovery', 'lab.recovery');
+    await server.mt('offsite', 'run');
+
+    await save({ 'plan.txt': 'garbled' });
+    await server.ok('rewind', 'lab', '--to', 'good', '--yes');
+    await team.settle();
+    renameSync(bob.path('Team', 'scan.pdf'), bob.path('Team', 'first.pdf'));
+    for (const name of ['old.txt', 'leak.txt']) rmSync(bob.path('Team', name));
+    await team.settle();
+    await server.ok('remove_snapshot', 'lab', 'good');
+    await server.ok('purge', 'lab', 'leak.txt', '--yes');
+    await server.ok('server', 'stop');
+
+    const expectRestored = async (expected: Record<string, string>, ...words: string[]): Promise<void> => {
+      await server.ok(...words, '--replace');
+      await server.ok('server', 'start');
+      await server.ok('server', 'open');
+      await team.settle();
+      safety.equal(contentOf(bob.path('Team')), expected);
+      safety.equal(contentOf(server.path('back', 'lab')), expected);
+    };
+    const first = { 'plan.txt': 'good', 'first.pdf': 'scan' };
+    await expectRestored(first, 'offsite', 'restore', 'lab.recovery', 'back');
+    safety.not.match(await server.text('list_files', 'lab', '--removed'), 'leak.txt');
+
+    await server.ok('server', 'backup', 'second.backup');
+    renameSync(bob.path('Team', 'first.pdf'), bob.path('Team', 'second.pdf'));
+    await team.settle();
+    await server.ok('server', 'stop');
+    await expectRestored({ 'plan.txt': 'good', 'second.pdf': 'scan' }, 'server', 'restore', 'second.backup');
   }),
 );
 
