@@ -382,15 +382,6 @@ const pastPageSchema = v.strictObject({
 /** One page of a group's directory moves and of its paths' earlier contents. */
 export type PastPage = v.InferOutput<typeof pastPageSchema>;
 
-const lastRestoreSchema = v.strictObject({
-  /** The times of the backup's last command and of the restore, in Unix ms. */
-  backup_at: countSchema,
-  restored_at: countSchema,
-  /** The log index of the restore. Every smaller revision is from the backup. */
-  revision: countSchema,
-});
-export type LastRestore = v.InferOutput<typeof lastRestoreSchema>;
-
 const groupFields = { session: tokenSchema, group_id: idSchema };
 
 /** The tracker queries that a synced folder makes, such as the change feed. */
@@ -508,11 +499,6 @@ export const treeReads = {
         v.strictObject({ token: countSchema, ...v.omit(folderReportSchema, ['id', 'previous', 'next']).entries }),
       ),
     }),
-  },
-  /** For the store: the latest restore from a backup; null if there was none for 30 days. */
-  last_restore: {
-    params: v.strictObject({ session: tokenSchema }),
-    result: v.strictObject({ restore: v.nullable(lastRestoreSchema) }),
   },
   /** Lists the computers that sync or keep the group. `applied` is null for a keeper without a folder record. */
   list_devices: {

@@ -7,7 +7,6 @@ import type { Logger } from 'pino';
 import type { BucketApi, BucketSettings, StoreBucket } from '../../codec/control/bucket.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import type { CommitStep, Refusal } from '../../codec/tracker/tree-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { hexOf } from '../base/system/hex.ts';
 import { scheduleNowMs, timerDelayMs } from '../base/system/ticks.ts';
@@ -26,15 +25,12 @@ import type {
 } from '../storage/local-content/holder.ts';
 import { BucketIndex } from './index/index.ts';
 import { Fetcher, type FetcherDeps } from './keeper/fetcher.ts';
-import type { GroupKeeper } from './keeper/group-keeper.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { check, forget, statusOf } from './keeper/operations.ts';
 import type { GroupTrackers, KeeperPorts } from './keeper/ports.ts';
 import { attributesOf } from './keeper/uploads.ts';
-import type { StoredContent } from './objects/format.ts';
 import { S3Client } from './objects/s3-client.ts';
 import { type MoveJob, moveIntoBucket } from './recovery/move-in.ts';
-import { publishNewerSaves } from './recovery/newer-saves.ts';
 import { BucketReads } from './serve/bucket-reads.ts';
 
 const RESUBSCRIBE_MS = 1_000;
@@ -92,7 +88,6 @@ export class BucketStore implements Holder {
       fetch: (group, fetches) => this.#fetcher.fetch(group, fetches),
     };
     const storeKey = Buffer.from(settings.key, 'hex');
-    const hooks = { afterReview: (group: GroupKeeper) => this.#publishNewerSaves(group) };
     this.keeper = new Keeper({
       ports,
       index: new BucketIndex(this.#db),
@@ -100,7 +95,6 @@ export class BucketStore implements Holder {
       logStorage: this.#logStorage,
       logPorts: settings.logPorts,
       storeKey,
-      hooks,
     });
   }
 
@@ -195,30 +189,6 @@ export class BucketStore implements Holder {
     if (this.#move === null && this.#deps.top.setting === null) return;
     const message = 'The store is still moving its directory into the bucket';
     throw new MtError('NEEDS_ATTENTION', message, 'Try again when nothing is pending.');
-  }
-
-  async #publishNewerSaves({ context, reporter }: GroupKeeper): Promise<void> {
-    const { client, folders, log } = this.#deps;
-    const { group, identity, objects, signal } = context;
-    if (!group.contents.has('unlisted')) return;
-    function* unlisted(): Generator<StoredContent[]> {
-      for (const page of group.contents.pages('unlisted'))
-        yield page.filter(({ state, intent }) => state === 'stored' && !intent);
-    }
-    const commit = async (steps: CommitStep[]): Promise<Refusal[]> => {
-      const result = await reporter.commit({ steps });
-      return result.outcome === 'refused' ? result.refusals : [];
-    };
-    await publishNewerSaves({
-      client,
-      groupId: identity.groupId,
-      userId: folders.userId!,
-      objects,
-      unlisted: unlisted(),
-      commit,
-      signal,
-      log,
-    });
   }
 }
 

@@ -12,7 +12,6 @@ import type { Actor } from '../../state/log/types.ts';
 import { listPast } from '../../state/queries/past-listing.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
 import { sendersOf } from '../../state/queries/senders.ts';
-import { lastRestore } from '../../state/queries/store-queries.ts';
 import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
 import { proposeAs, requireMember } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
@@ -84,7 +83,6 @@ type TreeMethod =
   | 'check_past'
   | 'list_past'
   | 'check_contents'
-  | 'last_restore'
   | 'list_devices'
   | 'watch_tree';
 
@@ -98,7 +96,6 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
   check_contents: treeQueryHandler(({ state, leases }, actor, params) =>
     checkContents(state(), actor, params, leases.servablePiecesOf),
   ),
-  last_restore: treeQueryHandler(({ state, medianClock }, actor) => lastRestore(state(), actor, medianClock.nowMs())),
   list_devices: treeQueryHandler(({ state, medianClock, leases }, actor, params) => ({
     ...listDevices(state(), actor, params, medianClock.nowMs()),
     ...sendersOf(state(), actor, params.group_id, leases.downloadsOf),

@@ -92,17 +92,6 @@ export class Audit {
     return this.table.select(column, `${column} > '' AND ${column} = ? AND ${range}`, value, ...key, limit);
   }
 
-  /** Returns the newest row of a type after a time. It may read every row since then. */
-  newest(type: string, afterMs: number): StoredAuditRow | undefined {
-    return this.table.select(
-      'age',
-      `at > ? AND type = ? ORDER BY at DESC, log_index DESC ${LIMIT}`,
-      afterMs,
-      type,
-      1,
-    )[0];
-  }
-
   withTally(tally: string): StoredAuditRow | undefined {
     return this.table.first('tally', "tally > '' AND tally = ?", storedName(tally));
   }

@@ -1,17 +1,12 @@
 // Whether the server's store has a group.
 
 import { MtError } from '../../../codec/errors.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 import type { GroupStoreStatus, LeftoverRow } from '../../../codec/tracker/store-api.ts';
-import type { LastRestore } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../access/guards.ts';
 import type { Actor } from '../log/types.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-
-/** For this long after a restore, the store publishes the saves that are newer than the backup. */
-const RESTORE_MS_MAX = 30 * DAY_MS;
 
 /** With the longest names, this many rows fit a frame. */
 const LEFTOVERS_LISTED_MAX = 2_000;
@@ -55,13 +50,4 @@ export function listLeftovers(state: State, actor: Actor): { leftovers: Leftover
     is_unwanted: group.storeChoice!.isUnwanted,
   }));
   return { leftovers };
-}
-
-/** Returns the latest restore, from the audit trail. Only the store may ask, since the search has no index. */
-export function lastRestore(state: State, actor: Actor, nowMs: number): { restore: LastRestore | null } {
-  if (!requireSession(state, actor).daemon.user.isStore) throw new MtError('FORBIDDEN', 'Only the store may ask that');
-  const row = state.audit.newest('restored', nowMs - RESTORE_MS_MAX);
-  if (!row) return { restore: null };
-  const { restored_to } = JSON.parse(row.detail) as { restored_to: number };
-  return { restore: { backup_at: restored_to, restored_at: row.at, revision: row.log_index } };
 }

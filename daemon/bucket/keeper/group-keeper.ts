@@ -21,32 +21,23 @@ const REVIEW_PAUSE = { minMs: HOUR_MS, msPerContent: 100, maxMs: DAY_MS };
 /** The pause after the contents without a source were tried again. */
 const SOURCES_PAUSE = { minMs: 500, msPerContent: 5 };
 
-/** The work of a recovery. It runs within a round, and is repeated if it throws. */
-export interface GroupHooks {
-  /** Called once the unlisted contents are known: after a start or a restore, and when a listing has found more. */
-  afterReview?(keeper: GroupKeeper): Promise<void>;
-}
-
 export class GroupKeeper {
   readonly context: GroupContext;
   readonly reporter: Reporter;
   readonly uploads: Uploads;
-  readonly #hooks: GroupHooks;
   readonly #closing = new AbortController();
   readonly #loop: Loop;
   #isFeedDue = true;
-  #isHookDue = true;
   #hasNewSources = false;
   #sourcesDueAtMs = 0;
 
-  constructor(directory: DirectoryContext, identity: GroupIdentity, hooks: GroupHooks) {
+  constructor(directory: DirectoryContext, identity: GroupIdentity) {
     const { ports, group } = directory;
     const { signal } = this.#closing;
     const trackers = ports.trackersOf(identity.groupId, signal);
     this.context = { ...directory, identity, trackers, signal, wake: () => this.#loop.wake() };
     this.reporter = new Reporter(this.context);
     this.uploads = new Uploads(this.context);
-    this.#hooks = hooks;
     this.#loop = new Loop(ports, signal, () => this.#round());
 
     group.save({ identity });
@@ -139,10 +130,6 @@ export class GroupKeeper {
       const mayFetch = group.progress.isDeclared && owner.isOwner === true && !health.fails('put', 'get', 'owner');
       const uploadAtMs = this.uploads.start(mayFetch);
       const deleteAtMs = await this.#destroy().finally(() => this.reporter.flush());
-      if (this.#isHookDue && group.progress.isDeclared) {
-        await this.#hooks.afterReview?.(this);
-        this.#isHookDue = false;
-      }
       return Math.min(retryAtMs, uploadAtMs, deleteAtMs);
     } catch (error) {
       // A refused commit may be the only sign of a restore.
@@ -174,7 +161,6 @@ export class GroupKeeper {
     const { reviewedAtMs } = group.progress;
     const { count } = group.contents.totals(['stored']);
     const pauseMs = Math.min(REVIEW_PAUSE.maxMs, REVIEW_PAUSE.minMs + count * REVIEW_PAUSE.msPerContent);
-    this.#isHookDue ||= group.contents.totals(['stored'], ['new']).count > 0;
     if (reviewedAtMs === null || Math.abs(ports.clock.wallMs() - reviewedAtMs) >= pauseMs)
       await reviewAll(this.context);
     for (const page of group.contents.pages('unreviewed')) await review(this.context, page);

@@ -11,7 +11,7 @@ import { isBucketError, type ObjectStorage } from '../objects/storage.ts';
 import { AwayRetries } from './away-retries.ts';
 import { BucketLog } from './bucket-log.ts';
 import { type Consent, destroyDoomed } from './destroyer.ts';
-import { type GroupHooks, GroupKeeper } from './group-keeper.ts';
+import { GroupKeeper } from './group-keeper.ts';
 import { BucketHealth } from './health.ts';
 import { Loop } from './loop.ts';
 import { Ownership } from './ownership.ts';
@@ -37,7 +37,6 @@ export interface KeeperDeps {
   readonly logStorage: ObjectStorage;
   readonly logPorts: LogPorts;
   readonly storeKey: Uint8Array;
-  readonly hooks: GroupHooks;
 }
 
 export class Keeper {
@@ -182,7 +181,7 @@ export class Keeper {
   }
 
   async #startAndStopGroups(): Promise<void> {
-    const { ports, hooks } = this.#deps;
+    const { ports } = this.#deps;
     const listed = new Map((await ports.listGroups(this.#closing.signal)).map((group) => [group.groupId, group]));
     for (const [groupId, keeper] of this.#groups) {
       if (listed.get(groupId)?.createdAtMs === keeper.context.identity.createdAtMs) continue;
@@ -192,10 +191,7 @@ export class Keeper {
     this.#closing.signal.throwIfAborted();
     for (const [groupId, identity] of listed) {
       if (this.#groups.has(groupId)) continue;
-      this.#groups.set(
-        groupId,
-        new GroupKeeper(this.#contextOf(this.bucket.group(identity).directory), identity, hooks),
-      );
+      this.#groups.set(groupId, new GroupKeeper(this.#contextOf(this.bucket.group(identity).directory), identity));
     }
     if (!this.knowsGroups) this.#loops.scrub.wake();
     this.knowsGroups = true;

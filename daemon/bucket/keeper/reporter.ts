@@ -11,8 +11,8 @@ import type { GroupContext } from './ports.ts';
 /** A store has one such folder in each group. */
 const FOLDER_ID = 'b'.repeat(32);
 
-type Body = Partial<Pick<Commit, 'steps' | 'hold' | 'release' | 'evict' | 'proof'>>;
-export type Outcome = Exclude<CommitResult, { outcome: 'other_token' }>;
+type Body = Partial<Pick<Commit, 'hold' | 'release' | 'evict' | 'proof'>>;
+type Outcome = Exclude<CommitResult, { outcome: 'other_token' }>;
 
 export class Reporter {
   readonly #context: GroupContext;
@@ -38,7 +38,7 @@ export class Reporter {
       const absent = page.filter(({ state }) => state === 'away' || state === 'wanted');
       // An away copy keeps its versions known. The release then ends the claims under any further names.
       await this.#reportCopies('away', absent);
-      if (held.length + absent.length > 0) await this.commit({ hold: hashesOf(held), release: hashesOf(absent) });
+      if (held.length + absent.length > 0) await this.#commit({ hold: hashesOf(held), release: hashesOf(absent) });
       index.transaction(() => {
         for (const sent of page) {
           const now = contents.get(sent.hash);
@@ -48,14 +48,14 @@ export class Reporter {
     }
 
     const { applied, state } = this.#report();
-    if (applied !== this.#reported?.applied || state !== this.#reported.state) await this.commit({}, true);
+    if (applied !== this.#reported?.applied || state !== this.#reported.state) await this.#commit({}, true);
   }
 
   /** Gives contents up, except those that the group needs. @returns the ones that the log has let go. */
   async evict(contents: readonly Content[]): Promise<Content[]> {
     // With a proof that names nobody, the log refuses whatever is current or in a snapshot.
     const evict = hashesOf(contents).map((hash) => ({ hash, others: 0 }));
-    const result = await this.commit({ evict, proof: { asked_at: 0, confirmers: [] } });
+    const result = await this.#commit({ evict, proof: { asked_at: 0, confirmers: [] } });
     const evicted = contents.filter((_, index) => result.outcome === 'applied' && !result.kept.includes(index));
     await this.#reportCopies(
       'release',
@@ -69,7 +69,7 @@ export class Reporter {
    * @param isClaimed every claim that the report relies on was applied. Otherwise the last report is repeated.
    * @throws MtError
    */
-  async commit(body: Body, isClaimed = false): Promise<Outcome> {
+  async #commit(body: Body, isClaimed = false): Promise<Outcome> {
     const { group, trackers, identity, ports } = this.#context;
     for (;;) {
       const { epoch, cursor, applied, isDeclared } = group.progress;

@@ -33,7 +33,7 @@ const CLOSED = new Set(
   transfer_ownership allow_edits change_role make_admin change_ignore_rules purge preview_purge set_display_name
   invite invite_guest preview_guest revoke_invitation list_invitations
   create_link revoke_link resume_link extend_link set_link_hidden allow_links list_links list_linked_files list_deliveries
-  plan_suspension plan_forgetting plan_leaving plan_removal plan_store_off note_fetch last_restore list_leftovers delete_leftover report_leftover`.split(
+  plan_suspension plan_forgetting plan_leaving plan_removal plan_store_off note_fetch list_leftovers delete_leftover report_leftover`.split(
     /\s+/,
   ),
 );

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import type { ExportResult } from '../../../cli/server/offsite/bucket-export.ts';
 import { readRecovery } from '../../../cli/server/offsite/variables.ts';
 import { bucketFlags, untilBucket } from '../../harness/bucket-team.ts';
-import { contentOf, manyFiles, undated } from '../../harness/folders.ts';
+import { contentOf, manyFiles } from '../../harness/folders.ts';
 import { MIB, whyNo } from '../../harness/gateway.ts';
 import { answerOf, writeFiles } from '../../harness/offsite.ts';
 import { POLL, publish, type Team, withTeam } from '../../harness/recovery-team.ts';
@@ -110,32 +110,28 @@ story('a new server serves every file from the recovery file, with the saves aft
   // The copy also has the folder of the server's own daemon, so the store's files go apart.
   const other = team.computer();
   await other.ok('offsite', 'restore', team.recoveryFile, 'back', '--files-only');
-  safety.equal(contentOf(other.path('back/+store/lab')), { ...expected, 'gone.txt': 'trash' });
-  safety.equal(Object.values(contentOf(other.path('back/+store/+unlisted/lab'))), ['fifth']);
+  safety.equal(contentOf(other.path('back/+store/lab')), contentOf(bob.path('Team')));
 });
 
-story('after mt server restore, a newer save whose file has changed becomes a conflict copy', async (team, s3) => {
+story('mt server restore uses the log in the bucket, and changes nothing while that is silent', async (team, s3) => {
   await team.found(s3.access());
   const bob = await team.member('bob');
   await publish(bob, { 'plan.txt': 'first' });
   const backup = join(team.world.dir, 'lab.backup');
   await team.server.ok('server', 'backup', backup);
-  await publish(bob, { 'plan.txt': 'lost' });
+  await publish(bob, { 'plan.txt': 'second' });
   await bob.die();
   await team.destroyServer();
 
   const { server } = team;
   s3.fault = () => ({ status: 503, code: 'SlowDown' });
+  safety.is.not((await server.mt('server', 'restore', backup)).code, 0);
+  s3.fault = () => null;
   assert.match(await server.text('server', 'restore', backup), 'mt server bucket take');
   await server.ok('server', 'start');
+  await server.ok('server', 'open');
   await server.ok('login', 'ann', 'pw-ann');
-  writeFiles(server.home, { 'plan.txt': 'edited since' });
-  await server.ok('upload_file', 'plan.txt', 'lab', '--replace');
-  s3.fault = () => null;
-
-  await untilBucket(server, ({ contents, unlisted }) => contents === 2 && unlisted === 0);
-  const { 'plan.txt': plan, ...others } = undated(await syncedOnServer(team));
-  safety.equal([plan, Object.values(others)], ['edited since', ['lost']]);
+  safety.equal(await syncedOnServer(team), { 'plan.txt': 'second' });
 });
 
 story('a directory store moves into a bucket through a kill, and back out, with its history', async (team, s3) => {

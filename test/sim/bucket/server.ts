@@ -185,7 +185,7 @@ export class Process {
     };
     const storage = provider.storageOf(this);
     const logPorts = this.#logPorts();
-    this.keeper = new Keeper({ ports, index, storage, logStorage: storage, logPorts, storeKey: STORE_KEY, hooks: {} });
+    this.keeper = new Keeper({ ports, index, storage, logStorage: storage, logPorts, storeKey: STORE_KEY });
     this.keeper.onMemberships();
   }
 

@@ -13,7 +13,7 @@ export const THEMES: readonly (readonly string[])[] = [
   ['singles', 'versions', 'paused-downloads', 'logouts'],
   ['sync', 'keep', 'folder-ends'],
   ['singles', 'unplugged-disks', 'stop_share', 'restores', 'logouts'],
-  ['sync', 'free', 'snapshots', 'store', 'restores'],
+  ['sync', 'free', 'snapshots', 'store', 'restores', 'lost-server'],
   ['sync', 'singles', 'members', 'suspensions'],
   ['sync', 'ignore', 'other-group', 'moves', 'reinstalls'],
 ];

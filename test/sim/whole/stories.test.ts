@@ -14,6 +14,10 @@ const STORIES = {
     'ann sync path=Team; ann write path=Team/a n=1; ann snapshot_and_edit label=s path=Team/a n=2',
   'files and an item that only a bucket has are served after its faults and a restart of the store':
     'ann sync path=Team; ann store_on bucket; ann bucket_fails count=6; ann write path=Team/a n=1; ann write path=Team/b n=2 large; bob publish_item path=src/i/a n=3; ann free name=a; ann store_restart; ann bucket_loses n=0',
+  'a lost server with a bucket is restored with a move, a removal, and a file that was freed just before':
+    'ann sync path=Team; ann store_on bucket; ann write path=Team/a n=1; ann back_up; ann mv path=Team/a to=Team/b; ann free name=b; cat be_removed; ann lose_server n=2 free',
+  'a lost server with a directory store is restored with a move and a deletion':
+    'ann sync path=Team; ann store_on; ann write path=Team/a n=1; ann write path=Team/c n=2; ann back_up; ann mv path=Team/a to=Team/b; ann rm path=Team/c; ann free name=b; ann lose_server n=3',
   'both versions of an item count when its directory has only gained a file':
     'bob publish_item path=src/i/a n=1; cat remove name=i; bob publish_item path=src/i/c n=2; ann restore name=i version=1',
   'a deleted file can be downloaded after another directory has taken the name of its own':

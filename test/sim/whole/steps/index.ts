@@ -11,6 +11,7 @@ import { MEMBER_STEPS } from './members.ts';
 import { MIRROR_STEPS } from './mirrors.ts';
 import { PRIVACY_STEPS } from './privacy.ts';
 import { SECOND_DAEMON_STEPS } from './second-daemon.ts';
+import { SERVER_STEPS } from './server.ts';
 import { SHARE_STEPS } from './shares.ts';
 import type { StepKinds } from './step-kind.ts';
 
@@ -27,5 +28,6 @@ export const STEPS: StepKinds = {
   ...MIRROR_STEPS,
   ...PRIVACY_STEPS,
   ...SECOND_DAEMON_STEPS,
+  ...SERVER_STEPS,
   ...SHARE_STEPS,
 };

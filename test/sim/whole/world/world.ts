@@ -22,6 +22,7 @@ import { Computer, type Folder, type Method } from './computer.ts';
 import { copiesIn } from './copies-in.ts';
 import { Disks, isWithin } from './disks.ts';
 import { GROUP, Group, OTHER_GROUP } from './group.ts';
+import { ServerBackup } from './server-backup.ts';
 
 /** A debounce takes 100 ms, and a heartbeat comes every 150 ms. */
 speedUpSchedules(20);
@@ -50,6 +51,8 @@ export class World {
   refusal: ErrorCode | null = null;
   /** Set if the store is in a bucket. */
   bucket: StoreBucket | null = null;
+  /** Set once a step has started the backups of the present timeline. */
+  backup: ServerBackup | null = null;
   readonly links: MadeLink[] = [];
   readonly #team: LocalTeam;
   #gateway: Promise<LocalGateway> | null = null;
@@ -85,6 +88,7 @@ export class World {
     await (await this.#gateway)?.close();
     for (const { drive } of this.computers.values()) drive?.close();
     for (const computer of this.computers.values()) await computer.stop();
+    await this.backup?.close();
     await this.bucket?.s3[Symbol.asyncDispose]();
     await this.#team.close();
   }
@@ -92,6 +96,29 @@ export class World {
   /** Starts the server's store, unless it exists. */
   async addStore({ isInBucket }: { isInBucket: boolean }): Promise<void> {
     if (this.computers.has('store')) return;
+    const store = this.#add('store');
+    if (isInBucket) this.bucket = await StoreBucket.start(this, store, logPortsOf(this.#team));
+    await this.#startStore(store);
+  }
+
+  /** Starts the archive of the tracker's present timeline, unless it runs. */
+  startBackups(): ServerBackup {
+    this.backup ??= new ServerBackup(this.#team.cluster, this.bucket?.s3 ?? null);
+    return this.backup;
+  }
+
+  /** Replaces the server by one that is restored from its backup. The store's directory or bucket survives. */
+  async loseServer(): Promise<void> {
+    const store = this.computers.get('store')!;
+    await this.backup!.loseAndRestore(() => store.wipe());
+    this.backup = null;
+    // A restore suspends them.
+    this.links.length = 0;
+    await this.#startStore(store);
+    if (this.bucket) await store.call('bucket_take', {});
+  }
+
+  async #startStore(store: Computer): Promise<void> {
     const invitation = generateInvitation();
     const payload = { invitation_id: invitation.id, secret_hash: hashInvitationSecret(invitation), life_ms: HOUR_MS };
     const { cluster } = this.#team;
@@ -103,12 +130,10 @@ export class World {
       trackers: [parseAddress(cluster.address(1))!],
       fingerprint: fingerprint!,
     });
-    const store = this.#add('store');
-    if (isInBucket) this.bucket = await StoreBucket.start(this, store, logPortsOf(this.#team));
     await store.start();
     await store.call('join_as_store', { code });
     store.isLoggedIn = true;
-    if (isInBucket) return;
+    if (this.bucket) return;
     await store.call('set_top_folder', { path: store.home });
     store.folders = [{ group: GROUP, path: GROUP, mode: 'receive' }];
   }
