@@ -90,7 +90,7 @@ export function describeExposedUploads({ path, mode, hidden }: LinkTarget, links
   }
   const inner = links.find((link) => link.upload && isShownBy(path, link.path, hidden));
   if (!inner || (mode === 'fixed' && inner.received?.files === 0)) return null;
-  return `${inner.path || 'The whole group'} has an upload link, whose visitors may have been told that no other visitor sees their files. This link shows them.`;
+  return `${inner.path || 'The whole group'} has an upload link, whose visitors may expect that no other visitor sees their files. This link shows them.`;
 }
 
 /** Reports whether a link to `root` shows a path. */

@@ -81,7 +81,7 @@ export class Events {
     return type === 'received' ? this.visitors.first('age', 'tree = ? AND log_index = ?', tree, log_index) : undefined;
   }
 
-  /** Sets the visitor's name of a log entry, provided that the history has it as an upload through this maker's link. */
+  /** Sets the visitor's name of a log entry, if the history has it as an upload through this maker's link. */
   nameVisitor({ number: tree }: Group, { maker, logIndex }: { maker: string; logIndex: number }, name: string): void {
     const event = this.table.first('age', "tree = ? AND log_index = ? AND type = 'received'", tree, logIndex);
     if (event?.user !== maker) return;

@@ -516,7 +516,7 @@ test("expired links do not count towards their maker's limit, until one is exten
   refused(extend(world, 'bob', 'expired', 2), 'FORBIDDEN');
 });
 
-test('the visitors of an upload link are told whether a download link shows their files', () => {
+test('an upload link reports whether a download link shows its files', () => {
   const { world, ann } = team();
   ok(makeLink(world, 'bob', 'in', { mode: 'upload', live: true, life_ms: 9 * 3_600_000 }));
   const isShown = () => linkViewOf(world.state, open(world, 'in')).is_shown === true;
