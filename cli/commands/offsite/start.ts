@@ -84,7 +84,7 @@ It writes the recovery file, without which nothing can be restored.`;
     ];
     const lines = [
       `${created ? 'Created' : 'Using'} the repository ${address}.`,
-      `The server copies ${new Intl.ListFormat('en').format(['its accounts', ...copied])} ${isInBucket ? 'hourly after changes' : 'daily'}, starting now. It keeps ${settings.keep === null ? 'every copy' : `the copies of ${plural(settings.keep, 'day')}`}. See: mt offsite`,
+      `The server copies ${new Intl.ListFormat('en').format(['its accounts', ...copied])} daily, starting now. It keeps ${settings.keep === null ? 'every copy' : `the copies of ${plural(settings.keep, 'day')}`}. See: mt offsite`,
       '',
       `The recovery file is ${recoveryFile}`,
       'Move it to a password manager, or print it. Keep it on no computer of the team. Without it nothing can be restored, and whoever has it can read everything.',

@@ -13,7 +13,7 @@ import type { CopiedGroup } from './copies.ts';
 import { type Inventory, needsContent } from './inventory.ts';
 
 const RESPONSE_MS_MAX = 30_000;
-/** Copies are hourly, so a file on a closed laptop must not delay each of them for long. */
+/** Proof waits for the first copy, so a file on a closed laptop must not delay one for long. */
 const WAIT_MS_MAX = 30_000;
 const CHECK_MS = 250;
 
