@@ -165,9 +165,9 @@ test('a small file passes the requests that already wait at the limiter', async 
   assert.ok(granted < 900, `${granted} went first`);
 });
 
-test('without a limit, a small file over the internet limits bulk, but not itself', async ({ scene }) => {
+test('without a limit, a small file over the internet limits the bulk of others, but not itself', async ({ scene }) => {
   scene.runner.start({ ...ALL, piece: 0, count: 2 });
-  await until('bulk is limited', () => scene.limiter.forBulk(scene.link).rate > 0);
+  await until('bulk is limited', () => scene.limiter.forBulk({ ...scene.link }).rate > 0);
   await scene.drainUntil('upload-sent 0');
   assert.is(scene.frames.length, 2);
 });
