@@ -103,7 +103,7 @@ class Loader {
     return this.#loading;
   }
 
-  /** Appends the wanted pages. A stale listing is read again from its start, and stays shown until that has caught up. */
+  /** Appends the wanted pages. A stale listing is read again, and stays shown until that has caught up. */
   async #loadPages(): Promise<void> {
     const beganMs = performance.now();
     let all = this.listing.peek();
