@@ -51,7 +51,8 @@ for (const release of releasesSince('0.5.0'))
 
           await next.ok('server', 'restore', server.path('lab.backup'));
           safety.is((await next.ok('server', 'start', '--backup', 'Backups')).url, origin);
-          await next.ok('server', 'open');
+          // The backup names the directory in which the fixture was made, so its log archive cannot be read.
+          await next.ok('server', 'open', '--yes');
           await next.ok('join', invitation.code, 'bob', 'pw-bob-of-lab');
           await next.ok('logout');
           await next.ok('login', 'ann', 'pw-ann');
@@ -96,7 +97,7 @@ for (const release of releasesSince('0.6.0'))
           const restored = await next.ok('offsite', 'restore', recovery, 'back', '--copy', released!.copy_id);
           safety.is(restored.missing, 0);
           await next.ok('server', 'start', '--backup', 'Backups');
-          await next.ok('server', 'open');
+          await next.ok('server', 'open', '--yes');
           await next.ok('login', 'ann', 'pw-ann');
           await next.ok('sync', 'lab', 'back/lab');
           await next.ok('wait', 'lab');
