@@ -29,6 +29,8 @@ import { fileMatchesEntry, membersOfBundle } from './content.ts';
 import { ARCHIVES_DIRECTORY, MARKER_PREFIX } from './copies.ts';
 import { contentsWithin, type Inventory, needsContent } from './inventory.ts';
 
+/** A folder's record of its private paths. It stays with those files, and does not count as one of them. */
+const PRIVATE_RECORD = '.private';
 const ARCHIVED_NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
 
 interface Rebuild {
@@ -100,6 +102,7 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
   orNull(() => chmodSync(directory, lstatSync(directory).mode | 0o700));
 
   for (const child of readdirSync(directory, { withFileTypes: true })) {
+    if (isArchive && child.name === PRIVATE_RECORD) continue;
     const source = join(directory, child.name);
     const path = prefix + child.name.normalize();
     // Archived files are verified too: the engine would treat one with other bytes as an edit, and publish it.
