@@ -87,7 +87,7 @@ test(
 );
 
 test(
-  'folders that keep up with a stream of changes report once a second',
+  'folders that keep up with a stream of changes report once in each period',
   scriptedWithStore({ old: 'old' }, async ({ sim, ann, bob }, store) => {
     const firstIndex = sim.trackers.world.index;
     for (let index = 0; index < FILE_COUNT; index++) {
