@@ -1,6 +1,7 @@
 // Keeps one of the server's programs running (codec/control/supervision.ts).
 //
 //   start ──▶ running ──ends──▶ restarting ──backoff──▶ running
+//                ├──hangs, and is killed──▶ restarting
 //                └──reports what only a person can repair──▶ failed
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
@@ -26,6 +27,9 @@ const BACKOFF = { minMs: 500, maxMs: 30_000 };
 const STEADY_MS = 60_000;
 /** How long a program may take to stop before it is killed. A program abandons its own clean stop after 5 s. */
 export const STOP_MS_MAX = 8_000;
+/** A ready program is killed once it has missed this many pings. They are counted, since the computer may sleep. */
+const MISSED_PINGS_MAX = 12;
+const PING_MS = 5_000;
 /** The errors that mean that another process has the program's port or data. */
 const BUSY: readonly ErrorCode[] = ['ADDRESS_IN_USE', 'DATA_DIR_LOCKED'];
 /** The failures that may clear without a change to the server. */
@@ -79,6 +83,8 @@ export class Program<Name extends string = ProgramName> {
   readonly #firstRetry = Promise.withResolvers<void>();
   #wasReady = false;
   #isRestartWanted = false;
+  /** Doubles with each kill, so that a long step that blocks the program completes in the end. */
+  #missedPingsMax = MISSED_PINGS_MAX;
   #status: ProgramStatus<Name>;
   #warnings: NonNullable<ProgramReport['warnings']> = {};
   #child: ChildProcess | null = null;
@@ -218,10 +224,12 @@ export class Program<Name extends string = ProgramName> {
 
     let failure: MtError | null = null;
     let rest = '';
+    const watchdog = this.#startWatchdog(child);
     child.stdin?.on('error', () => {});
     const unfollow = closure.follow((entry) => this.notify({ entry }));
     child.once('close', unfollow);
     child.stdout?.setEncoding('utf8').on('data', (text: string) => {
+      watchdog.missedCount = 0;
       const lines = (rest + text).split('\n');
       rest = lines.pop()!;
       for (const report of lines.flatMap((line) => orNull(() => JSON.parse(line) as ProgramReport) ?? [])) {
@@ -237,8 +245,25 @@ export class Program<Name extends string = ProgramName> {
 
     return new Promise((resolve) => {
       child.on('error', (error) => child.pid === undefined && resolve({ failure, how: error.message }));
-      child.on('close', (code, signal) => resolve({ failure, how: signal ?? `exit ${code}` }));
+      child.on('close', (code, signal) => resolve({ failure, how: watchdog.verdict ?? signal ?? `exit ${code}` }));
     });
+  }
+
+  /** Pings the process while it is ready, and kills it if it hangs. The caller resets `missedCount` on any output. */
+  #startWatchdog(child: ChildProcess): { missedCount: number; verdict: string | null } {
+    const watchdog = { missedCount: 0, verdict: null as string | null };
+    const timer = setInterval(() => {
+      // `restart` has closed stdin, so a program that hangs then misses its pings too.
+      if (this.#status.state !== 'running' && !this.#isRestartWanted) return;
+      if (watchdog.missedCount++ < this.#missedPingsMax) return this.notify({ ping: true });
+      clearInterval(timer);
+      watchdog.verdict = `it did not respond for ${(this.#missedPingsMax * PING_MS) / 1000} s`;
+      this.#missedPingsMax *= 2;
+      this.#update({ state: 'restarting', message: 'It does not respond, and is being restarted.' });
+      child.kill('SIGKILL');
+    }, PING_MS).unref();
+    child.once('close', () => clearInterval(timer));
+    return watchdog;
   }
 
   async #respond({ stdin }: ChildProcess, question: keyof SupervisorRequests): Promise<void> {

@@ -198,7 +198,7 @@ function keeperWarningsOf({ teamGroups, folders, states }: StoreWarningInput): S
 function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInput): ServerWarning[] {
   if (shown === undefined || store === null) return [];
   if (shown === null)
-    return [notStored(`The store does not answer, so it may lack changes. Its log is ${logFile('store')}`)];
+    return [notStored(`The store does not answer, so it may lack changes. If it hangs, the server restarts it, at first after a minute. If this lasts, check its disk and its log, ${logFile('store')}, and run on the server: ${RESTART_COMMANDS}`)];
   if (shown.state !== 'ok') {
     const again = `mt top_folder ${shellWord(store.path)} --socket ${shellWord(socket)}`;
     return [

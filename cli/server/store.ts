@@ -210,7 +210,8 @@ export class Store {
   get warnings(): ServerWarning[] {
     const { state, message } = this.status;
     if (state === 'running') return [];
-    const next = state === 'failed' ? `Repair that, and run ${RESTART_COMMANDS}` : 'The server keeps trying.';
+    const step = state === 'failed' ? 'Repair that' : 'The server keeps trying. If this lasts, repair the cause';
+    const next = `${step}, and run on the server: ${RESTART_COMMANDS}`;
     return [{ code: 'NOT_STORED', message: `The store is not working, so no change is stored. ${message} ${next}` }];
   }
 

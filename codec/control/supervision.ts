@@ -69,6 +69,8 @@ export interface Entry {
 /** What the supervisor sends without a request, as one line on the program's stdin: `{ notice }`. */
 export interface SupervisorNotice {
   readonly entry?: Entry;
+  /** Requests a report, which shows that the program's event loop runs. */
+  readonly ping?: true;
 }
 
 /** One JSON line that a child process writes to the supervisor of `mt server`. */

@@ -16,8 +16,9 @@ export async function loadAccounts(): Promise<void> {
     if (guest) guests.add(user_id);
   }
   if (requester !== userId.value) return;
-  accounts.value = found;
-  guestAccounts.value = guests;
+  // An unchanged list renders nothing again.
+  if (JSON.stringify([...found]) !== JSON.stringify([...accounts.value])) accounts.value = found;
+  if (String([...guests]) !== String([...guestAccounts.value])) guestAccounts.value = guests;
 }
 
 export async function findPerson(id: Id): Promise<Person | null> {

@@ -6,7 +6,7 @@ import { countOnlyCopies } from '../../../codec/tracker/losses.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
-import { accounts, groupLabel, personLabel, personName } from '../state/names.ts';
+import { groupLabel, personLabel, personName } from '../state/names.ts';
 import { groups, navigate } from '../state/page-state.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
@@ -93,7 +93,6 @@ export function RemoveDialog({ id }: { id: Id }) {
     // The dialog has shown these consequences, so the click confirms them.
     const yes = plan.logs_out_server || plan.groups.some((group) => group.ends || countOnlyCopies(group) > 0);
     await rpc('operator_remove', { ...removal, yes, ...code });
-    accounts.value = new Map([...accounts.value].filter(([other]) => other !== id));
     navigate('server', 'people');
     return `Removed ${name}.`;
   };

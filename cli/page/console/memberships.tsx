@@ -9,7 +9,7 @@ import { type Role, RoleSelect } from '../people/add-member.tsx';
 import { GuestNotice } from '../people/guests.tsx';
 import { groupLabel, groupName, isGuestPerson, personLabel, personName, refreshNames } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
-import { loadAccounts, PersonSelect } from './accounts.tsx';
+import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
 import { countSentence, Effects, OnlyCopies } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
@@ -113,7 +113,7 @@ export function OwnerDialog({ groupId, owner, isLeaving = false }: { groupId: Id
 export function GuestDialog({ id, on }: { id: Id; on: boolean }) {
   const run = async (code: { otp?: string }) => {
     await rpc('operator_guest', { user_id: id, on, ...code });
-    await Promise.allSettled([loadAccounts(), refreshNames()]);
+    await refreshNames();
     return guestChangeLine(personName(id), on);
   };
   const title = on ? `Make ${personLabel(id)} a guest` : `Give ${personLabel(id)} a full account`;

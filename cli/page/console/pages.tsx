@@ -1,15 +1,24 @@
-// A listing of the console, which comes in pages. It loads when its query changes, and after each change.
+// A listing of the console, which comes in pages. It reloads after each change of the console, and polls for the
+// changes of others.
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { RequestError } from '../api/server.ts';
-import { Loading } from '../state/live.tsx';
-import { startPolling } from '../state/page-state.ts';
+import { Loading, startPacedPolling } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { RecordTable } from '../widgets/table.tsx';
 
 /** Counts the changes that the console has made. One change, such as a suspension, shows in several listings. */
 export const changeCount = signal(0);
+
+const REFRESH_MS = 3_000;
+
+/** Runs `reload` when the key changes, after each change of the console, and periodically. */
+export function useReload(reload: () => Promise<unknown>, key: unknown): void {
+  const latest = useRef(reload);
+  latest.current = reload;
+  useEffect(() => startPacedPolling(() => latest.current(), REFRESH_MS), [key, changeCount.value]);
+}
 
 interface Page<R> {
   readonly rows: readonly R[];
@@ -20,51 +29,47 @@ interface PagedListProps<R> {
   /** Names the query. The listing starts again when it changes. */
   readonly query: string;
   readonly load: (after: string | null) => Promise<Page<R>>;
-  /** Also reloads at this interval, for a listing that other people change. */
-  readonly refreshMs?: number;
   readonly empty: string;
   readonly columns: readonly string[];
   /** A row, as a `<tr>` with a key. */
   readonly children: (row: R) => ComponentChildren;
 }
 
-export function PagedList<R>({ query, load, refreshMs, empty, columns, children }: PagedListProps<R>) {
+export function PagedList<R>({ query, load, empty, columns, children }: PagedListProps<R>) {
   const [shown, setShown] = useState<Page<R> | null>(null);
   const [problem, setProblem] = useState<RequestError | null>(null);
   /** Numbers the requests, so that a stale response is dropped. */
   const requestCount = useRef(0);
-  const runningCount = useRef(0);
   const shownQuery = useRef(query);
+  /** Rises with "Show more", so that a reload that supersedes its request loads those rows too. */
+  const wantedCount = useRef(1);
 
-  /** Loads the pages after `start`, at least one, until there are `wanted` rows. */
-  const extend = async (start: Page<R>, wanted: number) => {
+  /** Loads the pages after `start`, at least one, until there are enough rows. */
+  const extend = async (start: Page<R>) => {
     const request = ++requestCount.current;
-    runningCount.current++;
     try {
       let all = start;
       do {
         const page = await load(all.next);
         if (request !== requestCount.current) return;
         all = { rows: [...all.rows, ...page.rows], next: page.next };
-      } while (all.next !== null && all.rows.length < wanted);
+      } while (all.next !== null && all.rows.length < wantedCount.current);
       setShown(all);
       setProblem(null);
     } catch (error) {
       if (request === requestCount.current && error instanceof RequestError) setProblem(error);
-    } finally {
-      runningCount.current--;
     }
   };
   const reload = () => {
-    const wanted = shownQuery.current === query ? (shown?.rows.length ?? 0) : 0;
+    if (shownQuery.current !== query) wantedCount.current = 1;
     shownQuery.current = query;
-    return extend({ rows: [], next: null }, Math.max(wanted, 1));
+    return extend({ rows: [], next: null });
   };
-  useEffect(() => void reload(), [query, changeCount.value]);
-  // A poll must not supersede "Show more".
-  const poll = useRef(reload);
-  poll.current = async () => (runningCount.current === 0 ? await reload() : undefined);
-  useEffect(() => (refreshMs ? startPolling(() => poll.current(), refreshMs) : undefined), [refreshMs]);
+  const showMore = () => {
+    wantedCount.current = shown!.rows.length + 1;
+    return extend(shown!);
+  };
+  useReload(reload, query);
 
   if (problem !== null) {
     return (
@@ -82,7 +87,7 @@ export function PagedList<R>({ query, load, refreshMs, empty, columns, children 
     <>
       <RecordTable columns={columns}>{shown.rows.map(children)}</RecordTable>
       {shown.next !== null && (
-        <button type="button" class="quiet-button more" onClick={() => extend(shown, shown.rows.length + 1)}>
+        <button type="button" class="quiet-button more" onClick={showMore}>
           Show more
         </button>
       )}

@@ -16,7 +16,6 @@ import { ActionButton, ActionDialog } from './action.tsx';
 import { GroupCheckboxes } from './group-checkboxes.tsx';
 import { PagedList, SearchField } from './pages.tsx';
 
-const REFRESH_MS = 5_000;
 
 export function PeopleTab() {
   const [typed, setTyped] = useState('');
@@ -37,7 +36,6 @@ export function PeopleTab() {
       <PagedList
         query={part}
         load={load}
-        refreshMs={REFRESH_MS}
         columns={['Name', 'User name', 'Groups', 'Authenticator app', 'Last seen']}
         empty="Nobody matches your search."
       >

@@ -1,11 +1,10 @@
 // One person: what an operator can do to the account, and its groups, computers and links.
-import { useEffect, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import type { RequestError } from '../api/server.ts';
 import { NameButton } from '../people/display-name.tsx';
 import { Loading } from '../state/live.tsx';
-import { accounts, guestAccounts } from '../state/names.ts';
 import { groups, hrefTo } from '../state/page-state.ts';
 import { factorStatus } from '../state/second-factor.ts';
 import { Icon } from '../widgets/icons.tsx';
@@ -17,27 +16,23 @@ import { GroupCheckboxes } from './group-checkboxes.tsx';
 import { RemoveDialog, ResumeDialog, SuspendDialog } from './leaver.tsx';
 import { LinkList } from './links.tsx';
 import { AddToGroupDialog, GuestDialog, OwnerDialog, RemoveFromGroupDialog } from './memberships.tsx';
-import { changeCount, Details } from './pages.tsx';
+import { changeCount, Details, useReload } from './pages.tsx';
 import { detailsOf } from './people.tsx';
 import { LoginCodeDialog, ResetAppDialog, ResetPasswordDialog } from './resets.tsx';
 
 export function PersonView({ id }: { id: Id }) {
   const [person, setPerson] = useState<Person | null | undefined>(undefined);
   const [problem, setProblem] = useState<RequestError | null>(null);
-  useEffect(() => {
-    let isWanted = true;
+  const requestCount = useRef(0);
+  useReload(() => {
+    const request = ++requestCount.current;
     const take = (found: Person | null) => {
-      if (!isWanted) return;
+      if (request !== requestCount.current) return;
       setPerson(found);
       setProblem(null);
-      if (found?.guest) guestAccounts.value = new Set(guestAccounts.value).add(id);
-      if (found) accounts.value = new Map(accounts.value).set(id, found.display_name);
     };
-    findPerson(id).then(take, setProblem);
-    return () => {
-      isWanted = false;
-    };
-  }, [changeCount.value]);
+    return findPerson(id).then(take, setProblem);
+  }, id);
 
   if (person === undefined || problem !== null) return <Loading problem={problem} />;
   if (person === null) return <p class="quiet none">There is no account named {id}.</p>;

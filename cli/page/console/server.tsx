@@ -17,6 +17,7 @@ import { GroupsTab } from './groups.tsx';
 import { HealthView } from './health.tsx';
 import { LinkList } from './links.tsx';
 import { LogoButton } from './logo.tsx';
+import { useReload } from './pages.tsx';
 import { PeopleTab } from './people.tsx';
 import { PersonView } from './person.tsx';
 
@@ -34,7 +35,7 @@ export function ServerView() {
   const hasApp = role.value?.operator === true && role.value.app;
   const [, wanted = 'health', personId] = currentRoute.value;
   const tab = hasApp && Object.hasOwn(TABS, wanted) ? wanted : 'health';
-  useEffect(() => void (hasApp && loadAccounts().catch(() => {})), [hasApp, personId]);
+  useReload(async () => hasApp && loadAccounts(), hasApp);
   useEffect(() => closeAction, []);
 
   if (role.value === null) return <Loading problem={null} />;

@@ -1,6 +1,6 @@
 // A daemon query whose result is refreshed while its view is visible.
 import { useSignal } from '@preact/signals';
-import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Params, Result } from '../../../codec/wire/rpc-types.ts';
 import { createPoller, RequestError } from '../api/server.ts';
@@ -9,6 +9,18 @@ import { isInBanner, startPolling } from './page-state.ts';
 /** Slow queries are repeated less often, so that they take at most a tenth of the time. */
 const REST_FACTOR = 10;
 const REST_MS_MAX = 20_000;
+
+/** Polls as `startPolling` does, but less often while `refresh` is slow. */
+export function startPacedPolling(refresh: () => Promise<unknown>, everyMs: number): () => void {
+  let restsUntilMs = 0;
+  return startPolling(async () => {
+    const beganMs = performance.now();
+    if (beganMs < restsUntilMs) return;
+    await refresh();
+    const nowMs = performance.now();
+    restsUntilMs = nowMs + Math.min((nowMs - beganMs) * REST_FACTOR, REST_MS_MAX);
+  }, everyMs);
+}
 
 export interface QueryState<R> {
   /** The latest result; null before the first. */
@@ -29,28 +41,18 @@ export function useQuery<M extends keyof ControlApi & string>(
   const problem = useSignal<RequestError | null>(null);
   const paramsKey = JSON.stringify(params);
   const poll = useMemo(() => createPoller(method), [paramsKey]);
-  const restsUntil = useRef(0);
 
   const refresh = async () => {
     if (params === null) return;
-    const beganMs = performance.now();
     try {
       data.value = (await poll(params)) ?? data.value;
-      const nowMs = performance.now();
-      restsUntil.current = nowMs + Math.min((nowMs - beganMs) * REST_FACTOR, REST_MS_MAX);
       problem.value = null;
     } catch (error) {
       if (error instanceof RequestError) problem.value = error;
     }
   };
 
-  const refreshIfDue = async () => {
-    if (performance.now() >= restsUntil.current) await refresh();
-  };
-  useEffect(() => {
-    restsUntil.current = 0;
-    return startPolling(refreshIfDue, everyMs);
-  }, [paramsKey]);
+  useEffect(() => startPacedPolling(refresh, everyMs), [paramsKey]);
   return { data: data.value, problem: problem.value, refresh };
 }
 

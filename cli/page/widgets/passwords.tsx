@@ -62,7 +62,7 @@ export async function requireNewPassword(password: string, userId: Id | null): P
 export function rethrowWithCaseHint(error: unknown): never {
   if (!(error instanceof RequestError) || error.code !== 'BAD_CREDENTIALS' || error.reason === 'password_expired')
     throw error;
-  const suggestion = 'Capital letters count in both the user name and the password.';
+  const suggestion = 'Capital letters count in the password.';
   throw new RequestError({ code: error.code, message: error.message, suggestion });
 }
 
@@ -74,34 +74,36 @@ export function ForgottenPassword() {
 /** A wrapper around the request that changes a password. */
 export type RequestWrapper = (work: () => Promise<unknown>) => Promise<unknown>;
 
-export function ChangePassword({ userId, around = (work) => work() }: { userId: Id | null; around?: RequestWrapper }) {
+interface ChangeProps {
+  readonly userId: Id | null;
+  readonly around?: RequestWrapper;
+}
+
+export function ChangePassword(props: ChangeProps) {
+  return <DialogButton text="Change password">{(close) => <ChangeDialog {...props} onClose={close} />}</DialogButton>;
+}
+
+/** Holds the typed passwords, so that they are forgotten when it closes. */
+function ChangeDialog({ userId, around = (work) => work(), onClose }: ChangeProps & { readonly onClose: () => void }) {
   const [before, setBefore] = useState('');
   const [after, setAfter] = useState('');
-  const change = async (close: () => void) => {
+  const change = async () => {
     const done = 'Your password has been changed. Your computers stay logged in.';
     const send = () => rpc('change_password', { old_password: before, new_password: after });
     const checkAndSend = async () => {
       await requireNewPassword(after, userId);
       return around(send);
     };
-    if (!(await attempt(checkAndSend, done))) return;
-    close();
-    setBefore('');
-    setAfter('');
+    if (await attempt(checkAndSend, done)) onClose();
   };
 
   return (
-    <DialogButton text="Change password">
-      {(close) => (
-        <FormDialog title="Change password" action="Change" onSubmit={() => change(close)} onClose={close}>
-          <PasswordField text="Current password" value={before} onInput={setBefore} />
-          <PasswordField text="New password" value={after} onInput={setAfter} isNew />
-          <p class="quiet">
-            Your other browsers will be logged out, and your app passwords will stop working. Your computers stay logged
-            in.
-          </p>
-        </FormDialog>
-      )}
-    </DialogButton>
+    <FormDialog title="Change password" action="Change" onSubmit={change} onClose={onClose}>
+      <PasswordField text="Current password" value={before} onInput={setBefore} />
+      <PasswordField text="New password" value={after} onInput={setAfter} isNew />
+      <p class="quiet">
+        Your other browsers will be logged out, and your app passwords will stop working. Your computers stay logged in.
+      </p>
+    </FormDialog>
   );
 }
