@@ -190,6 +190,8 @@ export const RULES_SINCE = {
   entryEdits: 12,
   /** The `copy` of `app_edit`. */
   appCopies: 12,
+  /** A removed account stays the author of its files, and no reader inherits a group. */
+  leavers: 12,
 } as const;
 
 /**

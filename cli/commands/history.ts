@@ -1,3 +1,4 @@
+import { withRemovedMark } from '../render/people.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control/control-api.ts';
@@ -124,5 +125,5 @@ function jsonRowOf({ revision: _, ...event }: Page['events'][number]): typeof ev
 
 function lineOf(burst: Burst): string {
   const before = burst.rewindTo === null ? '' : `  [before: r${burst.rewindTo}]`;
-  return `${formatTime(burst.at)}  ${burst.user_id} ${escapeForTerminal(describeBurst(burst))}${burst.count > 1 ? before : ''}`;
+  return `${formatTime(burst.at)}  ${withRemovedMark(burst.user_id, burst.user_removed)} ${escapeForTerminal(describeBurst(burst))}${burst.count > 1 ? before : ''}`;
 }

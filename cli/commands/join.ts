@@ -12,7 +12,7 @@ import {
 } from '../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
-import { idSchema, printable, requireId, similarUserError } from '../../codec/ids.ts';
+import { idSchema, printable, requireId } from '../../codec/ids.ts';
 import { ID_LENGTH_MAX } from '../../codec/limits.ts';
 import { foldLetters } from '../../codec/search.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
@@ -288,7 +288,6 @@ It starts the daemon, creates your account and makes you a member of the invitat
   /**
    * Reads the user's name and password, prompting where needed.
    * @param known the password, if it came with the code.
-   * @throws MtError USER_EXISTS
    */
   async #readUser(
     name: string | undefined,
@@ -296,10 +295,10 @@ It starts the daemon, creates your account and makes you a member of the invitat
     source: { argument: string | undefined; fromStdin: boolean },
     isLogin: boolean,
   ) {
-    const user_id = name ?? (await this.#correctName(await askLine(NAME_PROMPT, suggestedName(), this.signal), true));
-    const found = await this.rpc('find_user', { user_id });
-    if (found.user_id === null && found.similar !== null) throw similarUserError(user_id, found.similar);
-    const isNew = !found.user_id;
+    const typed = name ?? (await this.#correctName(await askLine(NAME_PROMPT, suggestedName(), this.signal), true));
+    const found = await this.rpc('find_user', { user_id: typed });
+    const user_id = found.user_id ?? found.similar ?? typed;
+    const isNew = found.user_id === null && found.similar === null;
     if (isLogin && isNew)
       throw new MtError(
         'INVALID_INVITATION',

@@ -8,7 +8,7 @@ import { lastMemberSentence } from '../render/accounts.ts';
 export default class LeaveGroup extends LeavingCommand<'leave_group'> {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.
 
-If you own the group, the member who joined first becomes its owner. A guest never does, so you cannot leave guests alone in it. If you are the last member, the group ends, with its Trash and its history.
+If you own the group, the member who joined first becomes its owner. A reader or a guest never does: if only they would remain, run mt transfer_ownership first. If you are the last member, the group ends, with its Trash and its history.
 
 The files that no other computer has are named, and at a terminal it asks first.`;
   static override examples = ['mt leave_group lab'];
@@ -31,10 +31,13 @@ The files that no other computer has are named, and at a terminal it asks first.
     if (isStored)
       this.aboutLastCopies = 'You are its last member, so nobody can get these files from the group any more:';
     const { user_id } = this.canAsk && !flags.yes ? await this.rpc('whoami', {}) : { user_id: null };
-    if (user_id !== null)
+    const handsOver = !isLast && about?.members.some((member) => member.owner && member.user_id === user_id);
+    const nextOwner = handsOver ? (await this.rpc('find_next_owner', { group_id })).user_id : undefined;
+    // Without a next owner, the trackers refuse.
+    if (user_id !== null && nextOwner !== null)
       await this.confirmLeaving(
         { group_id, user_id },
-        isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}?`,
+        isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}${nextOwner ? `, and make ${nextOwner} its owner` : ''}?`,
         isLast ? [lastMemberSentence(group_id)] : [],
       );
     const { only_copies, losses } = await this.rpc('leave_group', { group_id }, { unbounded: true });

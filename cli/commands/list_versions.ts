@@ -1,3 +1,4 @@
+import { withRemovedMark } from '../render/people.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
@@ -24,7 +25,7 @@ For each version it shows the publisher and how many computers have it. As long 
     const rows = versions.map((row) => [
       String(row.version),
       formatSize(row.size),
-      row.user_id,
+      withRemovedMark(row.user_id, row.user_removed),
       formatTime(row.at),
       String(row.copies),
     ]);

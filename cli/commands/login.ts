@@ -1,3 +1,5 @@
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc-types.ts';
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -36,16 +38,16 @@ You are asked for your password, and on a new computer for your second factor, i
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Login);
-    const user_id = requireId('user', args.user_id);
-    const password = await readPassword(`Password of ${user_id}: `, {
+    const typed = requireId('user', args.user_id);
+    const password = await readPassword(`Password of ${typed}: `, {
       argument: args.password,
       fromStdin: flags['password-stdin'],
       noInput: flags['no-input'],
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { requests = 0 } = await tryLogin(this.rpc.bind(this), { user_id, password, signal: this.signal }, (text) =>
-      this.withSecondFactor({ user_id, password: text }, flags.otp, async (user) =>
+    const { requests = 0, user_id = typed } = await tryLogin(this.rpc.bind(this), { user_id: typed, password, signal: this.signal }, (text) =>
+      this.withSecondFactor({ user_id: typed, password: text }, flags.otp, async (user): Promise<Result<ControlApi, 'login'>> =>
         user ? this.rpc('login', user) : { requests: 0 },
       ),
     );

@@ -1,4 +1,5 @@
 // Groups a group's history into bursts that people can read, for `mt history` and the page. It is pure.
+import { withRemovedMark } from './people.ts';
 import { commonDirectoryOf, leafName, twinKeyOf } from '../../codec/group-path.ts';
 import { describeVisitor } from '../../codec/text/link-text.ts';
 import type { HistoryType } from '../../codec/tracker/file-reads.ts';
@@ -13,12 +14,14 @@ export interface HistoryRow {
   readonly at: number;
   readonly type: HistoryType;
   readonly user_id: string;
+  readonly user_removed?: true | undefined;
   readonly file_name: string | null;
   readonly version: number | null;
   /** The number of files, for a fetch that names no file. */
   readonly files?: number | undefined;
   /** For a change of membership: who made it, and with which authority. */
   readonly by?: string | undefined;
+  readonly by_removed?: true | undefined;
   readonly authority?: 'operator' | 'cluster_key' | undefined;
   readonly visitor_name?: string | undefined;
   /** The revision of the log entry. */
@@ -40,6 +43,7 @@ export interface Burst<Row = HistoryRow> {
   readonly at: number;
   readonly type: HistoryType | 'renamed';
   readonly user_id: string;
+  readonly user_removed?: true | undefined;
   /** The number of distinct files; 1 for an event about no file. */
   readonly count: number;
   /**
@@ -93,10 +97,10 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
   /** Indexes of runs: the open one of each user and type, and the one that last changed each path. */
   const open = new Map<string, number>();
   const lastChange = new Map<string, number>();
-  const keyOf = ({ user_id, type, rows, path }: Burst): string => {
+  const keyOf = ({ user_id, user_removed, type, rows, path }: Burst): string => {
     // The page's moves to another directory are another action, with its own undo.
     const isMove = type === 'renamed' && rows[0]!.renamed_from !== undefined;
-    return `${user_id} ${type} ${isMove ? parentOf(path!) : (rows[0]!.visitor_name ?? '')}`;
+    return `${withRemovedMark(user_id, user_removed)} ${type} ${isMove ? parentOf(path!) : (rows[0]!.visitor_name ?? '')}`;
   };
 
   for (const single of singles) {
@@ -187,11 +191,11 @@ function singlesOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
     const row = rows[index]!;
     if (absorbed.has(row)) continue;
     const source = sources.get(row);
-    const { at, type, user_id, version, revision } = row;
+    const { at, type, user_id, user_removed, version, revision } = row;
     const rewindTo = revision !== undefined && CHANGES.has(type) ? revision - 1 : null;
-    const single = { at, type, user_id, count: 1, path: pathOf(row), from: null, version, rewindTo, rows: [row] };
+    const single = { at, type, user_id, ...(user_removed && { user_removed }), count: 1, path: pathOf(row), from: null, version, rewindTo, rows: [row] };
     if (row.files !== undefined) singles.push({ ...single, count: row.files, path: '' });
-    else if (row.by || row.authority) singles.push({ ...single, user_id: row.by ?? user_id, act: actOf(row) });
+    else if (row.by || row.authority) singles.push({ ...single, ...(row.by && { user_id: row.by, user_removed: row.by_removed }), act: actOf(row) });
     else if (source) singles.push({ ...single, type: 'renamed', from: pathOf(source), rows: [row, source] });
     else if (row.renamed_from) singles.push({ ...single, type: 'renamed', from: row.renamed_from });
     else if (row.renamed_from === null || !isRename(row, rows[index + 1])) singles.push(single);
@@ -218,10 +222,10 @@ function sourcesOfCopies<Row extends HistoryRow>(rows: readonly Row[]): Map<Row,
   return sources;
 }
 
-function actOf({ type, user_id, by, authority }: HistoryRow): string {
+function actOf({ type, user_id, user_removed, by, authority }: HistoryRow): string {
   const verb = type === 'joined' ? 'added' : type === 'left' ? 'removed' : 'given another role';
   if (by === undefined) return `was ${verb} with the server's key`;
-  const member = by === user_id ? 'themselves' : user_id;
+  const member = by === user_id ? 'themselves' : withRemovedMark(user_id, user_removed);
   const act = type === 'joined' || type === 'left' ? `${verb} ${member}` : `gave ${member} another role`;
   return authority === 'operator' ? `${act}, as an operator` : act;
 }

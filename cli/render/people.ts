@@ -62,3 +62,8 @@ export function invitationSentence(opened: OpenedInvitation, noun = true): strin
 export function listOfNames(names: readonly string[]): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
+
+/** Returns an author's user name, marked if the account has been removed. */
+export function withRemovedMark(id: string, isRemoved: boolean | undefined): string {
+  return isRemoved ? `${id} (removed)` : id;
+}

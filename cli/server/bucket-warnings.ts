@@ -2,12 +2,12 @@
 import type { BucketStatus } from '../../codec/tracker/bucket-status.ts';
 import { formatSize, plural } from '../render/units.ts';
 import { logFile } from './files.ts';
-import type { ServerWarning } from './status.ts';
+import { RESTART_COMMANDS, type ServerWarning } from './status.ts';
 
 /** @param bucket null if the store has not responded. */
 export function bucketWarnings(bucket: BucketStatus | null): ServerWarning[] {
   if (bucket === null) {
-    const message = `The store does not answer, so it may lack changes. Its log is ${logFile('store')}`;
+    const message = silentStoreText();
     return [{ code: 'NOT_STORED', message }];
   }
 
@@ -40,4 +40,9 @@ export function bucketWarnings(bucket: BucketStatus | null): ServerWarning[] {
     warnings.push({ code: 'STORE_LEFTOVER', message });
   }
   return warnings;
+}
+
+/** Returns the warning about a store that runs and does not respond, in a bucket or in a directory. */
+export function silentStoreText(): string {
+  return `The store does not answer, so it may lack changes. If it hangs, the server restarts it by itself. If this lasts for minutes, check its disk and its log, ${logFile('store')}, and run on the server: ${RESTART_COMMANDS}`;
 }

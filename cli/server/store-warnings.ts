@@ -15,9 +15,9 @@ import { type DaemonRpc, folderRoots, listFolders } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
-import { bucketWarnings } from './bucket-warnings.ts';
+import { bucketWarnings, silentStoreText } from './bucket-warnings.ts';
 import { droppedGroups, droppedWarnings } from './dropped-groups.ts';
-import { logFile, storedOptions } from './files.ts';
+import { storedOptions } from './files.ts';
 import { isCatchingUp, keeperWarning } from './keeper-warnings.ts';
 import {
   errorSentenceOf,
@@ -198,7 +198,7 @@ function keeperWarningsOf({ teamGroups, folders, states }: StoreWarningInput): S
 function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInput): ServerWarning[] {
   if (shown === undefined || store === null) return [];
   if (shown === null)
-    return [notStored(`The store does not answer, so it may lack changes. If it hangs, the server restarts it, at first after a minute. If this lasts, check its disk and its log, ${logFile('store')}, and run on the server: ${RESTART_COMMANDS}`)];
+    return [notStored(silentStoreText())];
   if (shown.state !== 'ok') {
     const again = `mt top_folder ${shellWord(store.path)} --socket ${shellWord(socket)}`;
     return [

@@ -66,6 +66,7 @@ export const ERROR_CAUSES = {
   not_guests_group: advised(null),
   guest_role: advised('Choose somebody else'),
   only_guests_remain: advised('First add a colleague, or remove the guests'),
+  only_readers_remain: advised('First choose who takes over'),
   ask_for_invitation: advised('Ask a member for a new invitation'),
   no_join_request: advised('Ask a member for an invitation'),
   ask_to_unlock: advised<'user'>(({ user }) => `Ask ${user} to unlock it`),

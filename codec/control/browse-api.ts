@@ -1,4 +1,5 @@
 // The control API for the page's file manager: listing, searching, changing entries, the trash, Home and History.
+import { removedEntries } from '../tracker/people-api.ts';
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order.ts';
 import { causeEntries, errorWireSchema } from '../errors.ts';
@@ -42,6 +43,7 @@ const trashRowSchema = v.strictObject({
   files: countSchema,
   size: countSchema,
   user_id: v.nullable(idSchema),
+  ...removedEntries,
 });
 export type TrashRow = v.InferOutput<typeof trashRowSchema>;
 

@@ -2,6 +2,7 @@
 // them, but a command may call several, or none. Commands that the daemon only forwards to the trackers are declared in
 // logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
 
+import { explainedLogoutSchema } from '../tracker/people-api.ts';
 import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { fileNameOfPath } from '../group-path.ts';
@@ -109,9 +110,11 @@ export const controlApi = {
   /** `requests` as in `status`. */
   login: change(
     { user_id: idSchema, password: passwordSchema, ...withOtp },
-    v.strictObject({ requests: v.optional(countSchema) }),
+    v.strictObject({ requests: v.optional(countSchema), user_id: v.optional(idSchema) }),
   ),
   logout: change({}),
+  /** Returns why the trackers have ended the last session. */
+  explain_logout: read({}, explainedLogoutSchema),
   change_password: change(
     { old_password: passwordSchema, new_password: passwordSchema },
     v.strictObject({ ended_app_passwords: v.optional(countSchema) }),

@@ -1,4 +1,5 @@
 // The control API for a group's files, their versions and its history. Part of control-api.ts.
+import { removedEntries } from '../tracker/people-api.ts';
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema } from '../ids.ts';
 import { historyEventEntries } from '../tracker/file-reads.ts';
@@ -83,6 +84,7 @@ export const versionMethods = {
           size: countSchema,
           sha1: v.string(),
           user_id: idSchema,
+          ...removedEntries,
           at: countSchema,
           seeders: countSchema,
           copies: countSchema,

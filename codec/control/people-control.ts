@@ -1,4 +1,5 @@
 // The control API for reading the user's groups, colleagues and display names. Part of control-api.ts.
+import { nextOwnerSchema } from '../tracker/people-api.ts';
 import * as v from 'valibot';
 import { idSchema } from '../ids.ts';
 import { INVITATION_GROUPS_MAX } from '../limits.ts';
@@ -18,6 +19,7 @@ export const peopleControl = {
   list_colleagues: read({}, v.strictObject({ colleagues: v.array(colleagueSchema) })),
   /** Returns what to know before a guest is admitted to these groups. */
   preview_guest: read({ group_ids: v.pipe(v.array(idSchema), v.maxLength(INVITATION_GROUPS_MAX)) }, guestPreviewSchema),
+  find_next_owner: read({ group_id: idSchema }, nextOwnerSchema),
   /** Returns a display name. Reading the server's name needs no login. */
   find_display_name: read({ of: nameSubjectSchema }, v.strictObject(displayNameFields)),
 };

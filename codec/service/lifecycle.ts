@@ -5,7 +5,7 @@ import { COMMIT } from '../system/base/build.ts';
 import { exitAfterStop, exitWithoutDestructors } from '../system/process/libc.ts';
 import { onStopSignal } from '../system/process/signals.ts';
 import { notifySystemd } from './notify.ts';
-import { onSupervisorGone, reportToSupervisor } from './supervised.ts';
+import { onSupervisorGone, onSupervisorNotice, reportToSupervisor } from './supervised.ts';
 
 /** The timeout of a clean stop, which normally takes milliseconds. A hanging disk must not block the exit. */
 const STOP_MS_MAX = 5_000;
@@ -34,6 +34,7 @@ export function stopOnSignal(log: Logger, close: () => Promise<unknown>, onFatal
     Promise.all([notifySystemd(log, 'STOPPING=1'), close()]).then(() => exitAfterStop(0), onFatal);
   };
   onStopSignal(stop);
+  onSupervisorNotice(({ ping }) => ping && reportToSupervisor({}));
   onSupervisorGone(stop);
   return stop;
 }

@@ -1,4 +1,5 @@
 // The tracker API for reading a group's files, their versions and its history. Part of tracker-rpc.ts.
+import { removedEntries } from './people-api.ts';
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from '../ids.ts';
 import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
@@ -82,6 +83,7 @@ export const historyEventEntries = {
   at: countSchema,
   type: historyTypeSchema,
   user_id: idSchema,
+  ...removedEntries,
   file_name: v.nullable(fileNameSchema),
   version: v.nullable(countSchema),
   /** For a fetch that names no file: the number of files fetched. */
@@ -91,6 +93,7 @@ export const historyEventEntries = {
    * cluster admin.
    */
   by: v.optional(idSchema),
+  by_removed: removedEntries.user_removed,
   /** Present if the action was authorised from outside the group. */
   authority: v.optional(v.picklist(['operator', 'cluster_key'])),
   /** For `received`, since rules 11: the name that the visitor typed, if any. Nobody has verified it. */
@@ -175,6 +178,7 @@ export const versionReads = {
           sha1: sha1Schema,
           /** Who published it, and when. */
           user_id: idSchema,
+          ...removedEntries,
           at: countSchema,
           seeders: countSchema,
           copies: countSchema,

@@ -6,6 +6,7 @@
 // - a link's pass, for that link's content;
 // - the caller's key, for the spools that uploads have created under it. It holds those uploads, and can read nothing.
 
+import { anyCaseEntries } from './people-api.ts';
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
 import { leftOutSchema } from '../content/file-tree.ts';
@@ -215,10 +216,11 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     user_id: idSchema,
     password: passwordSchema,
     ...withOtp,
+    ...anyCaseEntries.params,
     address: addressSchema,
     browser: browserSchema,
   };
-  const session = { session: tokenSchema, epoch: countSchema };
+  const session = { session: tokenSchema, epoch: countSchema, ...anyCaseEntries.result };
   return {
     /** As `login` and `join`, for another key than the caller's. */
     browser_login: { params: v.strictObject(login), result: v.strictObject(session) },

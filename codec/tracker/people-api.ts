@@ -122,3 +122,23 @@ export const invitationEffectsSchema = v.strictObject({
   unlisted_invitations: v.optional(countSchema),
 });
 export type InvitationEffects = v.InferOutput<typeof invitationEffectsSchema>;
+
+/** With `any_case`, a login accepts the user's name in any case, and returns the account's own spelling. */
+export const anyCaseEntries = {
+  params: { any_case: v.optional(v.literal(true)) },
+  result: { user_id: v.optional(idSchema) },
+};
+
+const logoutCauseSchema = v.picklist([
+  'expired', 'suspended', 'removed', 'password_changed', 'password_reset', 'factor_changed', 'factor_reset', 'too_many', 'ended_by_user', 'ended_by_other',
+]);
+/** Why the trackers have ended a session. */
+export type LogoutCause = v.InferOutput<typeof logoutCauseSchema>;
+/** `cause` is null after a logout, and if it is not known. */
+export const explainedLogoutSchema = v.strictObject({ cause: v.nullable(logoutCauseSchema) });
+
+/** Who inherits a group if its owner leaves. `user_id` is null if nobody can: the others are readers or guests. */
+export const nextOwnerSchema = v.strictObject({ user_id: v.nullable(idSchema) });
+
+/** In a row that names an author: present if that account has been removed. Another may have its name now. */
+export const removedEntries = { user_removed: v.optional(v.literal(true)) };

@@ -6,7 +6,9 @@ import { emptySchema } from './logged-commands.ts';
 import {
   colleagueSchema,
   displayNameFields,
+  explainedLogoutSchema,
   guestPreviewSchema,
+  nextOwnerSchema,
   nameSubjectSchema,
   ownGroupSchema,
 } from './people-api.ts';
@@ -20,6 +22,9 @@ export const peopleReads = {
   list_own_groups: listing({}, { groups: v.array(ownGroupSchema) }),
   /** Lists the user and the members of the user's groups. */
   list_colleagues: listing({}, { colleagues: v.array(colleagueSchema) }),
+  /** Returns why the user's last session under the caller's key has ended. It needs no session. */
+  explain_logout: { params: v.strictObject({ user_id: idSchema }), result: explainedLogoutSchema },
+  find_next_owner: { params: v.strictObject({ session: tokenSchema, group_id: idSchema }), result: nextOwnerSchema },
   find_display_name: {
     params: v.strictObject({ session: tokenSchema, of: nameSubjectSchema }),
     result: v.strictObject(displayNameFields),

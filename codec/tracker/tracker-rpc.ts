@@ -3,6 +3,7 @@
 // that was acknowledged before it. The TLS key identifies the calling daemon, and `session` the user who is logged in
 // there.
 
+import { anyCaseEntries } from './people-api.ts';
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
 import {
@@ -148,9 +149,10 @@ export const trackerApi = {
       user_id: idSchema,
       password: passwordSchema,
       ...withOtp,
+      ...anyCaseEntries.params,
       address: addressSchema,
     }),
-    result: v.strictObject({ session: tokenSchema, epoch: countSchema }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...anyCaseEntries.result }),
   },
   /**
    * Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. It takes a login
@@ -163,9 +165,10 @@ export const trackerApi = {
       user_id: idSchema,
       password: passwordSchema,
       ...withOtp,
+      ...anyCaseEntries.params,
       address: addressSchema,
     }),
-    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...invitationGroupFields }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...anyCaseEntries.result, ...invitationGroupFields }),
   },
   /** Accepts an invitation for a daemon that is already logged in. */
   accept_invitation: {

@@ -52,6 +52,8 @@ interface NewSession {
   /** Presence epoch. */
   readonly epoch: number;
   readonly isStore?: true;
+  /** The account's own spelling of the name. */
+  readonly user_id?: string | undefined;
 }
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 
@@ -153,7 +155,7 @@ export class Session {
   ): Promise<void> {
     const wait = timeoutMs === undefined ? {} : { timeoutMs };
     return this.begin(userId, (address) =>
-      this.#deps.client.command('login', { user_id: userId, password, otp, address }, wait),
+      this.#deps.client.command('login', { user_id: userId, password, otp, address, any_case: true }, wait),
     );
   }
 
@@ -213,9 +215,9 @@ export class Session {
     });
   }
 
-  async #logIn(userId: string, make: (address: Address) => Promise<NewSession>): Promise<void> {
+  async #logIn(typed: string, make: (address: Address) => Promise<NewSession>): Promise<void> {
     const { settings, localAddresses, log } = this.#deps;
-    if (this.#current && this.#current.userId !== userId) {
+    if (this.#current && this.#current.userId !== typed) {
       throw new MtError(
         'ALREADY_LOGGED_IN',
         `${this.#current.userId} is already logged in here`,
@@ -224,7 +226,7 @@ export class Session {
     }
 
     const address = localAddresses.main;
-    const { session, epoch, isStore } = await make(address);
+    const { session, epoch, isStore, user_id: userId = typed } = await make(address);
     const current = { userId, token: session, ...(isStore && { isStore }) };
     settings.set('session', current);
     this.#noteAccepted();
@@ -243,6 +245,7 @@ export class Session {
     this.#comparing = null;
 
     this.#current = session;
+    this.endedUserId = null;
     this.#refusedBy = undefined;
     this.#setClone(null);
     this.#groupEpochs.clear();
@@ -287,6 +290,7 @@ export class Session {
     if (accepted === cluster) {
       log.warn({ user }, 'the session was ended by the trackers; log in again');
       settings.delete('session');
+      this.endedUserId = user;
     } else {
       const why =
         'logged out: these trackers are another cluster, which does not know the session. It is kept for its own';

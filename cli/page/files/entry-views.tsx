@@ -9,7 +9,7 @@ import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { hasUnsentFiles } from '../state/in-transit.ts';
 import type { Query } from '../state/listing.ts';
-import { personLabel, personName } from '../state/names.ts';
+import { authorName, personLabel } from '../state/names.ts';
 import { downloads } from '../state/page-state.ts';
 import { updateLocalCopy } from '../transfers/fetching.ts';
 import { Icon, type IconName } from '../widgets/icons.tsx';
@@ -306,8 +306,8 @@ function Cells({
         {(hasSize || totals) && formatSize(totals?.size ?? size)}
       </td>
       <td class="by-changed">{changedAt !== null && formatWhen(changedAt)}</td>
-      <td class="by-editor" title={editor ? personLabel(editor) : undefined}>
-        {editor && personName(editor)}
+      <td class="by-editor" title={editor && !entry.user_removed ? personLabel(editor) : undefined}>
+        {editor && authorName(editor, entry)}
       </td>
     </>
   );

@@ -5,7 +5,7 @@ import { formatSize, percentOf, plural } from '../../render/numbers.ts';
 import { fileNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { Loading, useQuery } from '../state/live.tsx';
-import { personName } from '../state/names.ts';
+import { authorName, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { formatWhen } from '../widgets/when.ts';
 
@@ -31,7 +31,7 @@ export function FileDetails({ groupId, entry }: DetailsProps) {
         {changed_at !== null && (
           <>
             <dt>Changed</dt>
-            <dd>{[formatWhen(changed_at), editor && personName(editor)].filter(Boolean).join(' by ')}</dd>
+            <dd>{[formatWhen(changed_at), editor && authorName(editor, entry)].filter(Boolean).join(' by ')}</dd>
           </>
         )}
         {local_path !== null && (

@@ -5,7 +5,8 @@ import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import type { FeedLine } from '../../render/activity-feed.ts';
 import { type Burst, burstsOf, describeBurst, fromVisitor, PAGE_VERBS } from '../../render/bursts.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
-import { personName } from '../state/names.ts';
+import { withRemovedMark } from '../../render/people.ts';
+import { authorName } from '../state/names.ts';
 import { remembered } from '../state/view-memory.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -42,7 +43,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
   const setShownCount = (count: number): void => {
     shown.value = count;
   };
-  const label = `${personName(line.user_id)} ${describeBurst(line, isCut, PAGE_VERBS)}`;
+  const label = `${authorName(line.user_id, line)} ${describeBurst(line, isCut, PAGE_VERBS)}`;
 
   return (
     <li>
@@ -66,7 +67,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
         </time>
         {actions && (
           <span class="change-actions">
-            {isUndoable(line) && actions.mayUndo(line.user_id) && (
+            {isUndoable(line) && actions.mayUndo(withRemovedMark(line.user_id, line.user_removed)) && (
               <button
                 type="button"
                 class="link"
@@ -119,7 +120,8 @@ interface SingleProps {
 }
 
 /** Shows a change to an entry as Home does, and any other event as a sentence. */
-function SingleChange({ groupId, single: { rows, path, from, user_id }, sentence }: SingleProps): JSX.Element {
+function SingleChange({ groupId, single, sentence }: SingleProps): JSX.Element {
+  const { rows, path, from, user_id } = single;
   const { present_path, is_directory, type, version } = rows[0]!;
   const action = actionLabelOf(rows[0]!);
   if (action === null || !path) {
@@ -146,7 +148,7 @@ function SingleChange({ groupId, single: { rows, path, from, user_id }, sentence
         )}
       </span>
       <span class="quiet deed">
-        {action} {personName(user_id)}
+        {action} {authorName(user_id, single)}
         {fromVisitor(rows[0]!)}
         {type === 'replaced' && ` (version ${version})`}
         {from !== null && `, was ${parentOf(from) === parentOf(path) ? lastNameOf(from) : from}`}

@@ -7,7 +7,7 @@ import { formatSize, plural } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { rpc } from '../api/server.ts';
 import { Loading, useQuery } from '../state/live.tsx';
-import { personName } from '../state/names.ts';
+import { authorName } from '../state/names.ts';
 import { groups } from '../state/page-state.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -100,7 +100,7 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
               )}
               <span class="quiet">
                 {row.is_directory && `${plural(row.files, 'file')}, `}
-                {formatSize(row.size)} · deleted{row.user_id && ` by ${personName(row.user_id)}`}, {formatWhen(row.at)}
+                {formatSize(row.size)} · deleted{row.user_id && ` by ${authorName(row.user_id, row)}`}, {formatWhen(row.at)}
               </span>
             </span>
             <div class="actions">

@@ -7,7 +7,7 @@ import { type ActivityFeed, type FeedLine, restoreWarningsOf } from '../../rende
 import { plural } from '../../render/numbers.ts';
 import { type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
-import { personName } from '../state/names.ts';
+import { authorName } from '../state/names.ts';
 import { groupBy } from '../transfers/group-by.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
@@ -149,6 +149,6 @@ async function prepareRestore(group_id: Id, line: FeedLine): Promise<Prepared> {
   };
   const preview = directory
     ? `This brings ${path} back for everybody, with ${plural(directory.files, 'file')}.`
-    : `This brings back the files that ${personName(user_id)} deleted then, for everybody, if they are still in the Trash. A newer file of the same name stays.`;
+    : `This brings back the files that ${authorName(user_id, line)} deleted then, for everybody, if they are still in the Trash. A newer file of the same name stays.`;
   return { preview: [preview, ...warnings].join(' '), apply };
 }

@@ -6,7 +6,7 @@ import { fileNameOf } from '../../render/paths.ts';
 import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
-import { personName } from '../state/names.ts';
+import { authorName } from '../state/names.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
@@ -31,14 +31,14 @@ export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProp
 
   return (
     <ul class="versions">
-      {data.versions.map(({ version, user_id, at, size, copies }, index) => (
+      {data.versions.map(({ version, user_id, user_removed, at, size, copies }, index) => (
         <li key={version}>
           <span>
             Version {version}
             {index === 0 && ' (current)'}
             <span class="quiet">
               {' '}
-              {personName(user_id)}, {formatWhen(at)}, {formatSize(size)}
+              {authorName(user_id, { user_removed })}, {formatWhen(at)}, {formatSize(size)}
               {copies === 0 && '. No computer has a readable copy'}
             </span>
           </span>

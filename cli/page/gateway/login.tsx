@@ -4,6 +4,7 @@ import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people
 import { request, rpc } from '../api/server.ts';
 import { openAppSetUp } from '../people/app-set-up.tsx';
 import { useFullName } from '../people/full-name.tsx';
+import { LogoutNotice } from '../people/logout-cause.tsx';
 import { loginPassword } from '../state/app-set-up.ts';
 import { checkGeneratedPassword, generatedPassword } from '../state/generated-password.ts';
 import { groupLabel, personLabel, serverName } from '../state/names.ts';
@@ -86,6 +87,7 @@ export function Login() {
       <img src="/icon.svg" alt="" width="56" height="56" />
       {serverName.value && <p class="server-name">{serverName.value}</p>}
       <h1>{opened ? titleOf(opened) : isJoining ? 'Join a group' : 'Your team’s files'}</h1>
+      {!invitation.value && <LogoutNotice />}
       {host?.is_over && (
         <p class="problem">{host.is_login_code ? LOGIN_CODE_OVER : `${OVER} If you have used it, log in.`}</p>
       )}

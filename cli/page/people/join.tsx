@@ -69,7 +69,8 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
   };
   const enter = async () => {
     const weakness = await weaknessOf(password, name);
-    if (weakness && (await rpc('find_user', { user_id: name })).user_id === null) throw weakness;
+    const found = weakness && (await rpc('find_user', { user_id: name }));
+    if (found?.user_id === null && found.similar === null) throw weakness;
     await withProof((proof) => logInHere({ user_id: name, password }, proof, code));
     if (!host?.is_login_code) await fullName.save(name);
   };

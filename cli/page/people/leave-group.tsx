@@ -4,14 +4,18 @@ import { lastMemberSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
-import { groupName } from '../state/names.ts';
+import { Loading, useQuery } from '../state/live.tsx';
+import { groupName, personLabel } from '../state/names.ts';
 import { isArchived, navigate, refreshGroups, userId } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { setArchived } from './archiving.tsx';
 
+const OWNER_MS = 3_000;
+
 interface LeaveProps {
   readonly groupId: Id;
+  readonly isOwner: boolean;
   readonly isLastMember: boolean;
   readonly isStored: boolean;
 }
@@ -20,7 +24,9 @@ export function LeaveButton(props: LeaveProps) {
   return <DialogButton text="Leave group">{(close) => <LeaveDialog {...props} onClose={close} />}</DialogButton>;
 }
 
-function LeaveDialog({ groupId, isLastMember, isStored, onClose }: LeaveProps & { readonly onClose: () => void }) {
+function LeaveDialog({ groupId, isOwner, isLastMember, isStored, onClose }: LeaveProps & { readonly onClose: () => void }) {
+  const handsOver = isOwner && !isLastMember;
+  const { data: nextOwner, problem } = useQuery('find_next_owner', handsOver ? { group_id: groupId } : null, OWNER_MS);
   const leave = async (): Promise<void> => {
     onClose();
     const done = `You left ${groupName(groupId)}.${isLastMember ? ' The group has ended.' : ''}`;
@@ -33,6 +39,22 @@ function LeaveDialog({ groupId, isLastMember, isStored, onClose }: LeaveProps & 
     return setArchived(groupId, true);
   };
 
+  if (handsOver && !nextOwner?.user_id) {
+    return (
+      <Dialog title="Leave group" onClose={onClose}>
+        {nextOwner === null ? <Loading problem={problem} /> : (
+          <p>
+            {groupName(groupId)} needs a new owner first, and a reader or a guest does not become one unasked. Choose Manage beside a member to hand the group over, or remove the others to end it.
+          </p>
+        )}
+        <footer>
+          <button type="button" class="quiet-button" onClick={onClose}>
+            Go back
+          </button>
+        </footer>
+      </Dialog>
+    );
+  }
   return (
     <Dialog title="Leave group" onClose={onClose}>
       {isLastMember ? (
@@ -43,6 +65,7 @@ function LeaveDialog({ groupId, isLastMember, isStored, onClose }: LeaveProps & 
       ) : (
         <p>Leave {groupName(groupId)}? The group will lose any files that only you have.</p>
       )}
+      {handsOver && nextOwner?.user_id && (<p><b>{personLabel(nextOwner.user_id)} becomes its owner.</b> To choose somebody else, go back and hand the group over first.</p>)}
       <LastCopies groupId={groupId} userId={userId.value} {...(isLastMember && { sentence: endingFilesSentence })}>
         <footer>
           <button type="button" class="quiet-button" onClick={onClose}>

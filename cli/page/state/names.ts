@@ -3,6 +3,7 @@ import { computed, signal } from '@preact/signals';
 import type { Id } from '../../../codec/ids.ts';
 import { type DisplayName, nameWithId } from '../../../codec/text/display-name.ts';
 import { withGuestMark } from '../../../codec/tracker/guest-text.ts';
+import { withRemovedMark } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
 import { request, rpc } from '../api/server.ts';
 import { groups, setIfNew, startPolling, userId } from './page-state.ts';
@@ -49,6 +50,11 @@ const bearers = computed(() => {
 export function personName(id: Id): DisplayName {
   const name = displayNameOfPerson(id) ?? String(id);
   return (bearers.value.get(name.toLowerCase()) ?? 0) > 1 ? personLabel(id) : name;
+}
+
+/** Returns the name of a row's author. A removed account has only its id, since another person may have that now. */
+export function authorName(id: Id, { user_removed }: { readonly user_removed?: true | undefined }): DisplayName {
+  return user_removed ? withRemovedMark(id, true) : personName(id);
 }
 
 /** Returns a group's display name, or the id if there is none. */

@@ -8,7 +8,7 @@ import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { RequestError, rpc, STOPPED } from '../api/server.ts';
 import { directoryQuery, type Query } from '../state/listing.ts';
-import { personName } from '../state/names.ts';
+import { authorName } from '../state/names.ts';
 import { choose } from '../widgets/question.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { type DroppedItem, isOsMetadata, OS_METADATA, UNREADABLE } from './dropped.ts';
@@ -127,9 +127,9 @@ function skipOfEqual({ state, file }: EntryRow): Skip | null {
  */
 async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | 'keep'> {
   const them = taken.length === 1 ? 'it' : 'them';
-  const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, changed_at } }) => {
+  const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, user_removed, changed_at } }) => {
     const change =
-      editor && changed_at ? ` It was last changed by ${personName(editor)}, ${formatWhen(changed_at)}.` : '';
+      editor && changed_at ? ` It was last changed by ${authorName(editor, { user_removed })}, ${formatWhen(changed_at)}.` : '';
     return `${path} already exists.${change}`;
   });
   if (taken.length > lines.length) lines.push(`And ${taken.length - lines.length} more.`);

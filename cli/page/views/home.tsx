@@ -13,7 +13,7 @@ import { actionLabelOf } from '../files/change-text.ts';
 import { EntryAnchor, OpenedFile } from '../files/entry-anchor.tsx';
 import { EntryLabel } from '../files/entry-label.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
-import { groupName, personName } from '../state/names.ts';
+import { authorName, groupName } from '../state/names.ts';
 import { currentRoute, hrefTo, isInBanner, isNonMember } from '../state/page-state.ts';
 import { remembered } from '../state/view-memory.ts';
 import { Icon } from '../widgets/icons.tsx';
@@ -68,7 +68,7 @@ function Recent(): JSX.Element {
               isGone={row.present_path === null}
               at={row.at}
             >
-              {actionLabelOf(row) ?? 'Changed by'} {personName(row.user_id)}
+              {actionLabelOf(row) ?? 'Changed by'} {authorName(row.user_id, row)}
               {fromVisitor(row)}
             </Row>
           );
@@ -113,7 +113,7 @@ function SearchResults({ text }: { text: string }): JSX.Element {
       <ul aria-label="Results">
         {entries
           .filter(({ group_id }) => !isNonMember(group_id))
-          .map(({ group_id, path, kind, changed_at, editor }) => (
+          .map(({ group_id, path, kind, changed_at, editor, user_removed }) => (
             <Row
               key={`${group_id}/${path}`}
               groupId={group_id}
@@ -121,7 +121,7 @@ function SearchResults({ text }: { text: string }): JSX.Element {
               isDirectory={kind === 'directory'}
               at={changed_at}
             >
-              {editor && personName(editor)}
+              {editor && authorName(editor, { user_removed })}
             </Row>
           ))}
       </ul>

@@ -1,5 +1,6 @@
 // The view for a user who is not logged in: join with a code, log in, or create an account.
 
+import { LogoutNotice } from '../people/logout-cause.tsx';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { RequestError, request, rpc } from '../api/server.ts';
 import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
@@ -50,6 +51,7 @@ export function Welcome() {
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>{TITLES[choice?.isByLoginCode ? 'login' : way]}</h1>
+      {hasDaemon && <LogoutNotice />}
       {choice?.note && <p>{choice.note}</p>}
       {way === 'join' ? (
         <JoinForm

@@ -10,12 +10,15 @@ import type { Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { requireUnexpiredPassword } from '../../state/rules/accounts/accounts.ts';
+import { findLogoutCause } from '../../state/queries/logout-cause.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
 import { hasStoredReply, proposeAs, type Requester } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { addServerTime, codeVerdictField } from './one-time-codes.ts';
 import { needsRehash } from './passwords.ts';
+import { resolveUserName, similarUsers } from './typed-names.ts';
+
 
 /** The hex digits of an unknown name's digest: enough to distinguish repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;
@@ -48,17 +51,9 @@ const findUser: Handler<'find_user'> = async (context, caller, { user_id }, { ti
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const isGuest = state.sessionsByFingerprint.get(caller.fingerprint)?.daemon.user.isGuest;
-  return { user_id: state.users.has(user_id) ? user_id : null, similar: isGuest ? null : similarUser(state, user_id) };
+  const [similar = null] = isGuest ? [] : similarUsers(state, user_id);
+  return { user_id: state.users.has(user_id) ? user_id : null, similar };
 };
-
-/** Returns another account whose name differs from this one only in case, or null. */
-export function similarUser({ users }: State, userId: string): string | null {
-  const lower = userId.toLowerCase();
-  for (const { id } of users.values()) {
-    if (id.length === lower.length && id !== userId && id.toLowerCase() === lower) return id;
-  }
-  return null;
-}
 
 const login: Handler<'login' | 'browser_login'> = async (context, caller, params, { timeoutMs }) => {
   const { request, user_id, password, address } = params;
@@ -75,6 +70,22 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
     ...codeVerdictField(context, user_id, params.otp),
   };
   return proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(addServerTime(context, payload));
+};
+
+/** Makes a login's handler accept the name in any case if the request asks for that, and return the account's name. */
+export function inAnyCase<P extends { user_id: string; any_case?: true | undefined }, C extends { timeoutMs: number }, R>(
+  handler: (context: ServerContext, caller: Caller, params: P, call: C) => R | Promise<R>,
+) {
+  return async (context: ServerContext, caller: Caller, params: P, call: C): Promise<R> => {
+    if (!params.any_case) return await handler(context, caller, params, call);
+    const user_id = await resolveUserName(context, params.user_id, call.timeoutMs);
+    return { ...(await handler(context, caller, { ...params, user_id }, call)), user_id };
+  };
+}
+
+const explainLogout: Handler<'explain_logout'> = async (context, caller, { user_id }, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  return { cause: findLogoutCause(context.state(), user_id, caller.fingerprint) };
 };
 
 /** Returns the fields that a login through a gateway adds to the log entries for its success and its failure. */
@@ -243,8 +254,9 @@ function digestOfName({ signing }: ClusterKey, name: string): string {
 export const accountHandlers = {
   create_user: createUser,
   find_user: findUser,
-  login,
-  browser_login: login,
+  login: inAnyCase(login),
+  browser_login: inAnyCase(login),
+  explain_logout: explainLogout,
   change_password: changePassword,
   check_password: checkPassword,
 };

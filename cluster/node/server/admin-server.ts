@@ -1,6 +1,7 @@
 // The cluster admin's methods for users and groups (codec/cluster/admin-api.ts): `mt-trackerd users`, `groups` and
 // `limits`. Any tracker serves them.
 
+import { withUserNames } from './typed-names.ts';
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
@@ -48,7 +49,20 @@ type Call = Pick<CallContext, 'timeoutMs'>;
 const ADMIN_LANE = 'operator';
 const STORE_CODE_TTL_MS = 3_600_000;
 
-export function adminHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {
+type AdminHandlers = Pick<Handlers<AdminApi>, Method>;
+
+/** Returns the handlers. All but `add_user` accept an account's name in any case. */
+export function adminHandlers(context: () => ServerContext): AdminHandlers {
+  const exact = exactHandlers(context);
+  const lenient = Object.entries(exact).map(([method, handler]) => [
+    method,
+    async (params: object, call: Call) =>
+      handler((await withUserNames(context(), params, call.timeoutMs)) as never, call as never),
+  ]);
+  return { ...Object.fromEntries(lenient), add_user: exact.add_user };
+}
+
+function exactHandlers(context: () => ServerContext): AdminHandlers {
   const read = async <T>({ timeoutMs }: Call, query: (from: ServerContext) => T): Promise<T> => {
     await context().engine.readBarrier(timeoutMs);
     return query(context());

@@ -16,6 +16,7 @@ import { SEEN_IN_TUNNEL } from '../../../codec/tracker/tunnelled.ts';
 import { RULES_VERSION_MIN } from '../../../codec/versions.ts';
 import { FairCalls } from '../../../codec/wire/fair-calls.ts';
 import { type CallContext, type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
+import { findSession } from '../../state/access/guards.ts';
 import { waitForMinimumRules } from '../replication/rules.ts';
 import { accountHandlers } from './accounts.ts';
 import { appPasswordHandlers } from './app-passwords.ts';
@@ -38,6 +39,7 @@ import { selfCheckHandlers } from './self-check.ts';
 import { spoolHandlers } from './spools.ts';
 import { storeHandlers } from './store.ts';
 import { treeHandlers } from './tree.ts';
+import { withUserNames } from './typed-names.ts';
 import { watchFile } from './watch-file.ts';
 import { watchSession } from './watch-session.ts';
 
@@ -187,7 +189,10 @@ export class DaemonServer {
           await waitForMinimumRules(context.state, call.timeoutMs);
         const request = { method, params, fingerprint: caller.fingerprint, timeoutMs: call.timeoutMs };
         const handler = HANDLERS[method] as (...all: unknown[]) => unknown;
-        return withGuestGate(context, request, () => handler(context, caller, params, call));
+        // A guest must not learn from an error how another account is spelled.
+        const user = findSession(context.state(), { fingerprint: caller.fingerprint, session: params.session ?? null })?.daemon.user;
+        const named = user && !user.isGuest ? await withUserNames(context, params, call.timeoutMs) : params;
+        return withGuestGate(context, request, () => handler(context, caller, named, call));
       },
     });
   }

@@ -12,11 +12,12 @@ import type { State } from '../../state/model/state.ts';
 import { hasJoinedAll, requireInvitation, requireUsableInvitation } from '../../state/rules/accounts/invitations.ts';
 import { storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
-import { gatewayLoginFields, isWrongPassword, similarUser, verifyLogin } from './accounts.ts';
+import { gatewayLoginFields, inAnyCase, isWrongPassword, verifyLogin } from './accounts.ts';
 import { proposeAs } from './commands.ts';
 import type { Handler } from './context.ts';
 import { acceptLoginCode, describeLoginCode, logInByCode, loginCodeIn } from './login-codes.ts';
 import { addServerTime, codeVerdictField } from './one-time-codes.ts';
+import { similarUsers } from './typed-names.ts';
 
 const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;
@@ -44,8 +45,8 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
 
   if (user === undefined) {
     context.budgets.accounts.take(caller.remote, Date.now());
-    const similar = similarUser(context.state(), user_id);
-    if (similar !== null) throw similarUserError(user_id, similar);
+    const [similar] = similarUsers(context.state(), user_id);
+    if (similar !== undefined) throw similarUserError(user_id, similar);
     const password = await context.passwords.hash(params.password, { lane: caller.remote, subject: user_id });
     const payload = { ...ofInvitation, ...login, password, password_version: 0 };
     const joined = await proposeAs(context.engine, requester, 'join', payload, { timeoutMs }).catch(
@@ -141,4 +142,4 @@ function find(state: State, shown: Shown): Invitation {
   return requireInvitation(state, shown.invitation_id, toHex(hashOf(shown)));
 }
 
-export const invitationHandlers = { join, browser_join: join, accept_invitation: accept, open_invitation: open };
+export const invitationHandlers = { join: inAnyCase(join), browser_join: inAnyCase(join), accept_invitation: accept, open_invitation: open };

@@ -20,7 +20,7 @@ import { countCopies, listContents, listOnlyHere, overview } from '../../state/q
 import { findChangedHolder, locateFile, resolveVersion } from '../../state/queries/locating.ts';
 import type { LossViewer } from '../../state/queries/losses.ts';
 import { listOwnCopies } from '../../state/queries/own-copies.ts';
-import { findDisplayName, listColleagues, listOwnGroups, previewGuest } from '../../state/queries/people-queries.ts';
+import { findDisplayName, findNextOwner, listColleagues, listOwnGroups, previewGuest } from '../../state/queries/people-queries.ts';
 import {
   allPiecesServable,
   listFiles,
@@ -186,6 +186,7 @@ const handlers = {
   list_members: reading(listMembers),
   list_own_groups: reading(listOwnGroups),
   list_colleagues: reading(listColleagues),
+  find_next_owner: reading(findNextOwner),
   find_display_name: reading(findDisplayName),
   preview_guest: reading(previewGuest),
   read_server_name: async ({ engine, state }, _caller, _params, { timeoutMs }) => {

@@ -2,6 +2,7 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import type { NameSubject } from '../../../codec/tracker/people-api.ts';
+import type { JobKey } from '../model/jobs.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { notAPerson, requireGroup } from './guards.ts';
@@ -13,8 +14,17 @@ import { notAPerson, requireGroup } from './guards.ts';
 export function requirePerson(state: State, userId: string): User {
   const user = state.users.get(userId);
   if (user?.isStore) throw notAPerson(userId);
-  if (user !== undefined && !state.jobs.byKey.has({ kind: 'bequeath', tree: 0, subject: userId })) return user;
+  if (user !== undefined && !isAccountClosing(state, user)) return user;
   throw noSuchAccount(userId);
+}
+
+/** Reports whether the job that cleans up after an account's removal is still running. */
+export function isAccountClosing(state: State, user: Pick<User, 'id'>): boolean {
+  return state.jobs.byKey.has(closingOf(user));
+}
+
+export function closingOf({ id }: Pick<User, 'id'>): JobKey {
+  return { kind: 'bequeath', tree: 0, subject: id };
 }
 
 export function noSuchAccount(userId: string): MtError {

@@ -1,5 +1,6 @@
 // Turns the tombstones and versions of deleted names into a page of the Trash, in whatever order they are read.
 
+import { removedField } from './authors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { hasOldRules } from '../base/limits.ts';
@@ -94,14 +95,15 @@ function fileFieldsOf(state: State, file: File, span: Span | undefined): Omit<De
   const { version, content, retiredAt: at } = file;
   const isSame = span?.hash === content.manifestHash;
   const user_id = (isSame && span.end_author) || removerOf(state, file);
-  return { version, size: content.size, at, user_id, ...(isSame && { entry: span.id, revision: span.ended - 1 }) };
+  return { version, size: content.size, at, user_id, ...removedField(state, user_id, { at, log_index: file.retired }), ...(isSame && { entry: span.id, revision: span.ended - 1 }) };
 }
 
-function otherFieldsOf({ kind, end_at, end_author, id, ended }: Span): Omit<DeletedEntry, 'path' | 'top'> {
+function otherFieldsOf(state: State, { kind, end_at, end_author, id, ended }: Span): Omit<DeletedEntry, 'path' | 'top'> {
   return {
     kind: ENTRY_KINDS[kind] as DeletedEntry['kind'],
     at: end_at,
     user_id: end_author || null,
+    ...removedField(state, end_author, { at: end_at, log_index: ended }),
     entry: id,
     revision: ended - 1,
   };

@@ -1,14 +1,14 @@
 // Plans the effects of suspending or removing an account, removing a member, or retiring a computer. Operators see a
 // plan as a preview, and the rules act on the same selections. Nothing here checks the caller's rights.
 
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import type { LeavingPlan, RemovalPlan, RetirementPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { isGroupManager, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
 import { requireNonGuest, strandedGuests } from '../access/guest-rights.ts';
-import { nextOwnerOf } from '../access/next-owner.ts';
+import { nextOwnerOf, requireNoInheritingReader } from '../access/next-owner.ts';
 import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
@@ -246,10 +246,14 @@ export function otherManagedGroups(
 
 /**
  * Validates and returns the successor of a removed account, or null if none is named.
- * @throws MtError NO_SUCH_MEMBER, FORBIDDEN, INVALID_ARGUMENT
+ * @throws MtError NO_SUCH_MEMBER, FORBIDDEN, INVALID_ARGUMENT; NEEDS_ATTENTION if a group needs one.
  */
 export function requireSuccessor(state: State, leaver: User, id: string | null | undefined): User | null {
-  if (id === null || id === undefined) return null;
+  if (id === null || id === undefined) {
+    const advice = withCommand('Nothing was changed. Name a new owner with ', '--successor USER');
+    for (const group of groupsOf(leaver)) requireNoInheritingReader(state, group, leaver, advice);
+    return null;
+  }
   const successor = requirePerson(state, id);
   requireNonGuest(successor, 'a successor');
   if (successor !== leaver && !isSuspended(state, successor)) return successor;

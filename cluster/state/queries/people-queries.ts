@@ -4,6 +4,7 @@ import { GROUP_ROWS_MAX, type NameSubject, type OwnGroup } from '../../../codec/
 import { archivedField } from '../access/archived.ts';
 import { isRetiredFrom, requireGroup, requireSession } from '../access/guards.ts';
 import { guestField, requireVisibleGroup, seesPerson } from '../access/guest-rights.ts';
+import { inheritingReader, nextOwnerOf } from '../access/next-owner.ts';
 import { isOperatorSession } from '../access/operator.ts';
 import { hasAcceptedGroup, noSuchAccount, requireSubjectExists } from '../access/people.ts';
 import { compareText } from '../base/sorted-list.ts';
@@ -51,6 +52,12 @@ export function listColleagues(state: State, actor: Actor, { after, limit }: Pag
     })),
     next: nextPageKey(ids, limit, (id) => id),
   };
+}
+
+export function findNextOwner(state: State, actor: Actor, { group_id }: GroupParams) {
+  const group = requireGroupAsManager(state, actor, group_id);
+  const nextOwner = inheritingReader(state, group, group.owner) ? null : nextOwnerOf(state, group);
+  return { user_id: nextOwner?.id ?? null };
 }
 
 export function findDisplayName(state: State, actor: Actor, { of }: { readonly of: NameSubject }) {

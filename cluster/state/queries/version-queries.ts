@@ -8,6 +8,7 @@ import type { Actor } from '../log/types.ts';
 import { compareKeys, type HistoryEvent } from '../model/events.ts';
 import type { State } from '../model/state.ts';
 import { ownEarlierVersions, removedVersions, versionsOf } from '../tree/versions.ts';
+import { isRemovedAuthor, removedField } from './authors.ts';
 import { FilePage } from './file-pages.ts';
 import { guestViewOf, historyStartFor } from './guest-view.ts';
 import {
@@ -47,6 +48,7 @@ export function listVersions(
       size: file.content.size,
       sha1: fromHex(file.content.sha1),
       user_id: file.by,
+      ...removedField(state, file.by, { at: file.publishedAt, log_index: file.began }),
       at: file.publishedAt,
       seeders: seedersOnline(counted, servablePiecesOf),
       copies: copiesOf(counted, servablePiecesOf),
@@ -103,6 +105,7 @@ export function describeEvent(state: State, groupId: string, event: HistoryEvent
     at: event.at,
     type: event.type as HistoryType,
     user_id: event.user,
+    ...removedField(state, event.user, event),
     file_name: event.file || null,
     version: (event.file && event.version) || null,
     ...(event.file === '' && event.version > 0 && { files: event.version }),
@@ -120,6 +123,7 @@ function authorOf(state: State, groupId: string, { type, at, log_index, user }: 
   // An invited person has joined, and was not added.
   if (invited_by) return {};
   if (cluster_key) return { authority: 'cluster_key' as const };
-  if (operator) return { by: row.actor, authority: 'operator' as const };
-  return row.actor === '' || row.actor === user ? {} : { by: row.actor };
+  const by = { by: row.actor, ...(isRemovedAuthor(state, row.actor, row) && { by_removed: true as const }) };
+  if (operator) return { ...by, authority: 'operator' as const };
+  return row.actor === '' || row.actor === user ? {} : by;
 }

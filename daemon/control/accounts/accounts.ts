@@ -6,7 +6,7 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 import { countJoinRequests } from '../status/status.ts';
 
 type Methods =
-  'create_user' | 'find_user' | 'login' | 'logout' | 'change_password' | 'password_status' | 'whoami' | 'list_sessions';
+  'create_user' | 'find_user' | 'login' | 'logout' | 'explain_logout' | 'change_password' | 'password_status' | 'whoami' | 'list_sessions';
 
 /**
  * Timeout of the lookup of similar user names, which only adds a warning. `mt` waits 3 s beyond its --timeout, and must
@@ -30,12 +30,17 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
 
     find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, callOptions(rest, signal)),
     login: async ({ user_id, password, otp, timeout_ms }, { signal }) => {
-      await session.login(user_id, password, { otp, timeoutMs: timeout_ms });
-      return { requests: await countJoinRequests(context, signal) };
+      await session.login(await spellAsLoggedIn(context, user_id), password, { otp, timeoutMs: timeout_ms });
+      const spelled = session.userId ?? user_id;
+      return { requests: await countJoinRequests(context, signal), ...(spelled !== user_id && { user_id: spelled }) };
     },
     logout: async ({ timeout_ms }) => {
       await session.logout(timeout_ms);
       return {};
+    },
+    explain_logout: async (params, { signal }) => {
+      const user_id = session.endedUserId;
+      return user_id === null ? { cause: null } : client.read('explain_logout', { user_id }, callOptions(params, signal));
     },
     change_password: ({ old_password, new_password, ...rest }) =>
       client.command('change_password', { old_password, new_password }, callOptions(rest)),
@@ -63,4 +68,11 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
       };
     },
   };
+}
+
+/** Returns the logged-in user's name if the typed one means that account, and else the typed one. */
+export async function spellAsLoggedIn({ client, session }: ControlContext, typed: string): Promise<string> {
+  const here = session.userId;
+  if (here === null || here === typed || here.toLowerCase() !== typed.toLowerCase()) return typed;
+  return (await client.read('find_user', { user_id: typed })).user_id ?? here;
 }

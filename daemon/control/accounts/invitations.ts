@@ -1,5 +1,6 @@
 // Control methods about invitations. The daemon generates the secret and puts it into the code. The trackers get only
 // its hash until the invitation is used.
+import { spellAsLoggedIn } from './accounts.ts';
 import { join } from 'node:path';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
@@ -60,7 +61,7 @@ async function redeem(
   const { client, session } = context;
   const invitation = secretOf(context, code);
   const here = session.userId;
-  if (here !== null && (user === null || user.user_id === here)) {
+  if (here !== null && (user === null || (await spellAsLoggedIn(context, user.user_id)) === here)) {
     return { user_id: here, ...(await client.command('accept_invitation', invitation, callOptions(rest))) };
   }
   if (user === null) throw new MtError('NOT_LOGGED_IN', 'Nobody is logged in at this daemon, so a user name is needed');
@@ -68,13 +69,13 @@ async function redeem(
   await session.begin(user.user_id, async (address) => {
     const { group_id, group_ids, ...made } = await client.command(
       'join',
-      { ...invitation, ...user, address },
+      { ...invitation, ...user, address, any_case: true },
       callOptions(rest),
     );
     groups = { group_id, ...(group_ids && { group_ids }) };
     return made;
   });
-  return { user_id: user.user_id, ...groups };
+  return { user_id: session.userId ?? user.user_id, ...groups };
 }
 
 /** Logs in with a code of `mt-trackerd store_code`. @throws MtError INVALID_INVITATION, ALREADY_LOGGED_IN */

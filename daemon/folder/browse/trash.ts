@@ -113,13 +113,13 @@ export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
   for (const [path, members] of Map.groupBy(deleted, ({ top }) => top)) {
     let row: TrashRow | undefined;
     for (const entry of members.sort((a, b) => a.at - b.at)) {
-      const { at, user_id, kind } = entry;
-      const isOtherUser = user_id !== null && row?.user_id !== null && user_id !== row?.user_id;
+      const { at, user_id, user_removed, kind } = entry;
+      const isOtherUser = user_id !== null && row?.user_id !== null && (user_id !== row?.user_id || user_removed !== row.user_removed);
       if (!row || isOtherUser || at - row.at > BURST_GAP_MS) {
         row = { path, since: at, at, is_directory: false, files: 0, size: 0, user_id };
         rows.push(row);
       }
-      Object.assign(row, { at, user_id: user_id ?? row.user_id });
+      Object.assign(row, { at, user_id: user_id ?? row.user_id }, user_removed && { user_removed });
       row.files += Number(kind !== 'directory');
       row.size += kind === 'file' ? entry.size : 0;
       row.is_directory ||= kind === 'directory' || entry.path !== path;

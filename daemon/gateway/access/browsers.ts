@@ -98,14 +98,14 @@ export class Browsers {
       fingerprint: fingerprintOf(this.#keyOf(nonce)),
       ...(isShort && { is_short: isShort }),
     };
-    const login = { user_id: userId, password, otp, address: peers.addresses.main, browser };
+    const login = { user_id: userId, password, otp, address: peers.addresses.main, browser, any_case: true as const };
 
     try {
-      const { session } = await (code === undefined
+      const { session, user_id = userId } = await (code === undefined
         ? client.command('browser_login', login)
         : client.command('browser_join', { ...login, ...this.invitationOf(code) }));
-      log.info({ user: userId, kind, visitor }, 'a member logged in');
-      return { nonce, token: session, userId };
+      log.info({ user: user_id, kind, visitor }, 'a member logged in');
+      return { nonce, token: session, userId: user_id };
     } catch (error) {
       // The user name is not logged, because people type their password there by mistake.
       const isWrongCode = otp !== undefined && isMtError(error, 'SECOND_FACTOR_NEEDED');
@@ -153,6 +153,15 @@ export class Browsers {
           throw error;
         }
       },
+    );
+  }
+
+  /** Asks the trackers why the credential's session has ended, under its own key. */
+  explainLogout(credential: Credential, wait: { readonly timeoutMs: number }) {
+    return this.#pool.use(
+      credential.token,
+      () => this.#open(credential),
+      ({ client, userId }) => client.read('explain_logout', { user_id: userId }, wait),
     );
   }
 

@@ -34,7 +34,7 @@ const METHODS = [
     'delete_leftover',
     'archive_group',
   ] as const),
-  ...(['create_group', 'add_member', 'list_colleagues', 'find_display_name', 'set_display_name'] as const),
+  ...(['create_group', 'add_member', 'list_colleagues', 'find_next_owner', 'find_display_name', 'set_display_name'] as const),
   ...(['list_last_copies', 'plan_store_off', 'remove_member', 'leave_group'] as const),
   ...(['second_factor_status', 'new_second_factor', 'login_code'] as const),
   ...(Object.keys(operatorApi) as (keyof typeof operatorApi)[]),

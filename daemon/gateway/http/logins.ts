@@ -63,6 +63,12 @@ export class Logins {
     return {};
   }
 
+  /** Returns why the session of the browser's cookie has ended. */
+  async explainLogout(exchange: Exchange): Promise<object> {
+    const credential = this.credentialOf(exchange);
+    return credential ? await this.#context.browsers.explainLogout(credential, WAIT) : { cause: null };
+  }
+
   /** Returns an invitation's sender and group. The code authorises the request, without a login. */
   async openInvitation(exchange: Exchange): Promise<object> {
     const { browsers, client, guard } = this.#context;
@@ -147,7 +153,8 @@ export class Logins {
   async #isNew(userId: string, code: string): Promise<boolean> {
     const { browsers, client } = this.#context;
     if ((await client.read('open_invitation', browsers.invitationOf(code), WAIT)).is_over) return false;
-    return (await client.read('find_user', { user_id: requireId('user', userId) }, WAIT)).user_id === null;
+    const { user_id, similar } = await client.read('find_user', { user_id: requireId('user', userId) }, WAIT);
+    return user_id === null && similar === null;
   }
 
   /** Ends the session of the cookie that a login has replaced, since this browser can no longer log it out. */

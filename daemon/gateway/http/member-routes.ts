@@ -67,6 +67,7 @@ export class MemberRoutes {
   readonly #packages: PackageRoutes;
   readonly #withoutSession: ReadonlyMap<string, (exchange: Exchange) => Promise<object>> = new Map([
     ['POST /api/login', (exchange: Exchange) => this.#logins.logIn(exchange)],
+    ['POST /api/ask/explain_logout', (exchange: Exchange) => this.#logins.explainLogout(exchange)],
     ['POST /api/ask/open_invitation', (exchange: Exchange) => this.#logins.openInvitation(exchange)],
     [
       'POST /api/server-name',

@@ -8,6 +8,7 @@ export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'store_login',
   'open_invitation',
   'find_user',
+  'explain_logout',
   'read_server_name',
   'read_logo',
   'tracker_status',

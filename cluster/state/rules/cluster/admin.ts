@@ -9,6 +9,7 @@ import { resetUserFailures } from '../../access/attempts.ts';
 import { findSession, isGroupManager, notAPerson, requireGroup } from '../../access/guards.ts';
 import { requireNonGuest, strandedGuests } from '../../access/guest-rights.ts';
 import { isInvitationExhausted } from '../../access/open-invitations.ts';
+import { isAccountClosing } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
@@ -31,7 +32,7 @@ import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
 import { endLink, suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
 import { addMember } from '../groups/additions.ts';
 import { endMembership, transferOwnership } from '../groups/groups.ts';
-import { closeAccount, isAccountClosing } from '../groups/leaving.ts';
+import { closeAccount } from '../groups/leaving.ts';
 import { resumeAccount, suspendAccount } from './suspensions.ts';
 
 const BY_CLUSTER_KEY = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;

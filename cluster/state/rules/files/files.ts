@@ -311,8 +311,8 @@ export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, { 
 }
 
 /** Sets an entry's publisher. A current entry gets a new revision, since the change feed names its publisher. */
-export function setPublisher(state: State, entry: Entry, publisher: User): void {
-  state.entries.update(entry, entry.version === 1 ? { publisher, by: publisher.id } : { publisher });
+export function setPublisher(state: State, entry: Entry, publisher: User, { keepsAuthor = false } = {}): void {
+  state.entries.update(entry, entry.version === 1 && !keepsAuthor ? { publisher, by: publisher.id } : { publisher });
   if (entry.retired === 0 && entry.group.tree !== null) touchEntry(state, entry);
 }
 

@@ -15,7 +15,7 @@ import {
   requireTreeRules,
 } from '../../access/guards.ts';
 import { requireNonGuest, strandedGuests } from '../../access/guest-rights.ts';
-import { nextOwnerOf } from '../../access/next-owner.ts';
+import { nextOwnerOf, requireNoInheritingReader } from '../../access/next-owner.ts';
 import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
@@ -131,6 +131,8 @@ export const groupRules = {
         withCommand('First add a colleague, or remove each guest: ', `mt remove_member ${group.id} ${guests[0]}`),
       );
     }
+    const advice = withCommand('First choose one: ', `mt transfer_ownership ${group.id} <user_id>`);
+    requireNoInheritingReader(tx.state, group, user, advice);
     requireLastCopiesKnown(tx, member, last_copies);
     endMembership(tx, member, { removed: false });
     return {};

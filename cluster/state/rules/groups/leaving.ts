@@ -2,11 +2,12 @@
 // effect at once, and a job deals with the files one by one.
 
 import { RULES_SINCE } from '../../../../codec/versions.ts';
+import { closingOf } from '../../access/people.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import { byNameAndAge } from '../../model/entries.ts';
 import type { Entry, File } from '../../model/entry.ts';
-import { type Job, type JobKey, startJob } from '../../model/jobs.ts';
+import { type Job, startJob } from '../../model/jobs.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { reassignEntriesAtOnce } from '../../old-rules/leaving.ts';
@@ -108,15 +109,6 @@ export function closeAccount(tx: Transaction, user: User): void {
   startJob(state, closingOf(user));
 }
 
-/** Reports whether the job that cleans up after an account's removal is still running. */
-export function isAccountClosing(state: State, user: User): boolean {
-  return state.jobs.byKey.has(closingOf(user));
-}
-
-function closingOf({ id }: User): JobKey {
-  return { kind: 'bequeath', tree: 0, subject: id };
-}
-
 /** The group's id; whether its earlier versions are being read; and the last key that was read. */
 type Position = [group: string, isRetired: boolean, age: number, dir: number, name: string];
 
@@ -166,7 +158,8 @@ function reassignBatch(state: State, user: User, [id, isRetired, age, dir, name]
   const last: Entry | undefined = entries.at(-1);
   // Before `setPublisher`, which changes an entry's revision.
   const next: Position = last ? [id, isRetired, last[key], last.dir.id, last.leaf] : [id, !isRetired, 0, 0, ''];
-  for (const entry of entries) if (entry.publisher === user) setPublisher(state, entry, group.owner);
+  const keepsAuthor = state.version >= RULES_SINCE.leavers;
+  for (const entry of entries) if (entry.publisher === user) setPublisher(state, entry, group.owner, { keepsAuthor });
   state.budget -= entries.length;
   return next;
 }

@@ -1,0 +1,34 @@
+// The sentence above a login form that says why the last session has ended.
+import { useEffect, useState } from 'preact/hooks';
+import type { LogoutCause } from '../../../codec/tracker/people-api.ts';
+import { rpc } from '../api/server.ts';
+
+const SENTENCES: Readonly<Record<LogoutCause, string>> = {
+  expired: 'Your login has expired. Log in again.',
+  suspended: 'You were logged out because your account was suspended. Ask whoever runs the server.',
+  removed: 'You were logged out because your account was removed.',
+  password_changed: 'You were logged out because your password was changed elsewhere. Log in with the new one.',
+  password_reset: 'You were logged out because your password was reset. Whoever runs the server has the new one.',
+  factor_changed: 'You were logged out because an authenticator app was set up for your account. Log in with its code.',
+  factor_reset: 'You were logged out because your second factor was reset. Whoever runs the server has a login code.',
+  too_many: 'You were logged out because your account has too many newer logins. Log in again.',
+  ended_by_user: 'This login was ended from another of your computers or browsers.',
+  ended_by_other: 'This login was ended by whoever manages the server or your group.',
+};
+
+export function LogoutNotice() {
+  const [cause, setCause] = useState<LogoutCause | null>(null);
+  useEffect(() => {
+    rpc('explain_logout', {}).then(
+      (result) => setCause(result.cause),
+      () => {}, // the banner reports an outage
+    );
+  }, []);
+  return (
+    cause && (
+      <p class="problem" role="status">
+        {SENTENCES[cause]}
+      </p>
+    )
+  );
+}

@@ -1,0 +1,44 @@
+// Resolves a user name that was typed with other capital letters. That happens before the log, whose commands name
+// accounts exactly.
+import type { State } from '../../state/model/state.ts';
+import type { ServerContext } from './context.ts';
+
+type Log = Pick<ServerContext, 'engine' | 'state'>;
+
+/** The parameters that name an existing account. */
+const USER_FIELDS = ['user_id', 'successor', 'by'] as const;
+
+/** Returns the other accounts whose names differ from this one only in case. */
+export function similarUsers({ users }: State, userId: string): string[] {
+  const lower = userId.toLowerCase();
+  const similar: string[] = [];
+  for (const id of users.keys()) {
+    if (id.length === lower.length && id !== userId && id.toLowerCase() === lower) similar.push(id);
+  }
+  return similar;
+}
+
+/** Returns the account with this name, else the only one that matches it in another case, else the name as typed. */
+export async function resolveUserName({ engine, state }: Log, typed: string, timeoutMs: number): Promise<string> {
+  if (state().users.has(typed)) return typed;
+  // The account may have been made a moment ago, on another tracker.
+  await engine.readBarrier(timeoutMs);
+  const similar = state().users.has(typed) ? [] : similarUsers(state(), typed);
+  return similar.length === 1 ? similar[0]! : typed;
+}
+
+/**
+ * Returns a request's parameters with the accounts' own names. A removed account's name stays as typed, so that
+ * repeating the removal of `zoe` does not remove `Zoe`.
+ */
+export async function withUserNames<P extends object>(log: Log, params: P, timeoutMs: number): Promise<P> {
+  let resolved = params;
+  for (const field of USER_FIELDS) {
+    const typed = (params as Readonly<Record<string, unknown>>)[field];
+    if (typeof typed !== 'string' || log.state().users.has(typed)) continue;
+    const id = await resolveUserName(log, typed, timeoutMs);
+    const wasAccount = log.state().audit.beyond([-1, 0, 0], false, 1, ['user', typed]).length > 0;
+    if (!wasAccount) resolved = { ...resolved, [field]: id };
+  }
+  return resolved;
+}
