@@ -1,4 +1,3 @@
-import { withRemovedMark } from '../render/people.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control/control-api.ts';
@@ -14,6 +13,7 @@ import { didYouMean } from '../input/did-you-mean.ts';
 import { entryExists, isAtOrBelow, withPath } from '../input/group-paths.ts';
 import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { withRemovedMark } from '../render/people.ts';
 import { formatTime, historyStartText } from '../render/units.ts';
 
 type Page = Result<ControlApi, 'history'>;

@@ -37,7 +37,9 @@ The files that no other computer has are named, and at a terminal it asks first.
     if (user_id !== null && nextOwner !== null)
       await this.confirmLeaving(
         { group_id, user_id },
-        isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}${nextOwner ? `, and make ${nextOwner} its owner` : ''}?`,
+        isLast
+          ? `Leave ${group_id}, and end it?`
+          : `Leave ${group_id}${nextOwner ? `, and make ${nextOwner} its owner` : ''}?`,
         isLast ? [lastMemberSentence(group_id)] : [],
       );
     const { only_copies, losses } = await this.rpc('leave_group', { group_id }, { unbounded: true });

@@ -1,9 +1,9 @@
-import { withRemovedMark } from '../render/people.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { withRemovedMark } from '../render/people.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime } from '../render/units.ts';
 

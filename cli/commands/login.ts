@@ -1,7 +1,7 @@
-import type { ControlApi } from '../../codec/control/control-api.ts';
-import type { Result } from '../../codec/wire/rpc-types.ts';
 import * as Flags from '@oclif/core/flags';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { requireId } from '../../codec/ids.ts';
+import type { Result } from '../../codec/wire/rpc-types.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { tryLogin } from '../common/generated-password.ts';
 import { OtpCommand } from '../common/otp-command.ts';
@@ -46,10 +46,15 @@ You are asked for your password, and on a new computer for your second factor, i
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { requests = 0, user_id = typed } = await tryLogin(this.rpc.bind(this), { user_id: typed, password, signal: this.signal }, (text) =>
-      this.withSecondFactor({ user_id: typed, password: text }, flags.otp, async (user): Promise<Result<ControlApi, 'login'>> =>
-        user ? this.rpc('login', user) : { requests: 0 },
-      ),
+    const { requests = 0, user_id = typed } = await tryLogin(
+      this.rpc.bind(this),
+      { user_id: typed, password, signal: this.signal },
+      (text) =>
+        this.withSecondFactor(
+          { user_id: typed, password: text },
+          flags.otp,
+          async (user): Promise<Result<ControlApi, 'login'>> => (user ? this.rpc('login', user) : { requests: 0 }),
+        ),
     );
     this.done({ user_id }, `Logged in as ${user_id}.`);
     if (requests > 0) this.note(describePendingRequests(requests));

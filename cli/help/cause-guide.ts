@@ -99,6 +99,7 @@ const OF_ERRORS: Record<keyof typeof ERROR_CAUSES, Entry> = {
   not_for_guests: ['Guests cannot do this', 'Ask the person who invited you'],
   not_guests_group: ['You are a guest, and in no group of that name', 'List your groups with `mt list_groups`'],
   guest_role: ['A guest cannot have that role', 'Choose somebody else, or ask an operator for `mt operator guest USER --off`'],
+  only_readers_remain: ['The owner would leave a group to a reader whom nobody has chosen', 'First run `mt transfer_ownership <group> <user>`, or remove the account with `--successor`'],
   only_guests_remain: ['The change would leave a group with only guests, or end a group that has guests', 'First add a colleague, or remove the guests'],
   ask_for_invitation: ['The invitation has expired, was used up or revoked, or does not admit this account', 'Ask a member for a new one'],
   no_join_request: ['You are not in the group, and no request of yours is waiting', 'Ask a member for an invitation, or use `mt join_group`'],

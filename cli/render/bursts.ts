@@ -1,9 +1,10 @@
 // Groups a group's history into bursts that people can read, for `mt history` and the page. It is pure.
-import { withRemovedMark } from './people.ts';
+
 import { commonDirectoryOf, leafName, twinKeyOf } from '../../codec/group-path.ts';
 import { describeVisitor } from '../../codec/text/link-text.ts';
 import type { HistoryType } from '../../codec/tracker/file-reads.ts';
 import { parentOf, pathOf as pathOfFileName } from './paths.ts';
+import { withRemovedMark } from './people.ts';
 
 /** The longest pause between two events of one burst. */
 export const PAUSE_MS_MAX = 60_000;
@@ -193,9 +194,21 @@ function singlesOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
     const source = sources.get(row);
     const { at, type, user_id, user_removed, version, revision } = row;
     const rewindTo = revision !== undefined && CHANGES.has(type) ? revision - 1 : null;
-    const single = { at, type, user_id, ...(user_removed && { user_removed }), count: 1, path: pathOf(row), from: null, version, rewindTo, rows: [row] };
+    const single = {
+      at,
+      type,
+      user_id,
+      ...(user_removed && { user_removed }),
+      count: 1,
+      path: pathOf(row),
+      from: null,
+      version,
+      rewindTo,
+      rows: [row],
+    };
     if (row.files !== undefined) singles.push({ ...single, count: row.files, path: '' });
-    else if (row.by || row.authority) singles.push({ ...single, ...(row.by && { user_id: row.by, user_removed: row.by_removed }), act: actOf(row) });
+    else if (row.by || row.authority)
+      singles.push({ ...single, ...(row.by && { user_id: row.by, user_removed: row.by_removed }), act: actOf(row) });
     else if (source) singles.push({ ...single, type: 'renamed', from: pathOf(source), rows: [row, source] });
     else if (row.renamed_from) singles.push({ ...single, type: 'renamed', from: row.renamed_from });
     else if (row.renamed_from === null || !isRename(row, rows[index + 1])) singles.push(single);

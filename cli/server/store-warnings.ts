@@ -197,8 +197,7 @@ function keeperWarningsOf({ teamGroups, folders, states }: StoreWarningInput): S
 
 function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInput): ServerWarning[] {
   if (shown === undefined || store === null) return [];
-  if (shown === null)
-    return [notStored(silentStoreText())];
+  if (shown === null) return [notStored(silentStoreText())];
   if (shown.state !== 'ok') {
     const again = `mt top_folder ${shellWord(store.path)} --socket ${shellWord(socket)}`;
     return [

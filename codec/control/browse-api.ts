@@ -1,5 +1,5 @@
 // The control API for the page's file manager: listing, searching, changing entries, the trash, Home and History.
-import { removedEntries } from '../tracker/people-api.ts';
+
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order.ts';
 import { causeEntries, errorWireSchema } from '../errors.ts';
@@ -17,6 +17,7 @@ import {
 import { listedEntryEntries } from '../tracker/browse-rpc.ts';
 import { sha1TextSchema } from '../tracker/gateway-rpc.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
+import { removedEntries } from '../tracker/people-api.ts';
 import { change, pathSchema, read } from './control-method.ts';
 
 const entryRowSchema = v.strictObject({

@@ -2,7 +2,6 @@
 // them, but a command may call several, or none. Commands that the daemon only forwards to the trackers are declared in
 // logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
 
-import { explainedLogoutSchema } from '../tracker/people-api.ts';
 import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { fileNameOfPath } from '../group-path.ts';
@@ -13,6 +12,7 @@ import { groupRowSchema, groupSettingEntries, joinRequestEntries, memberEntries 
 import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
 import {
+  explainedLogoutSchema,
   invitationGroupFields,
   invitationRowSchema,
   isGuestSchema,

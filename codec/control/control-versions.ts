@@ -1,9 +1,10 @@
 // The control API for a group's files, their versions and its history. Part of control-api.ts.
-import { removedEntries } from '../tracker/people-api.ts';
+
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema } from '../ids.ts';
 import { historyEventEntries } from '../tracker/file-reads.ts';
 import { fileFields, groupFields } from '../tracker/logged-commands.ts';
+import { removedEntries } from '../tracker/people-api.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { type Columns, columnsSchema, type Row, toColumns, toRows } from '../wire/columns.ts';
 import { browseApi } from './browse-api.ts';

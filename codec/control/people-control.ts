@@ -1,5 +1,5 @@
 // The control API for reading the user's groups, colleagues and display names. Part of control-api.ts.
-import { nextOwnerSchema } from '../tracker/people-api.ts';
+
 import * as v from 'valibot';
 import { idSchema } from '../ids.ts';
 import { INVITATION_GROUPS_MAX } from '../limits.ts';
@@ -8,6 +8,7 @@ import {
   displayNameFields,
   guestPreviewSchema,
   nameSubjectSchema,
+  nextOwnerSchema,
   ownGroupSchema,
 } from '../tracker/people-api.ts';
 import { read } from './control-method.ts';

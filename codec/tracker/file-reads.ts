@@ -1,5 +1,5 @@
 // The tracker API for reading a group's files, their versions and its history. Part of tracker-rpc.ts.
-import { removedEntries } from './people-api.ts';
+
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from '../ids.ts';
 import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
@@ -7,6 +7,7 @@ import { columnsSchema } from '../wire/columns.ts';
 import { browseReads } from './browse-rpc.ts';
 import { recordedCopySchema } from './copy-reports.ts';
 import { fileFields, groupFields } from './logged-commands.ts';
+import { removedEntries } from './people-api.ts';
 import { historySinceSchema } from './tree-rpc.ts';
 
 /** Declares a paginated read that needs a session: callers pass `next` as `after` until it is null. */

@@ -6,7 +6,6 @@
 // - a link's pass, for that link's content;
 // - the caller's key, for the spools that uploads have created under it. It holds those uploads, and can read nothing.
 
-import { anyCaseEntries } from './people-api.ts';
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
 import { leftOutSchema } from '../content/file-tree.ts';
@@ -41,6 +40,7 @@ import {
   visitorNameSchema,
 } from './link-api.ts';
 import { detailedEntry, pathReads } from './path-rpc.ts';
+import { anyCaseEntries } from './people-api.ts';
 import { confirmerEntries } from './proof.ts';
 import { callSchema, meetingSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';

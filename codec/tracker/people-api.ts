@@ -130,7 +130,16 @@ export const anyCaseEntries = {
 };
 
 const logoutCauseSchema = v.picklist([
-  'expired', 'suspended', 'removed', 'password_changed', 'password_reset', 'factor_changed', 'factor_reset', 'too_many', 'ended_by_user', 'ended_by_other',
+  'expired',
+  'suspended',
+  'removed',
+  'password_changed',
+  'password_reset',
+  'factor_changed',
+  'factor_reset',
+  'too_many',
+  'ended_by_user',
+  'ended_by_other',
 ]);
 /** Why the trackers have ended a session. */
 export type LogoutCause = v.InferOutput<typeof logoutCauseSchema>;

@@ -8,8 +8,8 @@ import {
   displayNameFields,
   explainedLogoutSchema,
   guestPreviewSchema,
-  nextOwnerSchema,
   nameSubjectSchema,
+  nextOwnerSchema,
   ownGroupSchema,
 } from './people-api.ts';
 

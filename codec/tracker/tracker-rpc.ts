@@ -3,7 +3,6 @@
 // that was acknowledged before it. The TLS key identifies the calling daemon, and `session` the user who is logged in
 // there.
 
-import { anyCaseEntries } from './people-api.ts';
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
 import {
@@ -42,7 +41,7 @@ import { emptySchema, fileFields, groupFields, loggedCommands, methodsOf } from 
 import { missingContentsField } from './losses.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
-import { invitationGroupFields, invitationRowSchema, openedInvitationSchema } from './people-api.ts';
+import { anyCaseEntries, invitationGroupFields, invitationRowSchema, openedInvitationSchema } from './people-api.ts';
 import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
@@ -168,7 +167,12 @@ export const trackerApi = {
       ...anyCaseEntries.params,
       address: addressSchema,
     }),
-    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...anyCaseEntries.result, ...invitationGroupFields }),
+    result: v.strictObject({
+      session: tokenSchema,
+      epoch: countSchema,
+      ...anyCaseEntries.result,
+      ...invitationGroupFields,
+    }),
   },
   /** Accepts an invitation for a daemon that is already logged in. */
   accept_invitation: {

@@ -79,6 +79,8 @@ export interface SessionDeps extends HeartbeatDeps {
 }
 
 export class Session {
+  /** The user whose session the trackers have ended, until the next login. */
+  endedUserId: string | null = null;
   readonly #deps: SessionDeps;
   readonly #groupEpochs = new Map<string, number>();
   #current: StoredSession | null;

@@ -16,7 +16,6 @@ import { ActionButton, ActionDialog } from './action.tsx';
 import { GroupCheckboxes } from './group-checkboxes.tsx';
 import { PagedList, SearchField } from './pages.tsx';
 
-
 export function PeopleTab() {
   const [typed, setTyped] = useState('');
   const part = typed.trim();

@@ -112,7 +112,8 @@ export function LoginCodeDialog({ id }: { id: Id }) {
       {() => (
         <p>
           {personName(id)} can then log in once without an authenticator app. Their password and their other logins
-          stay. First make sure that the request really comes from them. If they have lost the app and its recovery codes, choose Reset second factor instead: a login code cannot replace an app.
+          stay. First make sure that the request really comes from them. If they have lost the app and its recovery
+          codes, choose Reset second factor instead: a login code cannot replace an app.
         </p>
       )}
     </ActionDialog>

@@ -100,7 +100,8 @@ function TrashRows({ groupId, parent, onOpen }: RowsProps) {
               )}
               <span class="quiet">
                 {row.is_directory && `${plural(row.files, 'file')}, `}
-                {formatSize(row.size)} · deleted{row.user_id && ` by ${authorName(row.user_id, row)}`}, {formatWhen(row.at)}
+                {formatSize(row.size)} · deleted{row.user_id && ` by ${authorName(row.user_id, row)}`},{' '}
+                {formatWhen(row.at)}
               </span>
             </span>
             <div class="actions">

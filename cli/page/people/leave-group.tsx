@@ -24,7 +24,13 @@ export function LeaveButton(props: LeaveProps) {
   return <DialogButton text="Leave group">{(close) => <LeaveDialog {...props} onClose={close} />}</DialogButton>;
 }
 
-function LeaveDialog({ groupId, isOwner, isLastMember, isStored, onClose }: LeaveProps & { readonly onClose: () => void }) {
+function LeaveDialog({
+  groupId,
+  isOwner,
+  isLastMember,
+  isStored,
+  onClose,
+}: LeaveProps & { readonly onClose: () => void }) {
   const handsOver = isOwner && !isLastMember;
   const { data: nextOwner, problem } = useQuery('find_next_owner', handsOver ? { group_id: groupId } : null, OWNER_MS);
   const leave = async (): Promise<void> => {
@@ -42,9 +48,12 @@ function LeaveDialog({ groupId, isOwner, isLastMember, isStored, onClose }: Leav
   if (handsOver && !nextOwner?.user_id) {
     return (
       <Dialog title="Leave group" onClose={onClose}>
-        {nextOwner === null ? <Loading problem={problem} /> : (
+        {nextOwner === null ? (
+          <Loading problem={problem} />
+        ) : (
           <p>
-            {groupName(groupId)} needs a new owner first, and a reader or a guest does not become one unasked. Choose Manage beside a member to hand the group over, or remove the others to end it.
+            {groupName(groupId)} needs a new owner first, and a reader or a guest does not become one unasked. Choose
+            Manage beside a member to hand the group over, or remove the others to end it.
           </p>
         )}
         <footer>
@@ -65,7 +74,12 @@ function LeaveDialog({ groupId, isOwner, isLastMember, isStored, onClose }: Leav
       ) : (
         <p>Leave {groupName(groupId)}? The group will lose any files that only you have.</p>
       )}
-      {handsOver && nextOwner?.user_id && (<p><b>{personLabel(nextOwner.user_id)} becomes its owner.</b> To choose somebody else, go back and hand the group over first.</p>)}
+      {handsOver && nextOwner?.user_id && (
+        <p>
+          <b>{personLabel(nextOwner.user_id)} becomes its owner.</b> To choose somebody else, go back and hand the group
+          over first.
+        </p>
+      )}
       <LastCopies groupId={groupId} userId={userId.value} {...(isLastMember && { sentence: endingFilesSentence })}>
         <footer>
           <button type="button" class="quiet-button" onClick={onClose}>

@@ -66,7 +66,12 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
       <Computers groupId={groupId} mayRetire={mayManage} />
       <div class="group-actions">
         {isManager && <NameButton of={{ kind: 'group', id: groupId }} text="Rename group" />}
-        <LeaveButton groupId={groupId} isOwner={isOwner} isLastMember={data.members.length === 1} isStored={data.stored === 'on'} />
+        <LeaveButton
+          groupId={groupId}
+          isOwner={isOwner}
+          isLastMember={data.members.length === 1}
+          isStored={data.stored === 'on'}
+        />
       </div>
     </div>
   );

@@ -129,7 +129,9 @@ async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | '
   const them = taken.length === 1 ? 'it' : 'them';
   const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, user_removed, changed_at } }) => {
     const change =
-      editor && changed_at ? ` It was last changed by ${authorName(editor, { user_removed })}, ${formatWhen(changed_at)}.` : '';
+      editor && changed_at
+        ? ` It was last changed by ${authorName(editor, { user_removed })}, ${formatWhen(changed_at)}.`
+        : '';
     return `${path} already exists.${change}`;
   });
   if (taken.length > lines.length) lines.push(`And ${taken.length - lines.length} more.`);

@@ -1,10 +1,10 @@
 // The view for a user who is not logged in: join with a code, log in, or create an account.
 
-import { LogoutNotice } from '../people/logout-cause.tsx';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { RequestError, request, rpc } from '../api/server.ts';
 import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
 import { JoinForm, logInHere, UserFields } from '../people/join.tsx';
+import { LogoutNotice } from '../people/logout-cause.tsx';
 import { computer, refreshDaemon, status, userId } from '../state/page-state.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { ForgottenPassword, requireNewPassword } from '../widgets/passwords.tsx';

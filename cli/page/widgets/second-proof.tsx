@@ -61,7 +61,8 @@ export function useSecondProof(userId: Id): SecondProof {
       <CodeField text={hasNoApp ? 'Login code' : 'Code'} value={typed} onInput={setTyped} input={input} about={id} />
       {!hasNoApp && (
         <p class="quiet">
-          Have you lost both? Ask whoever runs the server to reset your second factor. Paste the login code that they send here, and then set up a new app.
+          Have you lost both? Ask whoever runs the server to reset your second factor. Paste the login code that they
+          send here, and then set up a new app.
         </p>
       )}
     </>

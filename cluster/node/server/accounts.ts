@@ -9,8 +9,8 @@ import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import type { Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
-import { requireUnexpiredPassword } from '../../state/rules/accounts/accounts.ts';
 import { findLogoutCause } from '../../state/queries/logout-cause.ts';
+import { requireUnexpiredPassword } from '../../state/rules/accounts/accounts.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
 import { hasStoredReply, proposeAs, type Requester } from './commands.ts';
@@ -18,7 +18,6 @@ import type { Caller, Handler, ServerContext } from './context.ts';
 import { addServerTime, codeVerdictField } from './one-time-codes.ts';
 import { needsRehash } from './passwords.ts';
 import { resolveUserName, similarUsers } from './typed-names.ts';
-
 
 /** The hex digits of an unknown name's digest: enough to distinguish repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;
@@ -73,9 +72,11 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
 };
 
 /** Makes a login's handler accept the name in any case if the request asks for that, and return the account's name. */
-export function inAnyCase<P extends { user_id: string; any_case?: true | undefined }, C extends { timeoutMs: number }, R>(
-  handler: (context: ServerContext, caller: Caller, params: P, call: C) => R | Promise<R>,
-) {
+export function inAnyCase<
+  P extends { user_id: string; any_case?: true | undefined },
+  C extends { timeoutMs: number },
+  R,
+>(handler: (context: ServerContext, caller: Caller, params: P, call: C) => R | Promise<R>) {
   return async (context: ServerContext, caller: Caller, params: P, call: C): Promise<R> => {
     if (!params.any_case) return await handler(context, caller, params, call);
     const user_id = await resolveUserName(context, params.user_id, call.timeoutMs);

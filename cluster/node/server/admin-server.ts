@@ -1,7 +1,6 @@
 // The cluster admin's methods for users and groups (codec/cluster/admin-api.ts): `mt-trackerd users`, `groups` and
 // `limits`. Any tracker serves them.
 
-import { withUserNames } from './typed-names.ts';
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
@@ -22,6 +21,7 @@ import { isServerIn, lossViewer } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
 import { requireStoreUnneeded } from './store.ts';
+import { withUserNames } from './typed-names.ts';
 
 type Method =
   | 'store_code'

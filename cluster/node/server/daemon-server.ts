@@ -190,7 +190,8 @@ export class DaemonServer {
         const request = { method, params, fingerprint: caller.fingerprint, timeoutMs: call.timeoutMs };
         const handler = HANDLERS[method] as (...all: unknown[]) => unknown;
         // A guest must not learn from an error how another account is spelled.
-        const user = findSession(context.state(), { fingerprint: caller.fingerprint, session: params.session ?? null })?.daemon.user;
+        const user = findSession(context.state(), { fingerprint: caller.fingerprint, session: params.session ?? null })
+          ?.daemon.user;
         const named = user && !user.isGuest ? await withUserNames(context, params, call.timeoutMs) : params;
         return withGuestGate(context, request, () => handler(context, caller, named, call));
       },

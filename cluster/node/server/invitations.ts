@@ -142,4 +142,9 @@ function find(state: State, shown: Shown): Invitation {
   return requireInvitation(state, shown.invitation_id, toHex(hashOf(shown)));
 }
 
-export const invitationHandlers = { join: inAnyCase(join), browser_join: inAnyCase(join), accept_invitation: accept, open_invitation: open };
+export const invitationHandlers = {
+  join: inAnyCase(join),
+  browser_join: inAnyCase(join),
+  accept_invitation: accept,
+  open_invitation: open,
+};

@@ -20,7 +20,13 @@ import { countCopies, listContents, listOnlyHere, overview } from '../../state/q
 import { findChangedHolder, locateFile, resolveVersion } from '../../state/queries/locating.ts';
 import type { LossViewer } from '../../state/queries/losses.ts';
 import { listOwnCopies } from '../../state/queries/own-copies.ts';
-import { findDisplayName, findNextOwner, listColleagues, listOwnGroups, previewGuest } from '../../state/queries/people-queries.ts';
+import {
+  findDisplayName,
+  findNextOwner,
+  listColleagues,
+  listOwnGroups,
+  previewGuest,
+} from '../../state/queries/people-queries.ts';
 import {
   allPiecesServable,
   listFiles,

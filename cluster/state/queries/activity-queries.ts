@@ -69,7 +69,8 @@ function filterOf(state: State, group: Group, { user_id, directory }: ActivityQu
     return name.startsWith(prefix) || (!!present && name.startsWith(flatPrefixAt(state, present, log_index)));
   };
   // A name that an account has means that account, and not an earlier one.
-  const isByUser = (event: HistoryEvent): boolean => event.user === user_id && !(state.users.has(user_id) && isRemovedAuthor(state, user_id, event));
+  const isByUser = (event: HistoryEvent): boolean =>
+    event.user === user_id && !(state.users.has(user_id) && isRemovedAuthor(state, user_id, event));
   return (event) => (user_id === null || isByUser(event)) && (directory === '' || isInDirectory(event));
 }
 

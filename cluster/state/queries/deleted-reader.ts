@@ -1,6 +1,5 @@
 // Turns the tombstones and versions of deleted names into a page of the Trash, in whatever order they are read.
 
-import { removedField } from './authors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { hasOldRules } from '../base/limits.ts';
@@ -10,6 +9,7 @@ import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
+import { removedField } from './authors.ts';
 import type { GuestView } from './guest-view.ts';
 import { type allPiecesServable, mayBeRestored } from './queries.ts';
 
@@ -74,7 +74,7 @@ export class DeletedReader {
       file: file && { row: { path, top, ...fileFieldsOf(state, file, span) }, source: file },
       other:
         span && isListedAsOther(state, span, tombstone!)
-          ? { row: { path, top, ...otherFieldsOf(span) }, source: tombstone! }
+          ? { row: { path, top, ...otherFieldsOf(state, span) }, source: tombstone! }
           : undefined,
     };
   }
@@ -95,10 +95,20 @@ function fileFieldsOf(state: State, file: File, span: Span | undefined): Omit<De
   const { version, content, retiredAt: at } = file;
   const isSame = span?.hash === content.manifestHash;
   const user_id = (isSame && span.end_author) || removerOf(state, file);
-  return { version, size: content.size, at, user_id, ...removedField(state, user_id, { at, log_index: file.retired }), ...(isSame && { entry: span.id, revision: span.ended - 1 }) };
+  return {
+    version,
+    size: content.size,
+    at,
+    user_id,
+    ...removedField(state, user_id, { at, log_index: file.retired }),
+    ...(isSame && { entry: span.id, revision: span.ended - 1 }),
+  };
 }
 
-function otherFieldsOf(state: State, { kind, end_at, end_author, id, ended }: Span): Omit<DeletedEntry, 'path' | 'top'> {
+function otherFieldsOf(
+  state: State,
+  { kind, end_at, end_author, id, ended }: Span,
+): Omit<DeletedEntry, 'path' | 'top'> {
   return {
     kind: ENTRY_KINDS[kind] as DeletedEntry['kind'],
     at: end_at,

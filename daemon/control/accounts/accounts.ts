@@ -6,7 +6,15 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 import { countJoinRequests } from '../status/status.ts';
 
 type Methods =
-  'create_user' | 'find_user' | 'login' | 'logout' | 'explain_logout' | 'change_password' | 'password_status' | 'whoami' | 'list_sessions';
+  | 'create_user'
+  | 'find_user'
+  | 'login'
+  | 'logout'
+  | 'explain_logout'
+  | 'change_password'
+  | 'password_status'
+  | 'whoami'
+  | 'list_sessions';
 
 /**
  * Timeout of the lookup of similar user names, which only adds a warning. `mt` waits 3 s beyond its --timeout, and must
@@ -40,7 +48,9 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
     },
     explain_logout: async (params, { signal }) => {
       const user_id = session.endedUserId;
-      return user_id === null ? { cause: null } : client.read('explain_logout', { user_id }, callOptions(params, signal));
+      return user_id === null
+        ? { cause: null }
+        : client.read('explain_logout', { user_id }, callOptions(params, signal));
     },
     change_password: ({ old_password, new_password, ...rest }) =>
       client.command('change_password', { old_password, new_password }, callOptions(rest)),

@@ -42,7 +42,8 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
     list_own_groups: async (params, { signal }) => ({
       groups: await client.listAll('list_own_groups', {}, callOptions(params, signal)),
     }),
-    find_next_owner: ({ group_id, ...rest }, { signal }) => client.read('find_next_owner', { group_id }, callOptions(rest, signal)),
+    find_next_owner: ({ group_id, ...rest }, { signal }) =>
+      client.read('find_next_owner', { group_id }, callOptions(rest, signal)),
     list_colleagues: async (params, { signal }) => {
       const { value } = await client.pages('list_colleagues', {}, callOptions(params, signal)).next();
       return { colleagues: value.colleagues };

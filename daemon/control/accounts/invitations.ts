@@ -1,6 +1,6 @@
 // Control methods about invitations. The daemon generates the secret and puts it into the code. The trackers get only
 // its hash until the invitation is used.
-import { spellAsLoggedIn } from './accounts.ts';
+
 import { join } from 'node:path';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
@@ -24,6 +24,7 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { probeTracker } from '../../network/trackers/dial-tracker.ts';
 import { readGatewayUrl } from '../../network/trackers/gateway-url.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
+import { spellAsLoggedIn } from './accounts.ts';
 
 /** Timeout of the reachability probe: enough for TLS and hello with a tracker on another continent. */
 const PROBE_MS_MAX = 2_500;

@@ -114,7 +114,8 @@ export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
     let row: TrashRow | undefined;
     for (const entry of members.sort((a, b) => a.at - b.at)) {
       const { at, user_id, user_removed, kind } = entry;
-      const isOtherUser = user_id !== null && row?.user_id !== null && (user_id !== row?.user_id || user_removed !== row.user_removed);
+      const isOtherUser =
+        user_id !== null && row?.user_id !== null && (user_id !== row?.user_id || user_removed !== row.user_removed);
       if (!row || isOtherUser || at - row.at > BURST_GAP_MS) {
         row = { path, since: at, at, is_directory: false, files: 0, size: 0, user_id };
         rows.push(row);
