@@ -390,6 +390,8 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'history.files, events.files': 'For a fetch that names no file: how many were fetched',
   'history.user_id, history.events.user_id': 'Who acted, or whose membership or right has changed',
   by: 'Who changed the membership, if another user did',
+  user_removed: 'Present if that account has been removed. Another may have its name now',
+  by_removed: 'As `user_removed`, for `by`',
   visitor_name: 'For `received`: the name that the visitor typed, which nobody has verified',
   has_logo: '',
   'links.title': 'The heading of its page, if its maker gave one',

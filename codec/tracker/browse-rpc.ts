@@ -1,10 +1,12 @@
 // The trackers' reads for a file manager (log rules 3). Part of file-reads.ts. Each call examines a bounded range of
 // the group, so that no search holds a tracker up: the caller passes `resume` as `from` until it is null.
+
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { FLAT_NAME_BYTES_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
+import { removedEntries } from './people-api.ts';
 import { sendersField } from './senders.ts';
 
 /** What the trackers know of a file's current version. */
@@ -53,6 +55,7 @@ export const listedEntryEntries = {
   changed_at: v.nullable(countSchema),
   /** Who published the current version. */
   editor: v.nullable(idSchema),
+  ...removedEntries,
   file: v.nullable(fileFactsSchema),
   /** Only for a directory. */
   totals: v.optional(directoryTotalsSchema),
@@ -76,6 +79,7 @@ const deletedEntries = {
   at: countSchema,
   /** null: the history no longer reaches back that far. */
   user_id: v.nullable(idSchema),
+  ...removedEntries,
 };
 /**
  * A deleted file. `revert` restores it by `entry` and `revision`, which are absent if it was deleted before the history

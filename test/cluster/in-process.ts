@@ -66,7 +66,8 @@ export class LocalCluster {
       | AdminChange<'store_code'>
       | AdminChange<'set_gateway_url'>
       | AdminChange<'suspend_user'>
-      | AdminChange<'resume_user'>,
+      | AdminChange<'resume_user'>
+      | AdminChange<'remove_user'>,
   ): Promise<void> {
     const actor = { fingerprint: null, session: null };
     const command = { ...change, clientId: null, seq: 0, acked: 0, actor };

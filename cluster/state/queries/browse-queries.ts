@@ -14,6 +14,7 @@ import type { State } from '../model/state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
+import { removedField } from './authors.ts';
 import { directoryDatesOf } from './directory-dates.ts';
 import { allPiecesServable, copiesOf, type GroupParams, type ServablePiecesOf, seedersOnline } from './queries.ts';
 import { totalsOf } from './totals.ts';
@@ -211,6 +212,7 @@ function describe(
   return {
     ...listed,
     kind: file.treeSize === null ? 'file' : 'bundle',
+    ...removedField(state, file.by, { at: file.publishedAt, log_index: file.began }),
     file: {
       version: file.version,
       publisher: file.publisher.id,

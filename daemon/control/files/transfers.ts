@@ -1,5 +1,6 @@
 // Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for
 // the next start, where flags and the configuration file take precedence.
+
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { isNameWithin, pathOfFileName } from '../../../codec/group-path.ts';
@@ -9,6 +10,7 @@ import { requireAnswer } from '../../base/system/network-disks.ts';
 import type { DownloadResult, LimitChange, TransferLimits } from '../../network/flow/ports.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
+import { resolveMemberName } from '../base/member-names.ts';
 import { downloadFile } from './download-file.ts';
 import { DownloadStarts } from './download-starts.ts';
 
@@ -55,7 +57,8 @@ export function transferHandlers(context: ControlContext): Pick<Handlers<Control
     download_file: async (params, { signal, emit }) => {
       const result = starts.run(dataPlane.fetches.queries, params.destination, async (start) => {
         await requireAnswer(params.destination);
-        return await downloadFile(context, params, { ...start, signal, emit });
+        const peer = params.peer && (await resolveMemberName(context.client, params.group_id, params.peer, signal));
+        return await downloadFile(context, { ...params, peer }, { ...start, signal, emit });
       });
       const call = { ...fileRefOf(params), signal, result };
       calls.add(call);

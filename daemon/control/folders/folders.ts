@@ -16,6 +16,7 @@ import { isNetworkStore } from '../../folder/service/pacing.ts';
 import { stateOfDevice, waitForFolders } from '../../folder/service/wait.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
+import { memberNamed } from '../base/member-names.ts';
 
 type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
 
@@ -97,7 +98,8 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
       const members =
         user_id === null ? null : await client.listAll('list_members', { group_id }, { signal }).catch(() => null);
       // A wait for somebody who is no member would never end.
-      if (members && !members.some((member) => member.user_id === user_id)) {
+      const userId = members && user_id !== null ? memberNamed(members, user_id) : user_id;
+      if (members && userId === null) {
         throw new MtError(
           'NO_SUCH_MEMBER',
           `${user_id} is not a member of ${group_id}`,
@@ -108,7 +110,7 @@ export function folderHandlers({ client, folders, modes, top }: ControlContext):
       const revision = await waitForFolders(
         ofGroup.map(({ engine }) => engine),
         {
-          userId: user_id,
+          userId,
           everyone,
           timeoutMs: timeout_ms,
           signal,
