@@ -338,7 +338,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       /** `log_index`, since log rules 12, identifies the upload for `name_visitor`. */
       result: v.strictObject({ log_index: v.optional(countSchema) }),
     },
-    /** Records a name that a visitor has typed after these uploads. The gateway vouches that they are that visitor's. */
+    /** Records a name that a visitor has typed after these uploads. The gateway vouches for whose they are. */
     name_visitor: { params: v.strictObject({ request, pass: passSchema, ...lateNameEntries }), result: nothing },
 
     /** Renews the leases of the caller's spools. If one is not `online`, the gateway must `resume_spools`. */

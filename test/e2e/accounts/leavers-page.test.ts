@@ -122,13 +122,7 @@ testOrSkip(
     // The console follows the changes of others.
     const { secret } = await Zoe.ok<{ secret: string }>('second_factor', 'new');
     const lines = `another password\n${secret}\n${await new Phone(secret).code()}\n`;
-    const turnedOn = await world.mt(
-      Zoe.socket,
-      ['second_factor', 'on', '--password-stdin', '--json'],
-      Zoe.home,
-      {},
-      lines,
-    );
+    const turnedOn = await Zoe.typing(lines, 'second_factor', 'on', '--password-stdin', '--json');
     const recoveryCodes: string[] = JSON.parse(turnedOn.stdout).recovery_codes;
     await users('operator', 'zoe');
     await logIn('ZOE', 'another password');
