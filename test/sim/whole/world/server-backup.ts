@@ -84,8 +84,8 @@ export class ServerBackup {
     if (plan.refusal) throw plan.refusal;
     plan.appendTo(copy);
     const found = await withArchive(copy, (archive) => inspectForRecovery(archive, copy));
-    rmSync(dataDir, { recursive: true });
-    mkdirSync(dataDir);
+    // The directory itself stays, because this process reaches the log's socket through a handle of it.
+    for (const name of readdirSync(dataDir)) rmSync(join(dataDir, name), { recursive: true });
     copyFileSync(copy, join(dataDir, DATABASE_FILE));
     const info = { addresses: [parseAddress(cluster.address(1))!], keyFingerprints: [] };
     foundNewCluster(dataDir, planNewCluster(1, info, found));
