@@ -56,12 +56,6 @@ export const WEBDAV_TTL_MS = 7 * 24 * 60 * 60_000;
 
 /** Type names in a frame are short ASCII words. */
 export const FRAME_TYPE_BYTES_MAX = 24;
-/**
- * The years 1 to 9999, in Unix ms. A disk may have other times, which no date format shows and no number holds exactly.
- */
-export const MTIME_MS_MIN = -62_135_596_800_000;
-/** The latest valid modification time: the last second of the year 9999. */
-export const MTIME_MS_MAX = 253_402_300_799_000;
 /** The most pieces of a file, so that a manifest stays small. Very large files get larger pieces. */
 export const PIECE_COUNT_MAX = 8_192;
 export const PIECE_SIZE_MIN = 64 * KiB;

@@ -213,13 +213,14 @@ export function encodeInvalidation(nodeId: number): Buffer {
  * fuse_attr: 0 inode, 8 size, 16 blocks, 24 three times, 48 their ns, 60 mode, 64 links, 68 uid, 72 gid, 80 I/O size.
  */
 function putAttributes(out: Buffer, at: number, { id, size, mtimeMs, mode, uid, gid }: Attributes): void {
+  const seconds = Math.floor(mtimeMs / 1_000);
   put64(out, at, id);
   put64(out, at + 8, size);
   // `tar --sparse` stores zeros for a file without blocks.
   put64(out, at + 16, Math.ceil(size / 512));
   for (let time = 0; time < 3; time++) {
-    put64(out, at + 24 + 8 * time, Math.floor(mtimeMs / 1_000));
-    out.writeUInt32LE((mtimeMs % 1_000) * 1_000_000, at + 48 + 4 * time);
+    out.writeBigInt64LE(BigInt(seconds), at + 24 + 8 * time);
+    out.writeUInt32LE((mtimeMs - 1_000 * seconds) * 1_000_000, at + 48 + 4 * time);
   }
   out.writeUInt32LE(mode, at + 60);
   // For a directory, one link means that the number of subdirectories is unknown.

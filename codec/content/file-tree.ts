@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
 import { countSchema, fileNameSchema } from '../ids.ts';
+import { mtimeSchema } from '../mtime.ts';
 import { pagesOf } from '../pages.ts';
 
 /**
@@ -13,7 +14,7 @@ import { pagesOf } from '../pages.ts';
  */
 const common = {
   path: v.string(),
-  changed_at: countSchema,
+  changed_at: mtimeSchema,
   /** The availability of a file or bundle at the time of listing. Present if details were requested. */
   availability: v.optional(v.picklist(['online', 'offline', 'gone'])),
 };

@@ -4,6 +4,7 @@ import { fileNodeSchema, listCursorSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../limits.ts';
+import { mtimeSchema } from '../mtime.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
 import { read } from './control-method.ts';
 
@@ -13,7 +14,7 @@ export const READ_BYTES_MAX = 1024 * 1024;
 export const SMALL_READ = { filesMax: 256, fileBytesMax: SMALL_FILE_BYTES_MAX, bytesMax: 2 * 1024 * 1024 } as const;
 
 const { file_name, hash } = fileNodeSchema.entries;
-const common = { name: v.string(), changed_at: countSchema, size: countSchema };
+const common = { name: v.string(), changed_at: mtimeSchema, size: countSchema };
 
 const fileEntrySchema = v.strictObject({
   ...common,

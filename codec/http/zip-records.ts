@@ -125,7 +125,9 @@ function commonFields(entry: ZipEntry): Buffer {
 
 /** Encodes the extra fields: Info-ZIP's Unix time, and these ZIP64 values (§4.5.3). */
 function extraFields({ node }: ZipEntry, large: readonly number[]): Buffer {
-  const time = pack([2, 0x5455], [2, 5], [1, 1], [4, Math.min(Math.floor(node.changed_at / 1_000), 2 ** 31 - 1)]);
+  // Readers disagree on the sign of this field.
+  const seconds = Math.min(Math.max(0, Math.floor(node.changed_at / 1_000)), 2 ** 31 - 1);
+  const time = pack([2, 0x5455], [2, 5], [1, 1], [4, seconds]);
   if (large.length === 0) return time;
   return Buffer.concat([pack([2, 1], [2, 8 * large.length], ...large.map((value) => [8, value] as const)), time]);
 }

@@ -87,7 +87,7 @@ export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boole
 /**
  * The acceptor's hello, sent once the ticket is valid. `describes`: it supports `describe` and `parts`. `batches`: it
  * serves small files, as requested. `link`: parallel streams may join, by the dialler's
- * number. `modified_at` (Unix ms) and `executable`: the attributes of a complete file.
+ * number. `modified_at`, `before_1970` (codec/mtime.ts) and `executable`: the attributes of a complete file.
  */
 export const welcomeSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -101,6 +101,7 @@ export const welcomeSchema = v.strictObject({
   load: v.optional(v.boolean()),
   link: v.optional(countSchema),
   modified_at: v.optional(countSchema),
+  before_1970: v.optional(v.boolean()),
   executable: v.optional(v.boolean()),
 });
 /** The first frame of a parallel stream, which joins an existing connection. */

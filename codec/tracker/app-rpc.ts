@@ -3,19 +3,21 @@
 //
 // The paths of `app_stat` and of an edit are relative to the password's directory, so none can name anything outside
 // it.
+
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { bytesSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import { APP_NAME_LENGTH_MAX, APP_PASSWORD_TTL_MS_MAX } from '../limits.ts';
+import { mtimeSchema } from '../mtime.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { holderSchema, manifestSchema } from './gateway-rpc.ts';
 import { gatewayUrlSchema } from './link-api.ts';
 import { lockRowSchema, lockTtlSchema } from './lock-api.ts';
 import { since } from './since.ts';
-import { ignoreRulesSchema } from './tree-rpc.ts';
+import { ignoreRulesSchema, uploadMtimeSchema } from './tree-rpc.ts';
 
 /** The options of a new app password. */
 export const newAppPasswordEntries = {
@@ -84,7 +86,7 @@ const appStatSchema = v.strictObject({
       id: countSchema,
       kind: v.picklist(['file', 'bundle', 'directory', 'link']),
       hash: v.nullable(sha256Schema),
-      changed_at: countSchema,
+      changed_at: mtimeSchema,
       lock: v.nullable(lockRowSchema),
       /** For an add-only password: it has just added this file, and may set its date, and fill it if it is empty. */
       own: v.optional(v.picklist(['empty', 'filled'])),
@@ -125,7 +127,7 @@ export const appEditSchema = v.variant('op', [
   ),
   /** As `remove_directory`, a large directory takes several. */
   v.strictObject({ op: v.literal('remove'), ...pathFields }),
-  v.strictObject({ op: v.literal('touch'), ...pathFields, mtime_ms: countSchema }),
+  v.strictObject({ op: v.literal('touch'), ...pathFields, mtime_ms: uploadMtimeSchema }),
   /** An automatic lock, as for an office program that has opened the file in a folder. */
   v.strictObject({ op: v.literal('lock'), path: groupPathSchema, life_ms: lockTtlSchema }),
   v.strictObject({ op: v.literal('unlock'), path: groupPathSchema }),
@@ -140,7 +142,7 @@ export const appUploadEntries = {
   directory: countSchema,
   name: groupPathSchema,
   expect: expectedSchema,
-  mtime_ms: countSchema,
+  mtime_ms: uploadMtimeSchema,
   holder: holderSchema,
 };
 

@@ -9,7 +9,7 @@
 // blocks.
 //
 //   0       1                  7          11
-//   ┌───────┬──────────────────┬──────────┬──────────────┐   flags: 1 executable
+//   ┌───────┬──────────────────┬──────────┬──────────────┐   flags: 1 executable, 2 the mtime is negative
 //   │ flags │ mtime, Unix ms   │ size u32 │ size bytes   │   size 0: the source does not have the content
 //   └───────┴──────────────────┴──────────┴──────────────┘
 //
@@ -20,6 +20,7 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
 import { fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { fromWireMtime, toWireMtime } from '../mtime.ts';
 import type { Api } from '../wire/rpc.ts';
 import { peerSchema } from './reach.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
@@ -35,7 +36,7 @@ export const BATCHES_PER_CONNECTION_MAX = 4;
 /** The most peers in one result of `locate_batch`: at about 1,100 bytes each they fit a frame. */
 export const BATCH_PEERS_MAX = 300;
 const EXECUTABLE = 1;
-const MTIME_MS_MAX = 2 ** 48 - 1;
+const BEFORE_1970 = 2;
 
 /** The tracker query that locates many small files at once. */
 export const batchReads = {
@@ -73,8 +74,9 @@ export interface RecordHeader {
 }
 
 export function writeRecordHeader(into: Buffer, at: number, header: RecordHeader): void {
-  into[at] = header.isExecutable ? EXECUTABLE : 0;
-  into.writeUIntBE(Math.min(MTIME_MS_MAX, header.modifiedAtMs), at + 1, 6);
+  const { distanceMs, isBefore1970 } = toWireMtime(header.modifiedAtMs);
+  into[at] = (header.isExecutable ? EXECUTABLE : 0) | (isBefore1970 ? BEFORE_1970 : 0);
+  into.writeUIntBE(distanceMs, at + 1, 6);
   into.writeUInt32BE(header.sizeBytes, at + 7);
 }
 
@@ -82,7 +84,10 @@ export function writeRecordHeader(into: Buffer, at: number, header: RecordHeader
 export function readRecordHeader(bytes: Buffer, at: number): RecordHeader {
   return {
     isExecutable: (bytes[at]! & EXECUTABLE) !== 0,
-    modifiedAtMs: bytes.readUIntBE(at + 1, 6),
+    modifiedAtMs: fromWireMtime({
+      distanceMs: bytes.readUIntBE(at + 1, 6),
+      isBefore1970: (bytes[at]! & BEFORE_1970) !== 0,
+    }),
     sizeBytes: bytes.readUInt32BE(at + 7),
   };
 }

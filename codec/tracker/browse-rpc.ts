@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { FLAT_NAME_BYTES_MAX } from '../limits.ts';
+import { mtimeSchema } from '../mtime.ts';
 import type { Api } from '../wire/rpc.ts';
 import { removedEntries } from './people-api.ts';
 import { sendersField } from './senders.ts';
@@ -52,7 +53,7 @@ export const listedEntryEntries = {
   kind: v.picklist(['file', 'bundle', 'directory', 'link']),
   size: countSchema,
   /** Unix ms: the modification time, or else when the version was published. */
-  changed_at: v.nullable(countSchema),
+  changed_at: v.nullable(mtimeSchema),
   /** Who published the current version. */
   editor: v.nullable(idSchema),
   ...removedEntries,

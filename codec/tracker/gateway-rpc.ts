@@ -44,7 +44,7 @@ import { anyCaseEntries } from './people-api.ts';
 import { confirmerEntries } from './proof.ts';
 import { callSchema, meetingSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';
-import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
+import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema, uploadMtimeSchema } from './tree-rpc.ts';
 
 /** A browser's IP address, as the gateway reports it. It only subdivides the gateway's own address for throttling. */
 export const visitorSchema = v.pipe(v.string(), v.regex(/^[0-9a-f.:]{1,45}$/));
@@ -134,7 +134,7 @@ export const uploadEntries = {
   group_id: idSchema,
   path: groupPathSchema,
   expect: countSchema,
-  mtime_ms: countSchema,
+  mtime_ms: uploadMtimeSchema,
   holder: holderSchema,
   as_of: since(RULES_SINCE.uploadNames, v.optional(countSchema)),
   expect_sha1: since(RULES_SINCE.uploadNames, v.optional(sha1TextSchema)),
@@ -331,7 +331,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         name: fileNameSchema,
         manifest: manifestSchema,
         address: addressSchema,
-        mtime_ms: v.optional(countSchema),
+        mtime_ms: v.optional(uploadMtimeSchema),
         directory: v.optional(visitorDirectorySchema),
         visitor_name: v.optional(visitorNameSchema),
       }),

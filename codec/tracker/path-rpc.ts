@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { bytesSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { mtimeSchema } from '../mtime.ts';
 import type { Api } from '../wire/rpc.ts';
 import { directoryTotalsSchema } from './browse-rpc.ts';
 import { versionSelectorFields } from './tracker-events.ts';
@@ -21,7 +22,7 @@ const pathRowSchema = v.strictObject({
   kind: v.picklist(['file', 'bundle', 'directory', 'link']),
   size: countSchema,
   /** Unix ms: the modification time, or else when the entry was published. */
-  changed_at: countSchema,
+  changed_at: mtimeSchema,
   /** The manifest hash of a file or bundle. */
   hash: v.optional(sha256Schema),
   /** The name under which the content can be located, if that is not the path's own. */

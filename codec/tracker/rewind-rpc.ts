@@ -3,10 +3,11 @@
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { mtimeSchema } from '../mtime.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { since } from './since.ts';
-import { historySinceSchema, mtimeSchema } from './tree-rpc.ts';
+import { historySinceSchema } from './tree-rpc.ts';
 
 /** The most reverts in one command. Its stored reply may refuse each one. */
 export const REVERTS_MAX = 500;

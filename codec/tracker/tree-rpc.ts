@@ -7,7 +7,8 @@
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
-import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from '../limits.ts';
+import { MANIFEST_BYTES_MAX, TREE_PATH_BYTES_MAX } from '../limits.ts';
+import { mtimeSchema } from '../mtime.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { isArchivedSchema } from './archiving-api.ts';
@@ -38,10 +39,8 @@ const manifestSchema = v.pipe(
 const at = { path: groupPathSchema, expect: countSchema };
 /** The revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
 const into = { parent: since(RULES_SINCE.stepParent, v.optional(countSchema)) };
-/**
- * A modification time in Unix ms. It may be negative since rules 4.
- */
-export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
+/** The modification time of a file that the gateway publishes. */
+export const uploadMtimeSchema = since(RULES_SINCE.negativeUploadMtimes, mtimeSchema, (ms) => ms < 0);
 const attributes = {
   mtime_ms: since(RULES_SINCE.negativeMtimes, mtimeSchema, (ms) => ms < 0),
   executable: v.boolean(),

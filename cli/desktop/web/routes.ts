@@ -118,7 +118,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   'PUT /dropped': async (request, response, { daemon }) => {
     const query = (name: string) => queryOf(request, name);
     const content = query('kind') === 'directory' ? null : request;
-    const mtimeMs = /^\d{1,14}$/.test(query('mtime_ms')) ? Number(query('mtime_ms')) : null;
+    const mtimeMs = /^-?\d{1,14}$/.test(query('mtime_ms')) ? Number(query('mtime_ms')) : null;
     const part = { batch: query('batch'), path: query('path'), offset: Number(query('offset')), content, mtimeMs };
     await receivePart(part, daemon);
     finish(response, {});

@@ -52,7 +52,7 @@ export class TusTask implements Task {
     this.#endpoint = new URL(endpoint, location.href).href;
     this.#file = file;
     // With `key`, the gateway recognises a creation whose response was lost.
-    this.#metadata = { key: randomId(), ...metadata, mtime: (Math.max(0, file.lastModified) / 1_000).toFixed(3) };
+    this.#metadata = { key: randomId(), ...metadata, mtime: (file.lastModified / 1_000).toFixed(3) };
   }
 
   /** Sets a value for the next creation of the upload. */

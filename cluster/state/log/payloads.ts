@@ -32,7 +32,7 @@ import { gatewayUrlSchema, linkIdSchema, newLinkEntries, visitorNameSchema } fro
 import { fileFields, formerCommands, loggedCommands, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { addingEntries, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
-import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
+import { BATCH_ITEMS_MAX, commitEntries, stepSchema, uploadMtimeSchema } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { EXPIRED_PER_COMMAND_MAX, REPORTS_MAX } from '../base/limits.ts';
 
@@ -240,7 +240,7 @@ export const payloads = {
       secret_hash: sha256Schema,
       name: fileNameSchema,
       address: addressSchema,
-      mtime_ms: since(RULES_SINCE.uploadNames, v.optional(countSchema)),
+      mtime_ms: since(RULES_SINCE.uploadNames, v.optional(uploadMtimeSchema)),
       directory: since(RULES_SINCE.visitorDirectories, v.optional(visitorDirectorySchema)),
       visitor_name: since(RULES_SINCE.visitorNames, v.optional(visitorNameSchema)),
       ...contentFields,

@@ -3,6 +3,7 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import { join, parentOf, pathProblem } from '../../../codec/group-path.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import type { AppStat, AppView } from '../../../codec/tracker/app-rpc.ts';
 import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import { lockOf } from '../access/access.ts';
@@ -195,7 +196,7 @@ function statOf(state: State, app: AppPassword, entry: Entry): AppStat['entry'] 
     id,
     kind: kind === 'file' ? (treeSize === null ? 'file' : 'bundle') : kind === 'link' ? 'link' : 'directory',
     hash: kind === 'file' ? fromHex(content.manifestHash) : null,
-    changed_at: Math.max(0, mtime ?? stamp.at),
+    changed_at: boundMtime(mtime ?? stamp.at),
     lock: lock ? lockRowOf(state, path, lock) : null,
     ...(app.terms.isAddOnly && isOwnNewFile(app, entry, state.now) && { own: content.size === 0 ? 'empty' : 'filled' }),
   };

@@ -2,6 +2,7 @@
 // and reads only that page's rows in full. As in queries.ts, it is read-only and checks the caller's rights.
 
 import { type EntryQuery, nameMatcherOf, PageSelector, type Sortable, sortKeyOf } from '../../../codec/entry-order.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import { searchTermsOf } from '../../../codec/search.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import { requireSession } from '../access/guards.ts';
@@ -179,7 +180,7 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
 
 function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: Entry): Sortable {
   if (kind === 'file')
-    return { path, kind, size: content.size, changed_at: Math.max(0, mtime ?? publishedAt), editor: by };
+    return { path, kind, size: content.size, changed_at: boundMtime(mtime ?? publishedAt), editor: by };
   return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (publisher?.id ?? null) : null };
 }
 

@@ -2,6 +2,7 @@
 // rights.
 
 import { fileNameOfPath, leafName, parentOf } from '../../../codec/group-path.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import { HOLDERS_REPORTED_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
@@ -162,7 +163,7 @@ function rowAt(
   if (held === null) return null;
 
   const { path, kind, size, content } = held;
-  const row = { path, size, changed_at: Math.max(0, held.mtime ?? held.stamp.at) };
+  const row = { path, size, changed_at: boundMtime(held.mtime ?? held.stamp.at) };
   if (kind === 'link') return { ...row, kind, target: content };
   const isNow = revision === group.tree!.revision;
   if (kind !== 'file')

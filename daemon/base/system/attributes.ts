@@ -1,6 +1,6 @@
 // The file attributes that are transferred along with a file's content.
 import type { BigIntStats } from 'node:fs';
-import { MTIME_MS_MAX } from '../../../codec/limits.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
 
 const MAY_RUN = 0o100;
@@ -13,7 +13,7 @@ export interface FileAttributes {
 
 export function attributesOf({ mtimeMs, mode }: BigIntStats): FileAttributes {
   return {
-    modifiedAtMs: Math.min(MTIME_MS_MAX, Math.max(0, Number(mtimeMs))),
+    modifiedAtMs: boundMtime(Number(mtimeMs)),
     isExecutable: HAS_MODES && (Number(mode) & MAY_RUN) !== 0,
   };
 }

@@ -61,7 +61,10 @@ export class GroupKeeper {
   }
 
   onReadError(content: Content, error: unknown): void {
-    if (markAwayIfLoss(this.context, content, error)) this.#loop.wake();
+    if (markAwayIfLoss(this.context, content, error)) return this.#loop.wake();
+    const { ports, identity, signal } = this.context;
+    const fields = { group: identity.groupId, hash: content.hash, err: error };
+    if (!signal.aborted) ports.log.warn(fields, 'a content could not be read from the bucket');
   }
 
   /**

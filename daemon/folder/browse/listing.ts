@@ -101,7 +101,7 @@ function entryOf({ view }: Folder, row: Row): ListedEntry | null {
       ...unknown,
       kind: remote.kind,
       size: remote.size,
-      changed_at: remote.mtimeMs && Math.max(0, remote.mtimeMs),
+      changed_at: remote.mtimeMs,
       revision: remote.revision,
     };
 
@@ -113,7 +113,7 @@ function entryOf({ view }: Folder, row: Row): ListedEntry | null {
     const stat = local.kind === 'file' ? local : view.stat(path);
     if (!stat) return null;
     if (stat.kind === 'directory') return { ...unknown, kind: 'directory', size: 0, changed_at: null, revision: 0 };
-    const changed_at = Math.max(0, mtimeMsOf(stat));
+    const changed_at = mtimeMsOf(stat);
     return { ...unknown, kind: stat.kind === 'link' ? 'link' : 'file', size: stat.size, changed_at, revision: 0 };
   } catch {
     return { ...unknown, kind: 'file', size: 0, changed_at: null, revision: 0 };

@@ -1,4 +1,5 @@
 // PROPPATCH. Only a file's modification time is stored. If any property is refused, none is changed (RFC 4918 §9.2).
+
 import { MULTISTATUS_END, MULTISTATUS_START, OWNCLOUD, propstat } from '../../../codec/http/propfind.ts';
 import { parseHttpDate, sendBody } from '../../../codec/http/send-file.ts';
 import { readBody } from '../../../codec/http/webdav.ts';
@@ -12,6 +13,7 @@ import {
   XML_TYPE,
   type XmlElement,
 } from '../../../codec/http/xml.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import { pathOf } from '../http/exchange.ts';
 import type { AppAccess } from './app.ts';
 import { notFoundError } from './refusals.ts';
@@ -76,6 +78,6 @@ async function checksumAt(app: AppAccess, { entry, entryPath }: DavResource): Pr
 function mtimeOf({ uri, local, text }: XmlElement): number | null {
   const isTime =
     uri === DAV ? /^(get)?lastmodified$/.test(local) : uri === MICROSOFT && local === 'Win32LastModifiedTime';
-  const ms = /^\d{1,11}$/.test(text.trim()) ? Number(text) * 1_000 : parseHttpDate(text.trim());
-  return isTime && ms >= 0 ? ms : null;
+  const ms = /^-?\d{1,11}$/.test(text.trim()) ? Number(text) * 1_000 : parseHttpDate(text.trim());
+  return isTime && !Number.isNaN(ms) ? boundMtime(ms) : null;
 }

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { countSchema } from '../../../codec/ids.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
 import { PublicError } from './errors.ts';
 import { BODY_BYTES_MAX, TIMEOUTS } from './limits.ts';
@@ -101,7 +102,7 @@ function expectedLengthOf({ request }: Exchange): number | null {
 /** Parses a modification time in Unix seconds. @returns Unix ms. @throws MtError INVALID_ARGUMENT */
 export function parseMtime(name: string, text: string | string[] | undefined): number | undefined {
   if (text === undefined) return undefined;
-  if (/^\d{1,11}(\.\d+)?$/.test(String(text))) return Math.round(Number(text) * 1_000);
+  if (/^-?\d{1,11}(\.\d+)?$/.test(String(text))) return boundMtime(Math.round(Number(text) * 1_000));
   throw new PublicError('INVALID_ARGUMENT', `${name} must be a number of seconds since 1970`);
 }
 

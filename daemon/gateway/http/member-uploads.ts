@@ -8,6 +8,7 @@ import { type UploadCheck, uploadCheckSchema } from '../../../codec/control/page
 import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { groupPathSchema, parentOf } from '../../../codec/group-path.ts';
 import { idSchema } from '../../../codec/ids.ts';
+import { boundMtime } from '../../../codec/mtime.ts';
 import { Slots } from '../../../codec/service/slots.ts';
 import { storedFormat } from '../../../codec/stored-format.ts';
 import { archivedError } from '../../../codec/tracker/archiving-api.ts';
@@ -45,7 +46,7 @@ const uploadSchema = v.object({
   group_id: idSchema,
   path: groupPathSchema,
   expect: numberSchema,
-  mtime_ms: numberSchema,
+  mtime_ms: v.pipe(v.string(), v.regex(/^-?\d{1,15}$/), v.transform(Number), v.transform(boundMtime)),
   as_of: v.optional(numberSchema),
   expect_sha1: v.optional(sha1TextSchema),
 });

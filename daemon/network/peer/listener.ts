@@ -11,6 +11,7 @@ import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { HANDSHAKE_MS_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
+import { toWireMtime } from '../../../codec/mtime.ts';
 import {
   decodeCalled,
   decodeJoin,
@@ -285,6 +286,7 @@ function helloInResponseTo(
   hello: WantHello,
   { mayJoin, attributes }: { mayJoin: boolean; attributes: FileAttributes | null },
 ): Uint8Array {
+  const mtime = attributes && toWireMtime(attributes.modifiedAtMs);
   return encodePeerHello({
     versions: OWN_VERSIONS,
     describes: true,
@@ -292,7 +294,8 @@ function helloInResponseTo(
     ...(hello.ranges && { ranges: true }),
     ...(hello.runs && { load: true }),
     ...(mayJoin && { link: hello.link! }),
-    ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),
+    ...(mtime && { modified_at: mtime.distanceMs, executable: attributes.isExecutable }),
+    ...(mtime?.isBefore1970 && { before_1970: true }),
   });
 }
 

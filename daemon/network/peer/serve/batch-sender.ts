@@ -2,7 +2,8 @@
 // that a single file does not wait behind a large batch. A block is read only when the socket can take it.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { MtError } from '../../../../codec/errors.ts';
+import type { Logger } from 'pino';
+import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
 import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
@@ -23,9 +24,11 @@ export class BatchSender {
   readonly #awaiting = new Set<BatchReader>();
   /** Runs while the connection has a follower's batch. */
   #followerTimer: NodeJS.Timeout | null = null;
+  readonly #log: Logger;
   #isSending = false;
 
-  constructor(connection: PeerConnection, resources: SendResources) {
+  constructor(connection: PeerConnection, resources: SendResources, log: Logger) {
+    this.#log = log;
     this.#connection = connection;
     this.#resources = resources;
   }
@@ -44,7 +47,13 @@ export class BatchSender {
         batch.reader = reader;
         return this.#send();
       })
-      .catch((error: unknown) => this.#connection.fail(error));
+      .catch((error: unknown) => this.#fail(error));
+  }
+
+  /** Closes the connection. The peer learns nothing of an unexpected error, so it is logged. */
+  #fail(error: unknown): void {
+    if (!isMtError(error)) this.#log.error({ err: error }, 'a batch of files could not be sent');
+    this.#connection.fail(error);
   }
 
   cancel(number: number): void {
@@ -67,7 +76,7 @@ export class BatchSender {
   readonly #wake = (): void => {
     if (this.#awaiting.size === 0) return;
     this.#awaiting.clear();
-    this.#send().catch((error: unknown) => this.#connection.fail(error));
+    this.#send().catch((error: unknown) => this.#fail(error));
   };
 
   #report(): void {

@@ -1,6 +1,7 @@
 // Connections over which a peer fetches small files of a group in batches (batch-sender.ts). They belong to no
 // particular file, so they stay open while the group's files change.
 
+import type { Logger } from 'pino';
 import type { Grant } from '../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { HASH_SIZE } from '../../../../codec/tracker/batch.ts';
@@ -22,6 +23,7 @@ export interface GroupConnectionsDeps {
   readonly bearers: TicketBearers;
   readonly resources: SwarmResources;
   readonly confirmer: ProofResponder;
+  readonly log: Logger;
 }
 
 /** Serves the peer connections that fetch a group's small files in batches, or request fresh proof. */
@@ -36,7 +38,10 @@ export class GroupConnections implements ConnectionOwner {
   /** Adopts a connection. Must be called synchronously after its handshake. */
   add(connection: PeerConnection, groupId: string): void {
     connection.owner = this;
-    this.#connections.set(connection, { groupId, batches: new BatchSender(connection, this.#deps.resources) });
+    this.#connections.set(connection, {
+      groupId,
+      batches: new BatchSender(connection, this.#deps.resources, this.#deps.log),
+    });
   }
 
   /** Returns each connection with its group. */

@@ -81,6 +81,7 @@ export class PeerServer implements AdmissionGate {
       bearers: this.#bearers,
       resources,
       confirmer: new ProofResponder(copies),
+      log,
     });
     this.#timer = every(WATCH_MS, () => this.#watch());
   }

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Manifest } from '../../../../codec/content/manifest.ts';
 import { isMtError, MtError, nullOn, toMtError } from '../../../../codec/errors.ts';
+import { fromWireMtime } from '../../../../codec/mtime.ts';
 import type { FileAttributes } from '../../../base/system/attributes.ts';
 import { fileError, rethrowAsFileError } from '../../../base/system/disk-error.ts';
 import { requireAnswer } from '../../../base/system/network-disks.ts';
@@ -245,8 +246,11 @@ export class OpenDownload {
   }
 
   #join(connection: PeerConnection): void {
-    const { modified_at, executable = false } = connection.welcome;
-    if (modified_at !== undefined) this.attributes ??= { modifiedAtMs: modified_at, isExecutable: executable };
+    const { modified_at, before_1970 = false, executable = false } = connection.welcome;
+    if (modified_at !== undefined) {
+      const modifiedAtMs = fromWireMtime({ distanceMs: modified_at, isBefore1970: before_1970 });
+      this.attributes ??= { modifiedAtMs, isExecutable: executable };
+    }
     this.swarm.addConnection(connection);
   }
 
