@@ -7,7 +7,7 @@ import { NO_PATH } from '../../codec/group-path.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { isInTransit, transferPhrases } from './backlog.ts';
-import { copyAdvice, copyWarnings } from './copies.ts';
+import { bucketNotes, copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
 import { DEVICE_REASONS, detailsCommand, folderProblemText, statusName, statusSummary } from './folder-status.ts';
 import { lockTable } from './locks.ts';
@@ -66,7 +66,7 @@ export function folderDetails(folder: FolderDetails, copies: CopyCounts | null):
     ...troubles.map((problem): Fact => ['problem', folderProblemText(problem)]),
     ...when(folder.held !== null, ['', holdAdvice(group_id)]),
     ...notes.map((note): Fact => ['note', note]),
-    ...warnings.map((warning): Fact => ['copies', warning]),
+    ...[...bucketNotes(copies), ...warnings].map((line): Fact => ['copies', line]),
     ...when(warnings.length > 0, ['', copyAdvice(group_id)]),
   ]);
 

@@ -35,6 +35,8 @@ export const copyCountsSchema = v.strictObject({
   single_copy: v.strictObject(amountEntries),
   /** The group is archived and has a complete off-site copy, so single copies need no warning. */
   is_offsite: v.optional(v.literal(true)),
+  /** The part of `single_copy` that a store has in its bucket. `user_id` is the store's, `is_operator` the caller. */
+  in_bucket: v.optional(v.strictObject({ ...amountEntries, user_id: idSchema, is_operator: v.boolean() })),
   /**
    * The computers that have the single copies, those with most first. `name` is as in `list_computers`, and may be ''.
    */

@@ -5,7 +5,7 @@ import { useEffect } from 'preact/hooks';
 import { reasonTextForPage } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { copyWarnings } from '../../render/copies.ts';
+import { copyWarnings, singleCopyOnComputers } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
@@ -24,6 +24,8 @@ const COPIES_MS = 5_000;
 
 /** Whether the group on the screen is archived and has an off-site copy. */
 const isOffsite = signal(false);
+/** Every single copy of the shown group is in the server's bucket. */
+const isInBucket = signal(false);
 
 interface SpaceProps {
   readonly groupId: Id;
@@ -119,6 +121,7 @@ export function useOffsiteCopy(groupId: Id): void {
 export function CopiesBadge({ entry: { file, totals } }: { entry: EntryRow }) {
   const copies = file?.copies ?? totals?.copies ?? null;
   if (copies === null || copies >= (isOffsite.value || inTransit.value ? 1 : 2)) return null;
+  if (copies === 1 && isInBucket.value) return file && <span class="badge">in the bucket</span>;
   const text = copies === 0 ? 'no copy left' : 'only 1 copy';
   return <span class="badge">{file ? text : `has files with ${text}`}</span>;
 }
@@ -133,6 +136,13 @@ export function CopyWarning({ groupId, progress }: { groupId: Id; progress: stri
   useEffect(() => {
     if (warnings.length > 0) void refresh();
   }, [progress, inTransit.value]);
+  const hasOnlyBucket = !problem && data?.in_bucket !== undefined && singleCopyOnComputers(data).files === 0;
+  useEffect(() => {
+    isInBucket.value = hasOnlyBucket;
+    return () => {
+      isInBucket.value = false;
+    };
+  }, [hasOnlyBucket]);
   if (warnings.length === 0) return null;
   return (
     <div class="status-line team-folder copy-warning">

@@ -10,7 +10,7 @@ import { browse } from '../../state/queries/browse-queries.ts';
 import { listDeliveries } from '../../state/queries/deliveries.ts';
 import { listLargeDeletions } from '../../state/queries/large-deletions.ts';
 import { sendersOf } from '../../state/queries/senders.ts';
-import { directoryTotals } from '../../state/queries/totals.ts';
+import { directoryTotals, storedAlone } from '../../state/queries/totals.ts';
 import { listDeleted } from '../../state/queries/trash.ts';
 import { planUndo } from '../../state/queries/undo-plan.ts';
 import { isArchivedOffsite } from './archiving.ts';
@@ -46,7 +46,9 @@ export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeo
       ...(params.path === '' && sendersOf(context.state(), actor, params.group_id, context.leases.downloadsOf)),
     }));
     const isOffsite = totals.single_copy.files > 0 && (await isArchivedOffsite(context, params.group_id));
-    return isOffsite ? { ...totals, is_offsite: true } : totals;
+    const stored = storedAlone(context.state(), actor, totals);
+    const isInBucket = stored !== null && Boolean((await context.server?.health?.get())?.store?.bucket);
+    return { ...totals, ...(isOffsite && { is_offsite: true }), ...(isInBucket && { in_bucket: stored }) };
   },
   list_deleted: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () =>

@@ -2,9 +2,10 @@
 // a heartbeat reports as damaged.
 
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
+import type { CopyCounts, DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
 import { HOLDERS_REPORTED_MAX } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
+import { isOperatorSession } from '../access/operator.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
@@ -71,6 +72,18 @@ export function directoryTotals(
       .sort((a, b) => b.files - a.files || compareText(a.user_id, b.user_id))
       .slice(0, HOLDERS_REPORTED_MAX),
   };
+}
+
+/** Returns the single copies that the store has; null if it has none. */
+export function storedAlone(
+  state: State,
+  actor: Actor,
+  { single_holders }: Pick<CopyCounts, 'single_holders'>,
+): NonNullable<CopyCounts['in_bucket']> | null {
+  const held = single_holders.find(({ user_id }) => state.users.get(user_id)?.isStore);
+  if (!held) return null;
+  const { user_id, files, size } = held;
+  return { user_id, files, size, is_operator: isOperatorSession(state, requireSession(state, actor)) };
 }
 
 /** Returns a directory's tallies of current files. */
