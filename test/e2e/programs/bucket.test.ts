@@ -164,6 +164,11 @@ story('check names damage, the store cannot be dropped unasked, and forget needs
   writeFiles(bob.path('Team'), { freed: 'only in the bucket' });
   await team.settle();
   await bob.ok('free', 'lab', 'freed');
+  const shown = await until('the folder names the bucket', async () => {
+    const text = await bob.text('sync', 'lab');
+    return text.includes('1 file (18 B) is in the bucket, and on no computer.') && text;
+  });
+  assert.not.match(shown, /mt pin|mt help bucket|only one copy/);
   await bob.ok('daemon', 'stop');
 
   s3.objects.get(key!)![20]! ^= 1;
