@@ -41,6 +41,9 @@ const STRAY_LETTER =
  * like the latter, and need a line break.
  */
 const NARROW_LINE = /\r\n|\n\0?[ -~]{3,}$/;
+/** A tab, a no-break space, a zero-width space or DOS's end-of-file mark, with the spaces around it. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: old editors end a file with Ctrl-Z.
+const INVISIBLE_END = /(?<![\\ \t\u00a0\u200b\x1a]) *[\t\u00a0\u200b\x1a][ \t\u00a0\u200b\x1a]*$/;
 
 /**
  * Parses a .gitignore into patterns.
@@ -54,7 +57,9 @@ export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[]
   const lines = text.normalize().split(LINE_BREAK).map(stripBom);
   // A line that was cut short may match more than the whole one.
   if (isLong) lines.pop();
-  const patterns = lines.filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'));
+  const patterns = lines
+    .filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'))
+    .flatMap(withVisibleForm);
   if (ignoresCase && patterns.length > 0) patterns.push(IGNORE_CASE_LINE);
   const isMixed =
     text.includes('\0') ||
@@ -62,6 +67,12 @@ export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[]
     hasNarrowText(bytes, text) ||
     (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
   return isLong ? withFlaw(patterns, 'long') : isMixed ? withFlaw(patterns, 'mixed') : patterns;
+}
+
+/** Git matches a rule's invisible end literally. Its author meant the visible name, so that is ignored too. */
+function withVisibleForm(line: string): string[] {
+  const visible = line.replace(INVISIBLE_END, '');
+  return visible === line || visible === '' || line.startsWith('!') ? [line] : [line, visible];
 }
 
 /** Reports whether single bytes were appended to UTF-16. They decode to other letters, and their line feed is lost. */

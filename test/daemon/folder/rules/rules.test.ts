@@ -116,6 +116,12 @@ test('a default yields only to its own pattern or a literal name, and `.*` to an
   assert.is(ruleFor('x.tmp', { group: ['!*.tmp'], local: ['x.*'] }), 'x.*');
 });
 
+test('a rule with an invisible end also ignores the visible name, and such a negation includes nothing more', () => {
+  const patterns = parseGitignore(Buffer.from('.env\t\n*.key \u00a0\n!a.key\t\nb\\\t\nsecret\x1a'));
+  const visible = patterns.filter((line) => /[a-z]$/.test(line));
+  assert.equal(visible, ['.env', '*.key', 'secret']);
+});
+
 test(".gitignore files apply as in git, below the group's rules, and include nothing that another rule ignores", () => {
   const files = new Map([
     ['', parseGitignore(Buffer.from('\ufeff*.log\r\n# note\r\n/build/\r\n!.env\r\n!*.tmp\r\n'))],
