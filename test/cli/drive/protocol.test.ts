@@ -54,6 +54,12 @@ testOrSkip(test, 'every request is parsed as fuse.h lays it out', skip, () => {
   }
 });
 
+test('a time before 1970 has negative seconds and positive nanoseconds', () => {
+  const entry = fuse.encodeEntry({ ...found, attributes: { ...attributes, mtimeMs: -1_250 } });
+  const at = 40;
+  assert.equal([entry.readBigInt64LE(at + 32), entry.readUInt32LE(at + 52)], [-2n, 750_000_000]);
+});
+
 testOrSkip(test, 'every reply has the bytes of its structure in fuse.h', skip, () => {
   const replies = {
     init: fuse.encodeInit({ readAheadMax: 131_072, features: 2 ** 32 - 1 }),

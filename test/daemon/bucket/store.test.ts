@@ -1,6 +1,6 @@
 // A store in a bucket, with a real tracker, whole daemons and an S3 server.
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -85,6 +85,29 @@ test('empty, small, staged and streamed files are stored, freed on its proof, an
   assert.equal({ contents, pending, is_owner }, { contents: 4, pending: 0, is_owner: true });
   await until('the trackers count one copy', async () => only_here === 4 || (await status()).only_here === 4);
   for (const [name, content] of Object.entries(files)) safety.ok((await download(name)).equals(content), name);
+});
+
+test('files that are dated before 1970 are served from the bucket, with their date', async () => {
+  const date = new Date('1965-03-04T05:06:07.250Z');
+  const files = { small: randomBytes(10), large: randomBytes(2 * MIB) };
+  for (const [name, content] of Object.entries(files)) {
+    utimesSync(ann.write(name, content), date, date);
+    renameSync(ann.path(name), pathOf(name));
+  }
+  await settle();
+  assert.is(await free('small', 'large'), 2);
+  const query = { scope: 'directory', text: '', order: 'name', descending: false, after: null, from: null } as const;
+  const { entries } = await ann.daemon.context.client.read('browse', { group_id, ...query });
+  assert.equal(
+    entries.map(({ changed_at }) => changed_at),
+    [date.getTime(), date.getTime()],
+  );
+
+  await ann.call('pin', { group_id, paths: ['small', 'large'] });
+  for (const [name, content] of Object.entries(files)) {
+    safety.ok(readFileSync(pathOf(name)).equals(content), name);
+    assert.is(Math.floor(statSync(pathOf(name)).mtimeMs), date.getTime());
+  }
 });
 
 test('a small file costs one request, and its rename none', async () => {
