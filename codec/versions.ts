@@ -186,6 +186,8 @@ export const RULES_SINCE = {
   resumptions: 12,
   /** A receiving folder's commit ends the records of its daemon's other receiving folders of the group. */
   soleReceiver: 12,
+  /** An upload through the gateway may be dated before 1970. */
+  negativeUploadMtimes: 12,
   /** `edit_entries`. */
   entryEdits: 12,
   /** The `copy` of `app_edit`. */
