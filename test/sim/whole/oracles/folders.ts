@@ -85,10 +85,10 @@ function differencesOf({ group, disks, counts }: World, computer: Computer, fold
     const isMovedTo = (other: string): boolean =>
       disks.hasHad(computer.name, `${folder.path}/${other}`, wanted.get(path)!);
     if (!present.has(path) && named.some(isMovedTo)) return false;
-    // A keeper counts the files without a source, and does not name them.
+    // A keeper counts the files without a source, and does not name them. It keeps their earlier versions meanwhile.
     const isCounted = status.troubles.some(({ file, cause }) => file === null && cause === 'no_source');
     const lacksSource = [...group.files].some(([name, { seeders }]) => isWithin(path, name) && seeders === 0);
-    if (isCounted && !present.has(path) && lacksSource) return false;
+    if (isCounted && lacksSource) return false;
     return isSelected(status, path) && !(computer.hasQuota && status.state === 'full');
   };
   return [...new Set([...wanted.keys(), ...present.keys()])]
