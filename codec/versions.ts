@@ -166,6 +166,8 @@ export const RULES_SINCE = {
   linkScreening: 12,
   /** An expired link keeps its record for a time, and can be extended. */
   expiredLinks: 12,
+  /** A link to a file's newest version follows its moves, also without `live`. */
+  followedFiles: 12,
   /** `name_visitor`, and the reply to `link_upload`. */
   lateVisitorNames: 12,
   /** The `viewed` of a reported download. */

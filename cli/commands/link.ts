@@ -103,7 +103,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     }),
     newest: Flags.boolean({ description: 'Always show the newest version', exclusive: ['upload'] }),
     live: Flags.boolean({
-      description: 'As --newest or --upload, but it follows renames, and a deletion only suspends it',
+      description: 'As --newest or --upload, but it follows a renamed directory, and a deletion only suspends it',
     }),
     hidden: Flags.boolean({
       description: 'Also show names that begin with a dot, such as .env',

@@ -24,7 +24,7 @@ import { applyStep, putVersion } from '../files/commit.ts';
 import { refusalsOf } from '../files/commit-plan.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { countsAsGateway, unknownGateway } from './gateway-keys.ts';
-import { carryLiveLinks } from './link-targets.ts';
+import { carryLinks } from './link-targets.ts';
 import { openSpool, requireSpoolQuota } from './spools.ts';
 import { rememberDirectory, visitorPath } from './visitor-paths.ts';
 
@@ -193,7 +193,7 @@ function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string):
   const remove = { op: 'remove', path, expect: file.pathRevision } as const;
   requireStepsAllowed(tx, group, [put, remove], path);
   inheritFrom(tx, putVersion(tx, group, daemon, put), file);
-  if (!replaced) carryLiveLinks(tx.state, file, to);
+  if (!replaced) carryLinks(tx.state, file, to);
   applyStep(tx, group, daemon, remove, new Set());
 }
 

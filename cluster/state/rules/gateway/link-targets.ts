@@ -1,11 +1,11 @@
 // Keeps links that show later content or take uploads bound to their own entry. Such a link must never expose, or add
 // to, whatever takes that entry's name.
 //
-//   its entry is         | `newest`, `upload` | live
-//   saved, by any method | stays              | stays
-//   moved                | is revoked         | follows
-//   deleted or replaced  | is revoked         | is suspended
-//   merged with another  | `newest` suspended | is suspended, unless it takes uploads
+//   its entry is         | `newest`, `upload`           | live
+//   saved, by any method | stays                        | stays
+//   moved                | a file's follows, or revoked | follows
+//   deleted or replaced  | is revoked                   | is suspended
+//   merged with another  | `newest` suspended           | is suspended, unless it takes uploads
 import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
@@ -43,12 +43,16 @@ export function followLinkTargets(tx: Transaction): void {
   merged.clear();
 }
 
-/** Rebinds a file's live links for a rename that is applied as a put and a remove. Call it between the two. */
-export function carryLiveLinks({ gateway }: State, { group, path }: Entry, to: string): void {
-  for (const link of gateway.linksIn(group.id)) {
-    const { isLive, isDirectory } = link.terms;
-    if (isLive && link.loss === null && link.terms.path === path) gateway.bind(link, { path: to, isDirectory });
+/** Rebinds a file's links for a rename that is applied as a put and a remove. Call it between the two. */
+export function carryLinks(state: State, { group, path }: Entry, to: string): void {
+  for (const link of state.gateway.linksIn(group.id)) {
+    if (followsMoves(state, link) && link.loss === null && link.terms.path === path)
+      state.gateway.bind(link, { path: to, isDirectory: link.terms.isDirectory });
   }
+}
+
+function followsMoves({ version }: State, { terms: { isLive, mode, isDirectory } }: Link): boolean {
+  return isLive || (mode === 'newest' && !isDirectory && version >= RULES_SINCE.followedFiles);
 }
 
 function isWithin(path: string, roots: ReadonlySet<string> | undefined): boolean {
@@ -73,7 +77,7 @@ function keepsEntry(state: State, link: Link): boolean {
 function followOrLose(tx: Transaction, link: Link): void {
   const { state } = tx;
   const { group, path, isDirectory, isLive } = link.terms;
-  const moved = isLive ? successorOf(state, group, path) : undefined;
+  const moved = followsMoves(state, link) ? successorOf(state, group, path) : undefined;
   if (moved) state.gateway.bind(link, { path: moved.path, isDirectory });
   else lose(tx, link, isLive && state.entries.at(group, path) ? 'replaced' : 'deleted');
   if (isLive && !moved) followParent(state, link);

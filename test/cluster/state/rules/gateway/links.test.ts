@@ -82,6 +82,7 @@ type Change = (ann: TestFolder, world: StateWorld) => unknown;
 const emptied = (ann: TestFolder) => ['top/pub/a', 'top/pub/b', 'top/pub'].map((path) => ann.remove(path));
 
 // The last three columns: a --newest link to the directory, a live one, and a live one to the file `a` in it.
+// A --newest link to `a` ends where the live one is suspended.
 const CHANGES: [string, Change, string, string, string][] = [
   ['a file is edited', (ann) => ann.commit([ann.put('top/pub/a', 'v2')]), 'top/pub', 'top/pub', 'top/pub/a'],
   [
@@ -140,7 +141,9 @@ for (const [name, change, ...expected] of CHANGES) {
     ok(makeLink(world, 'bob', 'file', { live: true, path: 'top/pub/a' }));
     ok(makeLink(world, 'bob', 'upload', { live: true, mode: 'upload' }));
     ok(makeLink(world, 'bob', 'fixed', { mode: 'fixed' }));
+    ok(makeLink(world, 'bob', 'newest file', { path: 'top/pub/a' }));
     change(ann, world);
+    safety.is(standing(world, 'newest file'), expected[2].includes(' ') ? 'ended' : expected[2]);
     const found = ['newest', 'live', 'file', 'upload', 'fixed'].map((secret) => standing(world, secret));
     assert.equal(found, [...expected, expected[1], 'top/pub']);
   });
