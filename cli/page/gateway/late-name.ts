@@ -1,6 +1,7 @@
 // Sends a name that a visitor types after dropping files. Until a drop has a name, its files carry a random key, by
 // which the gateway finds them again.
 import { signal } from '@preact/signals';
+import { plural } from '../../render/numbers.ts';
 import { randomId } from '../transfers/dropped.ts';
 import { recall, remember } from './delivery.ts';
 
@@ -38,17 +39,45 @@ export class LateName {
     return this.#key;
   }
 
+  /** Notes that a file of this key's drop begins to upload. Call the result when it has arrived. */
+  beginFile(key: string | null): () => void {
+    const nameAtStart = this.#field.value.trim();
+    return () => {
+      if (key === null) return;
+      remember(`arrived ${key}`, String(arrivedCountOf(key) + 1));
+      // A gateway that has restarted during the upload has forgotten the name.
+      if (key === this.#key && this.#sentName !== '' && this.#sentName !== nameAtStart) this.#post(key, this.#sentName);
+    };
+  }
+
   #send(): void {
     const name = this.#field.value.trim();
     if (this.#key === null || name === '' || name === this.#sentName) return;
     this.#sentName = name;
-    const body = new URLSearchParams({ visitor_key: this.#key, visitor_name: name });
+    this.#post(this.#key, name);
+  }
+
+  #post(key: string, name: string): void {
+    const body = new URLSearchParams({ visitor_key: key, visitor_name: name });
     this.#sending = this.#sending.then(async () => {
-      const response = await fetch(`${this.#endpoint}/name`, { method: 'POST', body, keepalive: true }).catch(
-        () => null,
-      );
-      if (!response?.ok) this.#sentName = '';
-      this.status.value = response?.ok ? 'Your name was sent too.' : 'Your name could not be sent. Type it again.';
+      const arrivedCount = arrivedCountOf(key);
+      const namedCount = await fetch(`${this.#endpoint}/name`, { method: 'POST', body, keepalive: true })
+        .then(async (response) => (response.ok ? Number(await response.text()) : null))
+        .catch(() => null);
+      if (namedCount === null) this.#sentName = '';
+      this.status.value = describeOutcome(namedCount, arrivedCount);
     });
   }
+}
+
+function arrivedCountOf(key: string): number {
+  return Number(recall(`arrived ${key}`));
+}
+
+/** @param namedCount how many files the gateway has named; null if the request failed. */
+function describeOutcome(namedCount: number | null, arrivedCount: number): string {
+  if (namedCount === null) return 'Your name could not be sent. Type it again.';
+  if (namedCount >= arrivedCount) return 'Your name was sent too.';
+  const files = plural(arrivedCount - namedCount, 'file');
+  return `Your name may be missing from ${files} that arrived earlier. Tell the recipient what you sent.`;
 }

@@ -163,10 +163,13 @@ async function planWithoutUpload(item: DroppedItem): Promise<Task | Skip | null>
 /** Returns a file's upload. Each attempt reads the name field, since a visitor may fill it in after the drop. */
 function taskOf(file: File, metadata: Readonly<Record<string, string>>, onDone: (outcome: Outcome) => void): Task {
   const upload = new TusTask(endpoint, file, metadata);
+  let onArrived: (() => void) | undefined;
   return {
     async send(progress) {
+      onArrived ??= lateName.beginFile(metadata.visitor_key ?? null);
       upload.setMetadata('visitor_name', nameField.value);
       const skip = await upload.send(progress);
+      if (!skip) onArrived();
       onDone(skip ? 'skipped' : 'arrived');
       return skip;
     },

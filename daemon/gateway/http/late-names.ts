@@ -1,5 +1,6 @@
 // Names that visitors type after they have dropped their files. The page marks such files with a random key, and the
-// gateway remembers which uploads had it, so a visitor can name only their own. A restart forgets them.
+// gateway remembers which uploads had it, so a visitor can name only their own. A restart forgets them, so the
+// page learns how many were named.
 import { LRUCache } from 'lru-cache';
 import { LATE_NAMED_FILES_MAX } from '../../../codec/limits.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -34,12 +35,18 @@ export class LateNames {
     if (name !== undefined && name !== upload.name) await this.#record(visit, [upload.logIndex], name);
   }
 
-  /** Names the sender of the uploads with this key, also of later ones. @throws MtError */
-  async set(visit: Visit, key: string, name: string): Promise<void> {
+  /**
+   * Names the sender of the uploads with this key, also of later ones.
+   * @returns how many have the name now.
+   * @throws MtError
+   */
+  async set(visit: Visit, key: string, name: string): Promise<number> {
     const sender = this.#senderOf(visit, key);
     if (++sender.changeCount > CHANGES_MAX) throw new PublicError('FORBIDDEN', 'The name was changed too often');
     sender.name = name;
-    if (sender.logIndexes.length > 0) await this.#record(visit, [...sender.logIndexes], name);
+    const logIndexes = [...sender.logIndexes];
+    if (logIndexes.length > 0) await this.#record(visit, logIndexes, name);
+    return logIndexes.length;
   }
 
   #senderOf({ link }: Visit, key: string): Sender {

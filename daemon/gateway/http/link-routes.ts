@@ -158,10 +158,8 @@ export class LinkRoutes {
     const isTus =
       prefix === 'd' && method !== 'PUT' && method !== 'GET' && (rest === '' ? method !== 'HEAD' : isUploadId(rest));
     if (isTus) return await this.#uploads.tus(visit);
-    if (prefix === 'd' && method === 'POST' && rest === 'name') {
-      await this.#uploads.name(visit);
-      return sendText(exchange.response, 200, 'Your name was sent.');
-    }
+    if (prefix === 'd' && method === 'POST' && rest === 'name')
+      return sendText(exchange.response, 200, String(await this.#uploads.name(visit)));
 
     if (prefix === 'f' || (!isForm && (method === 'GET' || method === 'HEAD'))) {
       throw new PublicError('NO_SUCH_FILE', 'This link takes files, and shows none');

@@ -129,12 +129,15 @@ export class LinkUploads {
     await serveTus(exchange, spool, endpoint, address.rest);
   }
 
-  /** Receives a name that was typed after the files: a form with `visitor_key` and `visitor_name`. */
-  async name(visit: LinkVisit): Promise<void> {
+  /**
+   * Receives a name that was typed after the files: a form with `visitor_key` and `visitor_name`.
+   * @returns how many files have the name.
+   */
+  async name(visit: LinkVisit): Promise<number> {
     const form = new URLSearchParams(await readBody(visit.exchange));
     const name = parseVisitorName(form.get('visitor_name') ?? '');
     if (name === undefined) throw new PublicError('INVALID_ARGUMENT', 'A name cannot be empty');
-    await this.#lateNames.set(visit, parseVisitorKey(form.get('visitor_key') ?? ''), name);
+    return await this.#lateNames.set(visit, parseVisitorKey(form.get('visitor_key') ?? ''), name);
   }
 
   /** Receives a multipart form. @returns a result for each file that was read, and the error that stopped the rest. */

@@ -315,12 +315,13 @@ testCase("a link to a file's newest version follows it and its parent", async ()
   await page.getByLabel('Visitors can').selectOption('newest');
   await click(page, 'Create link');
   const bytes = new URL(await page.getByLabel('Address of the link').inputValue()).pathname.replace('/s/', '/d/');
+  const typed = await link('draft/offer.txt', '--newest');
   for (const [path, to] of [
     ['draft/offer.txt', 'draft/final.txt'],
     ['draft', 'sent'],
   ]) {
     await member.ask('move_entry', { group_id: 'lab', path, to });
-    assert.is((await gateway.visitor().send(bytes)).text, 'the offer');
+    for (const address of [bytes, typed.bytes]) assert.is((await gateway.visitor().send(address)).text, 'the offer');
   }
   assert.equal(await listed('sent'), ['sent/final.txt']);
 });
@@ -365,6 +366,21 @@ testCase(
     safety.not.match(history, /stranger.txt.*Ida/);
   },
 );
+
+testCase('after a restart of the gateway, the page does not claim that a late name has arrived', async () => {
+  await member.ask('make_directory', { group_id: 'lab', path: 'restart' });
+  const page = await newPage();
+  await page.goto((await link('restart', '--upload')).page);
+  const source = new Folder(ann, 'lab', join(world.dir, 'Before'));
+  source.write({ 'a.txt': 'a', 'b.txt': 'b' });
+  await pickDirectory(page, source.path(''));
+  await heading(page, '2 of 2 uploaded');
+  await gateway.program.stop();
+  await gateway.start();
+  await page.getByLabel('Your name').fill('Ida Berg');
+  await page.getByText('Your name may be missing from 2 files that arrived earlier').waitFor();
+  await inspectWidths(page, 'lost-name');
+});
 
 testCase('an expired link is extended in the list, and a view of its photos is no download', async () => {
   for (const name of ['1', '2', '10', '3']) await member.upload('lab', `shots/${name}.png`, blackPng(64, 48));

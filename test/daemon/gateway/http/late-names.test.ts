@@ -14,7 +14,7 @@ test('a name reaches the uploads of its key and link, also one that ends later, 
   await names.add(through('a'), 'ida', { logIndex: 1, name: undefined });
   await names.add(through('a'), 'other', { logIndex: 2, name: undefined });
   await names.add(through('b'), 'ida', { logIndex: 3, name: undefined });
-  await names.set(through('a'), 'ida', 'Ida');
+  safety.is(await names.set(through('a'), 'ida', 'Ida'), 1);
   await names.add(through('a'), 'ida', { logIndex: 4, name: undefined });
   await names.add(through('a'), 'ida', { logIndex: 5, name: 'Ida' });
   safety.equal(named, ['Ida 1', 'Ida 4']);
