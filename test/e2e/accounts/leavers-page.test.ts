@@ -46,16 +46,18 @@ testOrSkip(
   inWorld(async (world) => {
     await world.startTrackers();
     const [{ ann, bob, Zoe }, gateway] = await Promise.all([world.people('ann', 'bob', 'Zoe'), Gateway.of(world)]);
-    const users = async (...words: string[]) => {
-      const result = await ann.mt('trackerd', 'users', ...words, '--tracker-info', world.trackerInfo, '--json');
+    const withKey = async (...words: string[]) => {
+      const result = await ann.mt('trackerd', ...words, '--tracker-info', world.trackerInfo, '--json');
       assert.is(result.code, 0, describe(result));
       return JSON.parse(result.stdout);
     };
+    const users = (...words: string[]) => withKey('users', ...words);
     const publish = async (name: string) => {
-      writeFileSync(join(bob.home, name), name);
-      await bob.ok('upload_file', join(bob.home, name), 'lab');
-      await ann.ok('download_file', 'lab', name, ann.home);
+      writeFileSync(join(world.dir, name), name);
+      await bob.ok('upload_file', join(world.dir, name), 'lab');
+      await ann.ok('download_file', 'lab', name, join(world.dir, `copy of ${name}`), '--peer', 'BOB');
     };
+    await withKey('limits', '--registration', 'invited');
     await Zoe.ok('create_group', 'lab');
     await Zoe.ok('add_member', 'lab', 'Ann', '--role', 'reader');
     await Zoe.ok('add_member', 'lab', 'bob');
@@ -84,7 +86,16 @@ testOrSkip(
     await Zoe.fails('NEEDS_ATTENTION', 'leave_group', 'lab');
 
     // A newcomer takes the leaver's name.
-    await bob.ok('create_user', 'bob', 'pw-new');
+    await bob.typing(
+      'pw-new',
+      'trackerd',
+      'users',
+      'add',
+      'bob',
+      '--password-stdin',
+      '--tracker-info',
+      world.trackerInfo,
+    );
     await bob.ok('login', 'bob', 'pw-new');
     await bob.ok('display_name', 'Bob Newcomer');
     await Zoe.ok('add_member', 'lab', 'bob');
@@ -109,7 +120,7 @@ testOrSkip(
     assert.is(await field('Current password').inputValue(), '');
 
     // An ended session.
-    await Zoe.ok('change_password', 'pw-Zoe', 'another password');
+    await Zoe.typing('pw-Zoe\nanother password\n', 'change_password', '--password-stdin');
     await see('your password was changed elsewhere');
     await page.reload();
     await see('your password was changed elsewhere');

@@ -69,7 +69,7 @@ test(
     const { code } = await ann.ok<{ code: string }>('invite', 'lab');
     const mail = `Sent 10:00 GMT+2\nHi, here is the code for mt 2 use:\n> ${code.slice(0, 50)}\n> ${code.slice(50)}\nSee you\n`;
 
-    assert.match((await bob.fails('USER_EXISTS', 'join', mail, 'Ann', 'pw')).message, '"ann"');
+    assert.match((await bob.fails('BAD_CREDENTIALS', 'join', mail, 'Ann', 'pw')).message, '"ann"');
     await bob.fails('USAGE', 'join', 'Your', 'code:', code, 'see', 'you');
     assert.match((await bob.fails('BAD_CREDENTIALS', 'login', 'ann', 'wrong')).suggestion!, 'ask an operator');
     assert.match((await succeeds(bob.mt('create_user', 'ANN', 'pw'))).stderr, 'also an account ann');

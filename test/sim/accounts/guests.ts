@@ -146,7 +146,11 @@ class GuestHistory {
   }
 
   #leave(user: string, group_id: string): void {
-    const isNeeded = this.#strandedBy(user, group_id).length > 0;
+    const group = this.world.state.groups.get(group_id);
+    const colleagues = group?.members.items().filter((member) => member.user.id !== user && !member.user.isGuest) ?? [];
+    const leavesOnlyReaders =
+      group?.owner.id === user && colleagues.length > 0 && colleagues.every(({ isReader }) => isReader);
+    const isNeeded = leavesOnlyReaders || this.#strandedBy(user, group_id).length > 0;
     const { reply } = this.world.run(user, 'leave_group', { group_id });
     expect(`whether ${user} must stay`, !reply.ok && reply.error.code === 'NEEDS_ATTENTION', isNeeded);
     if (isNeeded) this.reached.add('a refused departure');

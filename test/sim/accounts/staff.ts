@@ -1,7 +1,10 @@
 // One random history of a firm's staff: invitations, additions, demotions, suspensions and removals, by a group's
 // owner, an operator and the cluster key. Whoever is shut out tries each used invitation, also under a new name.
+
 import { isDeepStrictEqual } from 'node:util';
+import { nextOwnerOf } from '../../../cluster/state/access/next-owner.ts';
 import type { Applied } from '../../../cluster/state/log/types.ts';
+import type { Group } from '../../../cluster/state/model/records.ts';
 import {
   NO_VIEWER,
   planComputerRetirement,
@@ -13,7 +16,7 @@ import { HOUR_MS } from '../../../codec/time.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
 import { asOperator } from '../../cluster/state/operator.ts';
-import { closeState, hashHex, ok, StateWorld, secretHashOf, tokenOf } from '../../cluster/state/world.ts';
+import { closeState, hashHex, ok, refused, StateWorld, secretHashOf, tokenOf } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 
 const ACTION_COUNT = 80;
@@ -130,6 +133,9 @@ class StaffHistory {
       ['remove_user', true, () => world.runCluster('remove_user', { user_id })],
       ['operator_remove', true, () => asOperator(world, 'operator_remove', { user_id, successor: null, yes: true })],
     ]);
+    const passesToReader = (group: Group): boolean =>
+      group.owner === user && group.members.get(nextOwnerOf(world.state, group)?.id ?? '')?.isReader === true;
+    if (isRemoval && [...user.groups].some(passesToReader)) return void refused(send(), 'NEEDS_ATTENTION');
     const groups = GROUPS.filter((group) => this.#isMember(user_id, group));
     const plan = isRemoval
       ? planRemoval(world.state, user, null, NO_VIEWER)

@@ -211,7 +211,7 @@ test('only files have locks, and an automatic request leaves a manual lock alone
   assert.equal(locksOf(world), manual);
 });
 
-test('an invitation makes a reader, who inherits the group only after all members', () => {
+test('an invitation makes a reader, who does not inherit the group', () => {
   const world = team();
   const invitation = { invitation_id: EXAMPLES.invite.payload.invitation_id, secret_hash: secretHashOf('s') };
   ok(world.run('bob', 'leave_group', G));
@@ -224,8 +224,7 @@ test('an invitation makes a reader, who inherits the group only after all member
   ok(world.run('ann', 'accept_request', { ...G, user_id: 'cat' }));
   ok(world.run('ann', 'leave_group', G));
   assert.is(world.state.groups.get('g')!.owner.id, 'cat');
-  ok(world.run('cat', 'leave_group', G));
-  ok(world.share('bob', 'g', 'new'));
+  refused(world.run('cat', 'leave_group', G), 'NEEDS_ATTENTION');
 });
 
 test.run();
