@@ -119,6 +119,9 @@ export class BackupSchedule {
 
       const kind = dueInMs > 0 ? 'change' : 'daily';
       if (kind === 'change') await pause(COLLECT_MS);
+      // A disk that was mounted late may show that the data is old. Its backup would pass for the newest one.
+      await this.#archives.compareDirectory(signal);
+      if (signal.aborted) return;
       const beganMs = performance.now();
       const isMade = await this.#attempt(id, kind);
       if (isMade && kind === 'daily') dailyAtMs = Date.now();

@@ -97,6 +97,11 @@ export class LogArchives {
     await this.#writer?.reloadBases();
   }
 
+  /** Compares the directory with the tracker's log if it can be read, which closes the server if it is ahead. */
+  async compareDirectory(signal: AbortSignal): Promise<void> {
+    await this.#writer?.attemptListing(signal).catch(() => {});
+  }
+
   /** Lists the directory, at most once a minute, so that an idle server too notices deleted segments. */
   onStatusRequested(): void {
     this.#writer?.requireListing(this.#stopping.signal).catch(() => {});

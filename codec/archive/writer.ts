@@ -63,6 +63,8 @@ export class ArchiveWriter {
   #outdated: string[] = [];
   #behindSinceMs: number | null = null;
   #problem: string | null = null;
+  /** The failed steps since the start. */
+  #failureCount = 0;
   #reported = '';
 
   constructor(options: WriterOptions) {
@@ -142,14 +144,27 @@ export class ArchiveWriter {
       if (this.isAhead) throw new MtError('NEEDS_ATTENTION', "The log archive is ahead of the tracker's log");
       if (this.#isListingFresh && this.#head?.state === 'open') return;
       if (hasWaited && this.#problem !== null) throw new MtError('NEEDS_ATTENTION', this.#problem);
-      this.#isListingWanted = true;
-      this.#wake.abort();
-      await once(this.#events, 'step', { signal: AbortSignal.any([signal, this.#stopped.signal]) });
+      await this.#requestListing(signal);
     }
   }
 
+  /** Resolves once the last listing is under a minute old, or a new attempt has failed. @throws the signal's reason. */
+  async attemptListing(signal: AbortSignal): Promise<void> {
+    const earlierCount = this.#failureCount;
+    while (!this.#isListingFresh && this.#failureCount === earlierCount) await this.#requestListing(signal);
+  }
+
+  /** Requests a listing unless the last one is fresh, and waits for the next step. */
+  async #requestListing(signal: AbortSignal): Promise<void> {
+    if (!this.#isListingFresh) {
+      this.#isListingWanted = true;
+      this.#wake.abort();
+    }
+    await once(this.#events, 'step', { signal: AbortSignal.any([signal, this.#stopped.signal]) });
+  }
+
   async #run(): Promise<void> {
-    for (let failureCount = 0; !this.#stopped.signal.aborted; ) {
+    for (let retryCount = 0; !this.#stopped.signal.aborted; ) {
       const isLast = this.#stopping.signal.aborted;
       this.#wake = new AbortController();
       try {
@@ -158,14 +173,15 @@ export class ArchiveWriter {
         this.#report();
         if (idleMs === 0) continue;
         if (isLast) return;
-        failureCount = 0;
+        retryCount = 0;
         await this.#clock.sleep(idleMs, this.#wake.signal);
       } catch (error) {
         this.#problem = error instanceof Error ? error.message : String(error);
         this.#listedAtMs = null;
+        this.#failureCount++;
         this.#report();
         if (isLast) return;
-        await this.#clock.sleep(backoffMs(RETRY, failureCount++), this.#stopping.signal);
+        await this.#clock.sleep(backoffMs(RETRY, retryCount++), this.#stopping.signal);
       }
     }
   }

@@ -31,6 +31,14 @@ export function isServerClosed(): boolean {
   return entry.is_closed;
 }
 
+/**
+ * Reports whether the tracker's log may lack changes that its archive has: at a start, and while the archive is ahead.
+ * A later snapshot or rewind may need any version, so the server's programs then delete nothing and give no proof.
+ */
+export function isLogInDoubt(): boolean {
+  return (entry.archives ?? 'open') !== 'open';
+}
+
 /** Reports whether the server is closed to the daemon with this key. */
 export function isShutOut(fingerprint: string): boolean {
   return entry.is_closed && !entry.own_keys.includes(fingerprint);

@@ -1,6 +1,8 @@
 // `mt offsite run`, which the supervisor starts too: makes a copy, maintains the repository, and records the outcome.
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
+import { readClosedMark } from '../../../codec/system/files/closed-mark.ts';
 import { keepAcceptances } from '../dropped-groups.ts';
 import { readDocument, storedOptions, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
@@ -36,6 +38,7 @@ const PING_MS_MAX = 10_000;
 export function runOffsite(request: RunRequest): Promise<OffsiteStatus> {
   const before = readRecord(requireSettings());
   return withLock(offsiteDir(), request, async (scratch) => {
+    refuseOutdatedData();
     const settings = requireSettings();
     if (settings.started_at === null)
       throw new MtError('PATH_NOT_FOUND', 'Off-site copies are stopped', `Start them again: ${HOW_TO_START}`);
@@ -45,6 +48,16 @@ export function runOffsite(request: RunRequest): Promise<OffsiteStatus> {
     else if (error) throw MtError.fromWire(error);
     return statusOf(settings, readRecord(settings), false);
   });
+}
+
+/** A copy of older data would pass for the newest one, and its maintenance would delete others. @throws MtError */
+function refuseOutdatedData(): void {
+  if (readClosedMark(ownTrackerDir(process.env))?.cause !== 'ahead') return;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    "No copy was made, because the server's data is older than its log archive",
+    'See: mt help backup/a-server-that-is-closed',
+  );
 }
 
 async function recordedRun(request: RunRequest, settings: OffsiteSettings, scratch: string): Promise<void> {

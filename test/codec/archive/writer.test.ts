@@ -90,6 +90,42 @@ test('a write or a deletion is preceded by a listing once the last one is a minu
   assert.is(await world.writer.requireListing(NEVER).catch((error: Error) => error.message), 'outage');
 });
 
+test('an attempt at a listing outlasts an earlier failure, and ends with a new one', async () => {
+  const world = await started();
+  await saveTimes(world, 2);
+  world.log = new Log();
+  world.log.change();
+  world.fault = () => 'before';
+  await world.start();
+  const attempt = async (): Promise<boolean> => {
+    const wasAhead = world.writer.attemptListing(NEVER).then(() => world.writer.isAhead);
+    await world.clock.pass(20_000);
+    return wasAhead;
+  };
+  assert.is(await attempt(), false);
+  world.fault = () => null;
+  assert.is(await attempt(), true);
+});
+
+test('a deletion waits for the other listings of a start, without polling the tracker', async () => {
+  const world = await started();
+  const { reader } = world.log;
+  reader.setState('starting');
+  await world.clock.pass(1_000);
+  const head = reader.head.bind(reader);
+  let headCount = 0;
+  reader.head = () => (++headCount > 10 ? new Promise(() => {}) : head());
+  let mayDelete = false;
+  void world.writer.requireListing(NEVER).then(() => {
+    mayDelete = true;
+  });
+  await world.clock.pass(5_000);
+  assert.equal({ mayDelete, headCount }, { mayDelete: false, headCount: 0 });
+  reader.setState('open');
+  await world.clock.pass(1_000);
+  assert.ok(mayDelete);
+});
+
 test('a segment ends with the entry that passes 4 MiB, and has its manifests', async () => {
   const world = await started();
   const manifest = Buffer.alloc(SEGMENT_BYTES_TARGET / 2, 7);

@@ -9,7 +9,7 @@ import type { ArchivedFile } from '../database/archive-table.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 
-type WorkspacePart = Pick<Workspace, 'archived' | 'clock' | 'db' | 'disk' | 'inUse' | 'settings'>;
+type WorkspacePart = Pick<Workspace, 'archived' | 'clock' | 'db' | 'disk' | 'inUse' | 'ports' | 'settings'>;
 
 export class Destroyer {
   readonly #workspace: WorkspacePart;
@@ -33,9 +33,9 @@ export class Destroyer {
    * @returns null if the file stays.
    */
   destroy({ name }: ArchivedFile, standing: RetentionStatus): DestroyReason | null {
-    const { archived, disk, inUse, clock, db } = this.#workspace;
+    const { archived, disk, inUse, clock, db, ports } = this.#workspace;
     const file = archived.get(name);
-    if (!file) return null;
+    if (!file || ports.isLogInDoubt?.()) return null;
     const diskPath = this.#archive.diskPathOf(file);
     try {
       const handle = inUse.handleOf(diskPath);

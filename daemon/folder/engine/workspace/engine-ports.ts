@@ -48,6 +48,8 @@ export interface EnginePorts {
   isHeldElsewhere(hash: string): boolean;
   /** Reports whether the directory has the marker of another daemon's folder of the group. */
   hasForeignMarker?(): boolean;
+  /** Reports whether the trackers may have gone back in time, so that their word justifies no deletion. */
+  isLogInDoubt?(): boolean;
   /** Returns the attributes of a single share with that content. */
   attributesElsewhere?(hash: string): FileAttributes | null;
   /** The daemon's other folders, apart from those that scan some of the same directories. */
