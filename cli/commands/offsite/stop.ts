@@ -13,7 +13,11 @@ export default class OffsiteStop extends OffsiteCommand<'offsite stop'> {
     ownSeries();
     const settings = readIntactDocument('offsite');
     const stopped = Boolean(settings?.started_at);
-    if (settings) writeDocument('offsite', { ...settings, started_at: null });
+    if (settings) {
+      writeDocument('offsite', { ...settings, started_at: null });
+      // The last backup has the former settings.
+      writeDocument('backup-due', {});
+    }
     removeDocument('offsite-restored');
     const sentence = stopped
       ? 'The server makes no more off-site copies. Those that exist stay.'

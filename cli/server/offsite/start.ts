@@ -104,6 +104,8 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   };
   writeDocument('offsite', settings);
   removeDocument('offsite-restored');
+  // The last backup has the former settings.
+  writeDocument('backup-due', {});
   return { settings, created };
 }
 

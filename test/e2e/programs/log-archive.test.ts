@@ -9,6 +9,7 @@ import { decodeSegment, parseSegmentName, type Segment } from '../../../codec/ar
 import type { LogArchive } from '../../../codec/tracker/health.ts';
 import { bucketFlags } from '../../harness/bucket-team.ts';
 import { whyNo } from '../../harness/gateway.ts';
+import { writeFiles } from '../../harness/offsite.ts';
 import { POLL, type Team, withTeam } from '../../harness/recovery-team.ts';
 import { S3Server } from '../../harness/s3-server.ts';
 import { safety } from '../../harness/safety.ts';
@@ -168,6 +169,58 @@ story('after a return to a disk image the server closes and writes nothing, unti
   await server.ok('server', 'open', '--yes');
   await untilArchived(server);
   assert.is(readdirSync(backups).filter((name) => name.endsWith('.log')).length, 2);
+});
+
+story("a disk that is mounted late gets no backup of a disk image's data", whyNo('restic'), async (team) => {
+  const { server } = team;
+  const backups = server.path('backups');
+  await found(team);
+  const isBackupDue = () => existsSync(server.state('server', 'backup-due.json'));
+  const newest = () =>
+    readdirSync(backups)
+      .filter((name) => name.endsWith('.backup'))
+      .join();
+  await until('no backup is due', () => !isBackupDue(), POLL);
+  const withoutCopies = newest();
+  await server.ok('offsite', 'start', server.path('repository'), '--recovery', 'lab.recovery');
+  await until('a backup has the new settings', () => newest() !== withoutCopies && !isBackupDue(), POLL);
+  await server.ok('server', 'stop');
+  const revert = takeImage(server, server.state());
+  await server.ok('server', 'start');
+  await server.ok('create_group', 'later');
+  await server.ok('server', 'stop');
+  const before = readdirSync(backups, { recursive: true });
+
+  revert();
+  renameSync(backups, `${backups}.away`);
+  await server.ok('server', 'start');
+  await server.ok('create_user', 'bob', 'pw-bob');
+  renameSync(`${backups}.away`, backups);
+  await until('the server closes', async () => (await server.status()).is_closed, POLL);
+  safety.equal(readdirSync(backups, { recursive: true }), before);
+  safety.match((await server.mt('offsite', 'run')).stderr, /older than its log archive/);
+});
+
+story('the archive has no content, a purge leaves it alone, and only the server can request it', null, async (team) => {
+  const { server } = team;
+  const backups = server.path('backups');
+  await found(team);
+  await server.ok('create_group', 'lab');
+  writeFiles(server.path('Team'), { 'salaries.txt': 'a secret content' });
+  await server.ok('sync', 'lab', 'Team');
+  await server.ok('wait', 'lab');
+  await server.ok('remove_file', 'lab', 'salaries.txt');
+  await untilArchived(server);
+  const directory = logDirectoryIn(backups);
+  const read = () => segmentsIn(backups).map(({ name }) => readFileSync(join(directory, name), 'latin1'));
+  const before = read();
+
+  await server.ok('purge', 'lab', 'salaries.txt', '--yes');
+  await server.ok('server', 'stop');
+  safety.equal(read().slice(0, before.length), before);
+  assert.ok(isArchived(backups, 'salaries.txt'));
+  safety.not.match(read().join(), /a secret content|pw-ann/);
+  for (const path of [directory, server.state('server')]) safety.is(statSync(path).mode & 0o077, 0, path);
 });
 
 story('a disk image that includes --backup is noticed by the bucket', whyNo('restic'), async (team) => {
