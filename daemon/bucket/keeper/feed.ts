@@ -114,7 +114,9 @@ function applyVersion({ group, ports }: GroupContext, version: ListedVersion): v
   }
 
   if (known?.state === 'deleting' && isWanted) contents.update(known, { intent: null });
-  if (known && isCounted !== (known.state === 'stored')) contents.update(known, { isClaimDue: 1, hasObjects: 1 });
+  // Only the bucket's response justifies a release: the index may be outdated, and a listing may have omitted it.
+  if (known?.state === 'wanted' && isCounted) contents.update(known, { state: 'unsure', hasObjects: 1, dueAtMs: 0 });
+  else if (known && isCounted !== (known.state === 'stored')) contents.update(known, { isClaimDue: 1, hasObjects: 1 });
   if (known?.standing === 'unlisted') contents.update(known, { isReviewDue: 1 });
 }
 
