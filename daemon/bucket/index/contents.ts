@@ -211,6 +211,13 @@ export class Contents {
     return this.#sql(text).get(this.#group) !== undefined;
   }
 
+  /** Leaves out the review that follows each failed attempt. Otherwise every retry could change the store's report. */
+  hasUnreviewedChange(): boolean {
+    const text = `SELECT 1 FROM contents INDEXED BY unreviewed
+                  WHERE grp = ? AND ${SELECTIONS.unreviewed} AND failure IS NULL`;
+    return this.#sql(text).get(this.#group) !== undefined;
+  }
+
   hasUndeletedPurged(): boolean {
     const text = `SELECT 1 FROM contents INDEXED BY doomed WHERE grp = ? AND ${SELECTIONS.doomed}
                   AND intent = 'purged' AND (state != 'deleting' OR failure IS NOT NULL OR dueAtMs = 0)`;

@@ -106,7 +106,7 @@ export class Reporter {
     const { group, owner, health, archive } = this.#context;
     const { contents, progress } = group;
     const isPurging = owner.isOwner !== false && contents.hasUndeletedPurged();
-    const isUnreported = contents.has('unreviewed') || contents.has('unclaimed');
+    const isUnreported = contents.hasUnreviewedChange() || contents.has('unclaimed');
     const situation = {
       ...progress,
       pendingRevision: contents.firstPendingRevision(),

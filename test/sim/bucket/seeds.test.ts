@@ -100,6 +100,16 @@ test('a server that has gone back to a disk image confirms, deletes and archives
   assert.ok(timeline.some((line) => line.includes('is opened')));
 });
 
+test('a counted content that a first listing omits is not released', async () => {
+  const { timeline } = await new Simulation(212).run();
+  assert.ok(timeline.some((line) => line.includes('the power is cut')));
+});
+
+test('retries of earlier versions that nobody has cause no report and no request', async () => {
+  const saves = Array<Step>(5).fill('save');
+  assert.equal(stored(await story('toggleMember', ...saves, 'dropVersions')), ['c4']);
+});
+
 test('the oracles hold after a kill or a power cut at a sample of the steps of a story', async () => {
   assert.ok((await killAtEveryStep(41)) >= 6);
 });

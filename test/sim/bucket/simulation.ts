@@ -321,12 +321,11 @@ export class Simulation {
     const { requestCount } = provider;
     const { change_index } = server.log.head;
     server.expire();
+    // A computer comes online, so every content without a source is tried again at once.
+    server.process!.notify();
     await events.run(QUIET_MS);
-    // Each attempt at a version that nobody has may change the store's report, which is archived.
-    const isRetrying =
-      server.log.head.change_index > change_index &&
-      server.process!.keeper.groups().some(({ context }) => context.group.contents.has('unstored'));
-    if (provider.requestCount > requestCount && !isRetrying) this.fail('an idle store sends requests');
+    if (provider.requestCount > requestCount) this.fail('an idle store sends requests');
+    if (server.log.head.change_index > change_index) this.fail('an idle store writes to the log');
 
     const retired = [...this.files.values()].filter((file) => {
       const { retiredAt, isPinned } = server.standingOf(file);
