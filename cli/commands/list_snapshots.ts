@@ -2,6 +2,7 @@ import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
+import { withRemovedMark } from '../render/people.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime, plural, shortHash } from '../render/units.ts';
 
@@ -23,8 +24,16 @@ export default class ListSnapshots extends BaseCommand<'list_snapshots'> {
     );
     if (snapshots.length === 0) this.note(`There are none. Take one with: mt snapshot ${group_id} <name>`);
     const columns = ['name', { right: 'files' }, { right: 'size' }, { right: 'copies' }, 'taken', 'by', 'sha256'];
-    const rows = snapshots.map(({ name, files, size, copies, at, user_id, sha256 }) => {
-      return [name, String(files), formatSize(size), String(copies), formatTime(at), user_id, shortHash(sha256)];
+    const rows = snapshots.map(({ name, files, size, copies, at, user_id, user_removed, sha256 }) => {
+      return [
+        name,
+        String(files),
+        formatSize(size),
+        String(copies),
+        formatTime(at),
+        withRemovedMark(user_id, user_removed),
+        shortHash(sha256),
+      ];
     });
     this.printResult({ snapshots }, () => table(columns, rows));
     for (const { name, unavailable } of snapshots) {

@@ -1,11 +1,13 @@
 // The tracker API for earlier states of a group's tree (log rules 3): rewinds and named snapshots. Part of
 // tracker-rpc.ts. To rewind, a client calls `resolve_moment`, `list_differences`, and then `revert`.
+
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import { mtimeSchema } from '../mtime.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
+import { removedEntries } from './people-api.ts';
 import { since } from './since.ts';
 import { historySinceSchema } from './tree-rpc.ts';
 
@@ -73,6 +75,7 @@ export const snapshotRowSchema = v.strictObject({
   files: countSchema,
   size: countSchema,
   user_id: idSchema,
+  ...removedEntries,
   at: countSchema,
   /** The number of daemons that have every file of the snapshot, online or not. */
   copies: countSchema,

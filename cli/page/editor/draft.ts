@@ -11,7 +11,7 @@ import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { RequestError, rpc, STOPPED, UNREACHABLE } from '../api/server.ts';
 import { directoryQuery, reloadListings } from '../state/listing.ts';
-import { personName } from '../state/names.ts';
+import { authorName } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
 import { sha1Of } from '../transfers/sha1.ts';
 import { saveInFolder } from '../transfers/to-computer.ts';
@@ -206,7 +206,7 @@ export class Draft {
     }
     if (!row) return '';
     const change = describeBurst(burstsOf([row])[0]!, false, PAGE_VERBS);
-    return `: ${personName(row.user_id)} ${change}, ${formatWhen(row.at)}`;
+    return `: ${authorName(row.user_id, row)} ${change}, ${formatWhen(row.at)}`;
   }
 
   /** Updates `path`. @returns whether it has changed. */

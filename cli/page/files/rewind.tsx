@@ -8,7 +8,7 @@ import { formatSize, plural } from '../../render/numbers.ts';
 import { snapshotNotes, snapshotWarnings } from '../../render/snapshot-gaps.ts';
 import { type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
-import { personName } from '../state/names.ts';
+import { authorName, personName } from '../state/names.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, showErrorNotice, showNotice } from '../widgets/notices.tsx';
@@ -158,7 +158,8 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
             <span class="name">
               {row.name}
               <span class="quiet">
-                {plural(row.files, 'file')}, {formatSize(row.size)} · {personName(row.user_id)}, {formatWhen(row.at)}
+                {plural(row.files, 'file')}, {formatSize(row.size)} · {authorName(row.user_id, row)},{' '}
+                {formatWhen(row.at)}
               </span>
             </span>
             {canEdit && (

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import type { State } from '../../state/model/state.ts';
 import type { TreeSnapshot } from '../../state/model/tree-records.ts';
+import { removedField } from '../../state/queries/authors.ts';
 import { type CopyCount, recountCopies } from '../../state/queries/snapshot-copies.ts';
 import { SnapshotSummary } from '../../state/queries/snapshot-summary.ts';
 
@@ -31,7 +32,18 @@ export async function rowOfSnapshot(state: () => State, snapshot: TreeSnapshot):
 
   const { name, revision, stamp } = snapshot;
   const { copies, unavailable } = count;
-  return { name, sha256, revision, files, size, user_id: stamp.by, at: stamp.at, copies, unavailable };
+  return {
+    name,
+    sha256,
+    revision,
+    files,
+    size,
+    user_id: stamp.by,
+    ...removedField(state(), stamp.by, stamp),
+    at: stamp.at,
+    copies,
+    unavailable,
+  };
 }
 
 async function recount(state: () => State, snapshot: TreeSnapshot): Promise<CopyCount | null> {

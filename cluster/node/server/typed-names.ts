@@ -1,5 +1,6 @@
 // Resolves a user name that was typed with other capital letters. That happens before the log, whose commands name
 // accounts exactly.
+import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import type { State } from '../../state/model/state.ts';
 import type { ServerContext } from './context.ts';
 
@@ -32,9 +33,11 @@ export async function resolveUserName({ engine, state }: Log, typed: string, tim
  * repeating the removal of `zoe` does not remove `Zoe`.
  */
 export async function withUserNames<P extends object>(log: Log, params: P, timeoutMs: number): Promise<P> {
-  let resolved = params;
-  for (const field of USER_FIELDS) {
-    const typed = (params as Readonly<Record<string, unknown>>)[field];
+  const fields = params as Readonly<Record<string, unknown>> & { readonly of?: NameSubject };
+  let resolved =
+    fields.of?.kind === 'user' ? { ...params, of: await withUserNames(log, fields.of, timeoutMs) } : params;
+  for (const field of fields.kind === 'user' ? ['id'] : USER_FIELDS) {
+    const typed = fields[field];
     if (typeof typed !== 'string' || log.state().users.has(typed)) continue;
     const id = await resolveUserName(log, typed, timeoutMs);
     const wasAccount = log.state().audit.beyond([-1, 0, 0], false, 1, ['user', typed]).length > 0;

@@ -8,7 +8,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { flatPrefixAt, nextMoveOf } from '../tree/path-history.ts';
 import { ActivityReader } from './activity-reader.ts';
-import { isRemovedAuthor } from './authors.ts';
+import { isAuthorNamed } from './authors.ts';
 import { PAGE_BYTES_MAX, ROW_BYTES_MAX } from './timeline-queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -68,10 +68,9 @@ function filterOf(state: State, group: Group, { user_id, directory }: ActivityQu
     const name = `${file}\u2215`;
     return name.startsWith(prefix) || (!!present && name.startsWith(flatPrefixAt(state, present, log_index)));
   };
-  // A name that an account has means that account, and not an earlier one.
   const isByUser = (event: HistoryEvent): boolean =>
-    event.user === user_id && !(state.users.has(user_id) && isRemovedAuthor(state, user_id, event));
-  return (event) => (user_id === null || isByUser(event)) && (directory === '' || isInDirectory(event));
+    user_id === null || isAuthorNamed(state, user_id, event.user, event);
+  return (event) => isByUser(event) && (directory === '' || isInDirectory(event));
 }
 
 /** Returns the latest changes across the caller's groups, newest first. */

@@ -16,6 +16,11 @@ export function isRemovedAuthor({ users }: State, id: string, { at, log_index = 
   return at < user.createdAt && log_index < user.password.version;
 }
 
+/** Reports whether the author is the person whom `name` means: the account that has it, or else the removed ones. */
+export function isAuthorNamed(state: State, name: string, author: string, moment: Moment): boolean {
+  return author === name && !(state.users.has(name) && isRemovedAuthor(state, name, moment));
+}
+
 /** Returns the field `user_removed` of a row that names an author. */
 export function removedField(state: State, id: string | null, moment: Moment): { user_removed?: true } {
   return id && isRemovedAuthor(state, id, moment) ? { user_removed: true } : {};

@@ -8,7 +8,7 @@ import { requireSession } from '../access/guards.ts';
 import { hasOldRules } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
 import { utcTextOf } from '../model/clock.ts';
-import type { Entry, File } from '../model/entry.ts';
+import type { Entry, File, Stamp } from '../model/entry.ts';
 import { hasValidPath } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
@@ -32,6 +32,7 @@ import {
 } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
+import { isAuthorNamed } from './authors.ts';
 import { type GuestView, guestViewOf, historyStartFor } from './guest-view.ts';
 import type { GroupParams } from './queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
@@ -231,7 +232,7 @@ function differenceOf(state: State, caller: Caller, records: PathRecords, params
   if (changed <= revision) return null;
 
   // With `by`, only that user's changes are undone. A path that only others have changed has no goal.
-  const goal = by === null ? { revision, isOverridden: false } : goalWithout(records, by, revision);
+  const goal = by === null ? { revision, isOverridden: false } : goalWithout(state, records, by, revision);
   const target = goal?.revision ?? revision;
   const before = stateAt(records, target);
   if (isSameState(now, before)) return null;
@@ -299,25 +300,28 @@ function requireScope(state: State, group: Group, { path, by, revision }: Differ
 /**
  * Returns the revision before the user's last run of changes at this path after `start`, or null if the user made none.
  */
-function goalWithout({ now: entry, spans }: PathRecords, user: string, start: number) {
-  const steps: { revision: number; by: string; state: PathState | null; isExact: boolean }[] = [];
+function goalWithout(state: State, { now: entry, spans }: PathRecords, user: string, start: number) {
+  const steps: { revision: number; stamp: Stamp; state: PathState | null; isExact: boolean }[] = [];
   for (const [index, span] of spans.entries()) {
     const { revision, stamp, kind, ended, endStamp, exactUntil } = span;
     const isExact = spans[index - 1]?.exactUntil === spans[index - 1]?.ended;
-    steps.push({ revision, by: stamp.by, state: kind === 'removed' ? null : span, isExact });
+    steps.push({ revision, stamp, state: kind === 'removed' ? null : span, isExact });
     const isFollowed = (spans[index + 1] ?? entry)?.revision === ended;
-    if (!isFollowed) steps.push({ revision: ended, by: endStamp.by, state: null, isExact: exactUntil === ended });
+    if (!isFollowed) steps.push({ revision: ended, stamp: endStamp, state: null, isExact: exactUntil === ended });
   }
-  if (entry) steps.push({ revision: entry.revision, by: entry.stamp.by, state: entry, isExact: true });
+  if (entry) steps.push({ revision: entry.revision, stamp: entry.stamp, state: entry, isExact: true });
   const changes = steps.filter(
     ({ revision, state, isExact }, i) =>
       revision > start && !(isExact && isSameState(state, steps[i - 1]?.state ?? null)),
   );
-  const last = changes.map(({ by }) => by).lastIndexOf(user);
+  const isByUser = changes.map(({ revision, stamp: { by, at } }) =>
+    isAuthorNamed(state, user, by, { at, log_index: revision }),
+  );
+  const last = isByUser.lastIndexOf(true);
   if (last < 0) return null;
   const other = changes
     .slice(0, last)
-    .filter(({ by }) => by !== user)
+    .filter((_, index) => !isByUser[index])
     .at(-1);
   return { revision: other?.revision ?? start, isOverridden: last < changes.length - 1 };
 }

@@ -36,6 +36,7 @@ test('a login and a command accept a name in another case, and the daemon knows 
   assert.is((await logIn('zoe')).user_id, 'Zoe');
   await logIn('ZOE');
   assert.is((await zoe.call('whoami', {})).user_id, 'Zoe');
+  await ann.call('find_display_name', { of: { kind: 'user', id: 'zoe' } });
   await ann.call('transfer_ownership', { group_id: team.groupId, user_id: 'zoe' });
   await zoe.call('transfer_ownership', { group_id: team.groupId, user_id: 'Ann' });
 });

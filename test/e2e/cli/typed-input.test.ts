@@ -90,7 +90,7 @@ test(
     // The page and earlier clients ask the trackers to join without looking for the name first.
     const again = await ann.ok<{ code: string }>('invite', 'lab');
     const twin = control.call('join', { code: again.code, user: { user_id: 'Bob', password: 'x' } }, PATIENCE);
-    assert.match(await twin.then(String, (error: Error) => error.message), 'already an account "bob"');
+    assert.match(await twin.then(String, (error: Error) => error.message), 'an account "bob" already');
     control.close();
     await succeeds(piped(world, bob, ['login', 'old', '--password-stdin'], saved));
     await bob.ok('logout');

@@ -408,6 +408,8 @@ test("whoever resumes a suspended person's link becomes its maker, and that pers
   ok(firm.run('bob', 'resume_link', { ...G, link_id: linkIdOf('hers'), entry: 0 }));
   firm.reload();
   safety.is(firm.state.gateway.links.get(linkIdOf('hers'))!.terms.maker.id, 'bob');
+  refused(firm.run('bob', 'leave_group', G), 'NEEDS_ATTENTION');
+  ok(firm.run('bob', 'change_role', { ...G, user_id: 'dan', role: 'member' }));
   ok(firm.run('bob', 'leave_group', G));
   safety.is(firm.state.groups.get('g')!.owner.id, 'dan');
 });
