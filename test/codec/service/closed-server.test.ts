@@ -94,7 +94,7 @@ test('the supervisor admits members only after its holds, and not with any mark,
     mkdirSync(join(directory, 'configured'));
     const first = start();
     const release = first.closure.hold();
-    safety.equal(first.entry(), { is_closed: true, own_keys: ['store'] });
+    safety.equal(first.entry(), { is_closed: true, own_keys: ['store'], archives: 'starting' });
     assert.not.ok(first.closure.isClosed);
     release();
     assert.not.ok(first.entry().is_closed);

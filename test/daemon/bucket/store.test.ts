@@ -103,7 +103,7 @@ test('files that are dated before 1970 are served from the bucket, with their da
     [date.getTime(), date.getTime()],
   );
 
-  await ann.call('pin', { group_id, paths: ['small', 'large'] });
+  await ann.call('pin', { group_id, paths: ['small', 'large'], detach: false });
   for (const [name, content] of Object.entries(files)) {
     safety.ok(readFileSync(pathOf(name)).equals(content), name);
     assert.is(Math.floor(statSync(pathOf(name)).mtimeMs), date.getTime());

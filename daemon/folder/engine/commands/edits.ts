@@ -213,7 +213,7 @@ function explain(error: unknown, path: string): unknown {
 }
 
 /**
- * Returns the deletions of fully synced entries, if they have so many files that the guard might hold them on the disk.
+ * Returns the deletions of fully synced entries, if the guard might hold that number of files on the disk.
  * The user has confirmed exactly these for everybody, so they are left to the trackers, and the folder follows.
  */
 function largeDeletionsOf({ workspace: { trees } }: Deps, edits: readonly EntryEdit[]): ReadonlySet<EntryEdit> {
