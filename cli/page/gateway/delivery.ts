@@ -3,8 +3,9 @@
 // path, size and date. Any other directory of that name is stored separately.
 import { getOrInsert } from '../../../codec/maps.ts';
 
-const DIGITS = { pending: '0', arrived: '1', skipped: '2' } as const;
-export type Outcome = 'arrived' | 'skipped';
+/** A refused file keeps its delivery open, so that it joins the others once it is renamed. */
+const DIGITS = { pending: '0', arrived: '1', skipped: '2', refused: '3' } as const;
+export type Outcome = Exclude<keyof typeof DIGITS, 'pending'>;
 
 export interface DroppedFile {
   readonly path: string;
@@ -31,8 +32,9 @@ export class Deliveries {
     this.#all = (JSON.parse(recall(this.#storageKey) ?? '[]') as Listing[]).map((listing) => new Delivery(listing));
   }
 
+  /** Those with files that have had no answer. */
   get unfinished(): Delivery[] {
-    return this.#all.filter(({ isComplete }) => !isComplete);
+    return this.#all.filter((delivery) => delivery.count('pending') > 0);
   }
 
   /**
@@ -76,7 +78,7 @@ export class Delivery {
   }
 
   get isComplete(): boolean {
-    return !this.#states.includes(DIGITS.pending);
+    return this.count('pending') + this.count('refused') === 0;
   }
 
   count(state: keyof typeof DIGITS): number {

@@ -28,6 +28,8 @@ const EMPTY_DIRECTORY: Skip = { skipped: 'This folder is empty.' };
 /** The task of a file that arrived before a reload. It counts as uploaded. */
 const ARRIVED: Task = { send: async () => undefined };
 const HIDDEN: Skip = { skipped: 'This link takes no hidden files or folders.' };
+/** The errors that sending the same file again does not cure. */
+const REFUSALS: readonly string[] = ['INVALID_NAME', 'INVALID_ARGUMENT', 'FORBIDDEN', 'TOO_LARGE'];
 /** Matches a hidden entry of a dropped directory, such as `.git` or Word's lock file. */
 const HIDDEN_IN_DIRECTORY = /\/(\.|~\$)/;
 
@@ -168,7 +170,10 @@ function taskOf(file: File, metadata: Readonly<Record<string, string>>, onDone: 
     async send(progress) {
       onArrived ??= lateName.beginFile(metadata.visitor_key ?? null);
       upload.setMetadata('visitor_name', nameField.value);
-      const skip = await upload.send(progress);
+      const skip = await upload.send(progress).catch((error: unknown) => {
+        if (error instanceof RequestError && REFUSALS.includes(error.code)) onDone('refused');
+        throw error;
+      });
       if (!skip) onArrived();
       onDone(skip ? 'skipped' : 'arrived');
       return skip;

@@ -364,6 +364,9 @@ testCase(
     const history = (await ann.mt('history', 'lab')).stdout;
     assert.match(history, /late\/Late\/a.txt, from a visitor who gave the name “Ida Berg”/);
     safety.not.match(history, /stranger.txt.*Ida/);
+    await page.reload();
+    await page.getByText('Drop files or a folder here').waitFor();
+    assert.is(await page.getByText('was interrupted').count(), 0);
   },
 );
 

@@ -39,6 +39,15 @@ test('a directory continues with a file more, less or changed, and each file kee
   assert.is(new Deliveries('/d/1').unfinished.length, 0);
 });
 
+test('a refused file is no interruption, and joins its directory once it is renamed', () => {
+  openTab();
+  const { delivery } = drop('first', ['a', 'b.']);
+  delivery.mark(0, 'arrived');
+  delivery.mark(1, 'refused');
+  assert.equal([new Deliveries('/d/1').unfinished.length, delivery.isComplete], [0, false]);
+  assert.is(drop('new', ['a', 'b']).key, 'first');
+});
+
 test('a directory without a common file, through another link or in another tab begins anew', () => {
   openTab();
   drop('first', ['a', 'b']).delivery.mark(0, 'arrived');
