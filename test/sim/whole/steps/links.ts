@@ -1,5 +1,6 @@
 // Links: a visitor of a real gateway reads only what the link's maker saw, no hidden name, and no deleted file.
 import { hash as digest } from 'node:crypto';
+import { DAY_MS } from '../../../../codec/time.ts';
 import { isWithin } from '../world/disks.ts';
 import { IN_GROUP } from '../world/group.ts';
 import type { World } from '../world/world.ts';
@@ -61,6 +62,35 @@ export const LINK_STEPS: StepKinds = {
       };
       world.links.push(link);
       await visit(world, link);
+    },
+  }),
+
+  /** Links a file's newest version, renames the file, and lets the link expire and return in between. */
+  link_followed: step({
+    feature: 'links',
+    weight: 2,
+    draw: ({ world, random, n }) =>
+      withOne(random, world.group.files.keys(), (name) => ({ name, to: `moved${n}`, expires: random.chance(0.5) })),
+    async run(world, me, { name, to, expires }) {
+      const { group } = world;
+      const gateway = await world.startGateway();
+      await group.read();
+      const hash = group.tree().get(name);
+      if (!hash || !world.wasAtRest) return;
+      const terms = { ...IN_GROUP, path: name, mode: 'newest', life_ms: expires ? 1 : DAY_MS } as const;
+      const made = await world.run(me, 'create_link', terms);
+      if (!made || !(await world.run(world.eve, 'move_entry', { ...IN_GROUP, path: name, to }))) return;
+      if (expires && (await gateway.read(made.download_url, BRIEF_MS)))
+        world.report('leaked', `the expired link to ${name} shows it`);
+
+      await world.run(me, 'extend_link', { ...IN_GROUP, link_id: made.link_id, life_ms: 2 * DAY_MS });
+      const bytes = await gateway.read(made.download_url, BRIEF_MS);
+      const { links } = await world.eve.call('list_links', IN_GROUP);
+      await group.read();
+      if (group.tree().has(name) || group.tree().get(to) !== hash) return;
+      if (links.find(({ link_id }) => link_id === made.link_id)?.path !== to)
+        world.report('wrong-answer', `the link to ${name} has not followed it to ${to}`);
+      if (bytes && digest('sha1', bytes) !== hash) world.report('leaked', `the link to ${name} shows another file`);
     },
   }),
 
