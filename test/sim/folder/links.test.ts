@@ -359,7 +359,7 @@ play('a copy stays within its limits, and is never made of other bytes', async (
 });
 
 for (const [mode, change, path, expected] of [
-  ['receive', 'mv out old', 'out', 'ended'],
+  ['receive', 'mv out old', 'old', 'out'],
   ['receive', 'rm out', 'out', 'ended'],
   ['two-way', 'rm out', 'out', 'ended'],
   ['two-way', 'mv out old', 'old', 'out'],

@@ -84,6 +84,48 @@ export const MUTANTS: readonly GuardMutant[] = [
   },
   // Links and purges.
   {
+    name: 'links: an expired link is open',
+    file: 'cluster/state/model/gateway-records.ts',
+    find: 'this.suspension === null && !this.isExpired',
+    replace: 'this.suspension === null',
+    test: ['cluster/state/rules/gateway/links', 'an expired link is closed'],
+  },
+  {
+    name: 'links: an upload link hides that its files are shown',
+    file: 'cluster/state/queries/link-queries.ts',
+    find: "mode === 'newest' && !other.isExpired &&",
+    replace: 'false &&',
+    test: ['cluster/state/rules/gateway/links', 'whether a download link shows'],
+  },
+  {
+    name: 'links: a newest link ends when its file moves',
+    file: 'cluster/state/rules/gateway/link-targets.ts',
+    find: 'version >= RULES_SINCE.followedFiles',
+    replace: 'false',
+    test: ['cluster/state/rules/gateway/links', 'a file is renamed'],
+  },
+  {
+    name: 'links: a late name reaches any log entry',
+    file: 'cluster/state/model/events.ts',
+    find: 'if (event?.user !== maker) return;',
+    replace: 'if (!event) return;',
+    test: ['cluster/state/queries/deliveries', 'names the visitor of earlier uploads'],
+  },
+  {
+    name: 'links: a view counts as a download',
+    file: 'cluster/state/rules/cluster/audit.ts',
+    find: 'isLink && !viewed',
+    replace: 'isLink',
+    test: ['cluster/state/rules/cluster/audit', 'a view has a row'],
+  },
+  {
+    name: 'links: no question precedes an upload link inside a download link',
+    file: 'cli/render/links.ts',
+    find: 'if (!outer) return null;',
+    replace: 'return null;',
+    test: ['cli/render/links', 'asks'],
+  },
+  {
     name: 'links: hidden names are shown',
     file: 'cluster/state/queries/link-queries.ts',
     find: 'return !terms.showsHidden && isHiddenBelow(path, terms.path);',
