@@ -45,7 +45,7 @@ async function hunt(): Promise<boolean> {
       'codec',
       'daemon',
       'test/fixtures/bucket-format-1.json',
-      ...['cli/drive', 'cluster', 'codec', 'daemon', 'gate', 'harness', 'sim'].map((name) => `test/${name}`),
+      ...['cli', 'cluster', 'codec', 'daemon', 'gate', 'harness', 'sim'].map((name) => `test/${name}`),
     ],
     script: 'test/sim/guards/main.ts',
     args: [],

@@ -77,6 +77,12 @@ test('a gateway names the visitor of earlier uploads, and of no other log entry'
   const other = world.index;
   send('acme', 'a');
   const log_indexes = [other, world.index];
+  const terms = { path: 'zenith', mode: 'upload', life_ms: DAY_MS, files_max: 9, bytes_max: 1e6 } as const;
+  const keys = { password: null, secret_hash: secretHashOf('anns'), fingerprint: fingerprintOf('anns') };
+  ok(world.run('ann', 'create_link', { ...G, ...terms, ...keys }));
+  send('anns', 'b');
+  const ofAnn = world.index;
+  log_indexes.push(ofAnn);
   assert.is(listed()[0]!.visitor_names, undefined);
   const name = (key: string, visitor_name: string) =>
     world.run(key, 'name_visitor', { secret_hash: secretHashOf('acme'), log_indexes, visitor_name });
@@ -84,7 +90,8 @@ test('a gateway names the visitor of earlier uploads, and of no other log entry'
   for (const typed of ['Id', 'Ida']) ok(name('gateway', typed));
   assert.equal(listed()[0]!.visitor_names, ['Ida']);
   const tree = world.state.groups.get('g')!.number;
-  safety.is(world.state.events.visitorOf({ tree, log_index: other, type: 'received' }), undefined);
+  for (const log_index of [other, ofAnn])
+    safety.is(world.state.events.visitorOf({ tree, log_index, type: 'received' }), undefined);
   world.restart();
   assert.equal(listed()[0]!.visitor_names, ['Ida']);
 });
