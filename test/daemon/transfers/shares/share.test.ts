@@ -400,7 +400,12 @@ test('a new version that the trackers took before a crash is served after it; a 
   const refused = () => Promise.reject(new MtError('VERSION_CONFLICT', 'another one came'));
   await failsWith('VERSION_CONFLICT', before.shares.versions.whilePublishing(next, refused));
   assert.equal(before.shares.versions.of('g'), []);
-  void before.shares.versions.whilePublishing(next, never);
+  const sent = Promise.withResolvers<void>();
+  void before.shares.versions.whilePublishing(next, () => {
+    sent.resolve();
+    return never();
+  });
+  await sent.promise;
   await before.close();
   const { client, shares } = daemon(directory, [one.address]);
   assert.is(shares.find(FILE, next.manifestHash)?.path, next.path);
