@@ -248,6 +248,7 @@ export async function currentStatus(
     return statusOf(folder, answer instanceof MtError ? answer : answer.revision);
   };
 
+  engine.hurry();
   engine.wake();
   const status = await afterRounds(ROUND_MS_MAX);
   const isChecking = engine.isBusy && status.pending === 0 && ['syncing', 'up_to_date'].includes(status.status);

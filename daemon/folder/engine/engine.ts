@@ -79,10 +79,10 @@ export class Engine {
   constructor(settings: FolderSettings, ports: EnginePorts) {
     this.#workspace = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
     this.#deps = buildDeps(this.#workspace);
-    this.#loop = new Loop(this.#deps);
+    this.#notifications = new NotificationPacer(ports.clock, (revision) => this.#onRevision(revision));
+    this.#loop = new Loop(this.#deps, this.#notifications);
     this.#tasks = new TaskQueue(this.#loop, () => this.#round());
     this.#maintenance = new Maintenance(this.#loop);
-    this.#notifications = new NotificationPacer(ports.clock, (revision) => this.#onRevision(revision));
     this.#importer = new Importer(this.#loop);
     this.#move = new MoveRunner(this.#loop, this.#tasks, (error) => this.#onFailure(error));
     this.#keeper = new Keeper(this.#deps, this.#tasks, () => this.isMoving);
@@ -163,6 +163,12 @@ export class Engine {
   /** Requests a round. */
   wake(): void {
     if (!this.#isCloned) this.#tasks.wake();
+  }
+
+  /** Does now what a stream of changes has deferred, because a user waits for it. */
+  hurry(): void {
+    this.#notifications.flush();
+    if (Number.isFinite(this.#loop.reportDueMs)) this.wake();
   }
 
   /**
@@ -523,6 +529,7 @@ export class Engine {
       workspace.failure = null;
 
       this.#tasks.wakeAt(Math.min(this.#deps.scanner.nextDueMs, workspace.exclusions.gitignores.debounce.nextDueMs));
+      this.#tasks.wakeAt(this.#loop.reportDueMs);
       this.#keeper.afterRound();
       this.#verifier.afterRound();
       this.onRound();

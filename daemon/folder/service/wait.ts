@@ -119,7 +119,9 @@ class Wait {
         const isScanned = view.fullScanCount > scanCount;
         requireUnblocked(status, isScanned, performance.now() - beganMs);
         const isOnlyOpen = leavesOpenFiles && awaitsOnlyWriters(engine, status, target);
-        if (isScanned && (isOnlyOpen || this.#isDone(status, answer)) && view.isReported) return view.progress.revision;
+        const isDone = isScanned && (isOnlyOpen || this.#isDone(status, answer));
+        if (isDone && view.isReported) return view.progress.revision;
+        if (isDone || (typeof target === 'number' && view.progress.revision < target)) engine.hurry();
       }
       await this.#next(engine, () => describeOwn(engine.status(target)));
     }

@@ -2,11 +2,13 @@
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { TestFolder } from '../../cluster/state/folder.ts';
 import { ok } from '../../cluster/state/world.ts';
 import { manyFiles } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Desk, scripted, scriptedWithStore } from './script.ts';
 import { sh } from './shell.ts';
+import type { Sim } from './sim.ts';
 
 const test = suite('bulk costs');
 const FILE_COUNT = 30;
@@ -86,21 +88,59 @@ test(
   }),
 );
 
-test(
-  'folders that keep up with a stream of changes report once in each period',
-  scriptedWithStore({ old: 'old' }, async ({ sim, ann, bob }, store) => {
-    const firstIndex = sim.trackers.world.index;
-    for (let index = 0; index < FILE_COUNT; index++) {
-      ok(sim.trackers.world.run('owner', 'edit_tree', { group_id: 'g', path: `new-${index}`, to: null }));
-      sim.trackers.onChanged();
-      sim.nowMs += 50;
-      await sim.drain();
-    }
-    await sim.rest();
+/** Makes directories in the group, one revision each. */
+async function stream(sim: Sim, { count, apartMs }: { count: number; apartMs: number }): Promise<void> {
+  for (let left = count; left > 0; left--) {
+    const path = `new-${sim.trackers.world.index}`;
+    ok(sim.trackers.world.run('owner', 'edit_tree', { group_id: 'g', path, to: null }));
+    sim.trackers.onChanged();
+    sim.nowMs += apartMs;
+    await sim.drain();
+  }
+}
 
-    const reportsPerFolder = (sim.trackers.world.index - firstIndex - FILE_COUNT) / sim.computers.length;
-    assert.ok(reportsPerFolder <= 8, `${reportsPerFolder} reports`);
-    for (const desk of [ann, bob, store]) assert.is(Object.keys(desk.content()).length, FILE_COUNT + 1);
+for (const apartMs of [50, 800]) {
+  test(
+    `a stream that goes on with a change every ${apartMs} ms takes one report for 32 changes, and one at its end`,
+    scriptedWithStore({ old: 'old' }, async ({ sim, ann, bob }, store) => {
+      await stream(sim, { count: 8, apartMs: 50 });
+      const firstIndex = sim.trackers.world.index;
+      await stream(sim, { count: 40, apartMs });
+      sim.nowMs += 1_000;
+      await sim.drain();
+
+      assert.is(sim.trackers.world.index - firstIndex - 40, 2 * sim.computers.length);
+      for (const desk of [ann, bob, store]) {
+        assert.is(Object.keys(desk.content()).length, 49);
+        assert.ok(desk.computer.engine!.view.isReported);
+      }
+    }),
+  );
+}
+
+test(
+  'a user who waits during a stream gets its last change and the report at once',
+  scripted({ old: 'old' }, async ({ sim, bob }) => {
+    await stream(sim, { count: 10, apartMs: 10 });
+    assert.not.equal(Object.keys(bob.content()).length, 11);
+    bob.computer.engine!.hurry();
+    await sim.drain();
+    assert.is(Object.keys(bob.content()).length, 11);
+    assert.ok(bob.computer.engine!.view.isReported);
+  }),
+);
+
+test(
+  'a stream does not defer the report that a copy is gone',
+  scriptedWithStore({ old: 'old' }, async ({ sim, ann, bob }, store) => {
+    const copies = () => new TestFolder(sim.trackers.world, 'ann').copies('old');
+    assert.equal(copies(), ['v1:3']);
+    await stream(sim, { count: 8, apartMs: 50 });
+    // The store would fetch the content again from them.
+    for (const { computer } of [ann, bob]) computer.kill();
+    store.write({ old: 'overwritten' });
+    await stream(sim, { count: 8, apartMs: 500 });
+    safety.equal(copies(), ['v1:2']);
   }),
 );
 

@@ -59,6 +59,8 @@ export class Committer {
    */
   #hasTakenOver = false;
   #syncingSinceMs: number | null = null;
+  /** The report of this run's last applied commit. */
+  #lastReport: Report | null = null;
 
   constructor(workspace: Workspace, holdings: Holdings, scanner: Scanner) {
     this.#workspace = workspace;
@@ -86,6 +88,20 @@ export class Committer {
     if (first === undefined || !this.#mayClaim()) return false;
     if (this.#holds(first) || this.#holdings.mayRelease()) return true;
     return this.#claims().held.length > 0;
+  }
+
+  /**
+   * Reports whether the trackers only underrate this folder: it has applied more, and holds at most `heldMax` further
+   * contents. A release, a trouble or a new mode is never such a report.
+   */
+  isOnlyProgress(heldMax: number): boolean {
+    const { db, contents } = this.#workspace;
+    const last = this.#lastReport;
+    if (!last || db.progress.replaced || contents.hasMoreClaimsThan(heldMax)) return false;
+    const report = this.#report();
+    const isHealthy = [last, report].every(({ state }) => state === 'up_to_date' || state === 'syncing');
+    const isSame = db.progress.reported === reportKey({ ...report, applied: last.applied, state: last.state! });
+    return isHealthy && isSame && report.applied >= last.applied && this.#claims().released.length === 0;
   }
 
   /** Sends a batch, and with it some claims. @throws MtError; then `settle` must run before the next commit. */
@@ -141,6 +157,7 @@ export class Committer {
 
     if (result.outcome === 'applied') {
       db.progress.reported = reportKey(report);
+      this.#lastReport = report;
       // The trackers ignore a reader's report, and a revision that the feed has not brought may have made this user
       // one.
       if (isPublishing || result.revision === db.progress.revision)

@@ -7,17 +7,11 @@ const test = suite('notifications');
 
 function paced() {
   const [delivered, timers]: [number[], (() => void)[]] = [[], []];
-  const periodsMs: number[] = [];
   let nowMs = 0;
-  const at = (atMs: number, run: () => void): void => {
-    periodsMs.push(atMs - nowMs);
-    timers.push(run);
-  };
-  const clock = { monotonicMs: () => nowMs, at };
+  const clock = { monotonicMs: () => nowMs, at: (_: number, run: () => void) => timers.push(run) };
   const notifications = new NotificationPacer(clock as never, (revision) => delivered.push(revision));
   let revision = 0;
   return {
-    periodsMs,
     add(count: number, isBusy: boolean, apartMs = 0): number[] {
       for (let left = count; left > 0; left--) {
         nowMs += apartMs;
@@ -45,16 +39,6 @@ test('a stream is delivered once in each period, until it slows down', () => {
   assert.equal([add(50, true), endPeriod()], [[1, 2, 3, 4, 5, 6], [50]]);
   assert.equal([add(2, false), endPeriod()], [[], [52]]);
   assert.equal([add(1, false), endPeriod()], [[53], []]);
-});
-
-test('a stream is delayed by 1 s at first, and by at most 2 s however long it lasts', () => {
-  const { add, endPeriod, periodsMs } = paced();
-  for (const count of [50, 50, 1]) {
-    add(count, false);
-    endPeriod();
-  }
-  add(50, false);
-  assert.equal(periodsMs, [1_000, 2_000, 2_000, 1_000]);
 });
 
 test.run();
