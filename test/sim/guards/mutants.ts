@@ -22,6 +22,8 @@ const PURGES = 'daemon/control/purge';
 const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const BUCKET = 'sim/bucket/seeds';
+const WRITER = 'codec/archive/writer';
+const DOUBT = 'daemon/log-in-doubt';
 
 export const MUTANTS: readonly GuardMutant[] = [
   // Data directories.
@@ -439,6 +441,91 @@ export const MUTANTS: readonly GuardMutant[] = [
     find: 'index.durably(',
     replace: 'index.transaction(',
     test: [BUCKET, 'power cut'],
+  },
+  // The log archive.
+  {
+    name: 'log archive: proof does not wait for the segment',
+    file: 'daemon/bucket/keeper/group-keeper.ts',
+    find: 'if (isCaughtUp) return contents;',
+    replace: 'return contents;',
+    test: [BUCKET, 'takes no segment'],
+  },
+  {
+    name: 'log archive: proof misses a change that the store has not read',
+    file: 'daemon/bucket/keeper/group-keeper.ts',
+    find: ' && !changed.has(hash)',
+    replace: '',
+    test: [BUCKET, 'takes no segment'],
+  },
+  {
+    name: 'log archive: proof needs no base',
+    file: 'daemon/bucket/keeper/bucket-log.ts',
+    find: ' && (this.#writer.hasBase || !this.#isBaseNeeded)',
+    replace: '',
+    test: [BUCKET, 'without an off-site copy'],
+  },
+  {
+    name: 'log archive: a backup before a gap is a base',
+    file: 'codec/archive/timeline.ts',
+    find: ' && index + 1 >= (this.#runs.at(-1)?.first ?? Infinity)',
+    replace: '',
+    test: [WRITER, 'only a backup that it continues'],
+  },
+  {
+    name: 'log archive: a revision is reported before it is archived',
+    file: 'daemon/bucket/keeper/reporter.ts',
+    find: 'if (!this.awaitsArchive) return stored;',
+    replace: 'return stored;',
+    test: [BUCKET, 'takes no segment'],
+  },
+  {
+    name: 'log archive: an archive beyond the log is not ahead',
+    file: 'cluster/node/maintenance/archive-reader.ts',
+    find: 'end.index > index || ',
+    replace: '',
+    test: [WRITER, 'goes beyond the log'],
+  },
+  {
+    name: 'log archive: an archive that contradicts the log is not ahead',
+    file: 'cluster/node/maintenance/archive-reader.ts',
+    find: ' || Buffer.compare(this.#chainAt(end.index) ?? end.chain, end.chain) !== 0',
+    replace: '',
+    test: [WRITER, 'contradicts the log'],
+  },
+  {
+    name: 'log archive: a segment is written before every place is listed',
+    file: 'codec/archive/writer.ts',
+    find: "const isActing = head.state === 'open' && ",
+    replace: 'const isActing = ',
+    test: [WRITER, 'another place is unlisted'],
+  },
+  {
+    name: 'log archive: one listing lasts forever',
+    file: 'codec/archive/writer.ts',
+    find: 'this.#isWithin(this.#listedAtMs, LISTING_MS_MAX)',
+    replace: 'this.#listedAtMs !== null',
+    test: [WRITER, 'preceded by a listing'],
+  },
+  {
+    name: 'log archive: a bucket deletes without a listing',
+    file: 'daemon/bucket/keeper/bucket-log.ts',
+    find: 'return this.#writer.requireListing(signal);',
+    replace: 'return Promise.resolve();',
+    test: [BUCKET, 'gone back to a disk image'],
+  },
+  {
+    name: 'log archive: a folder deletes while the archive is ahead',
+    file: 'daemon/folder/engine/archive/destroyer.ts',
+    find: ' || ports.isLogInDoubt?.()',
+    replace: '',
+    test: [DOUBT, 'deletes no version'],
+  },
+  {
+    name: 'log archive: a folder gives proof while the archive is ahead',
+    file: 'daemon/storage/local-content/copies.ts',
+    find: 'isLogInDoubt() ?',
+    replace: 'false ?',
+    test: [DOUBT, 'gives no proof'],
   },
   // Accounts and sessions.
   {
