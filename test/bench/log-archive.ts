@@ -3,7 +3,8 @@
 //   save      [--saves 10]   One member's saves, archived in `--backup` and in a bucket. The bucket is the harness's S3
 //             server, which delays each request by 30 ms. It needs restic.
 //   restore   [--files 100000] [--week 14000]   `mt server restore` of a backup with that many files, without and with
-//             a week's saves, each in a segment of its own: 20 people, 100 saves a day.
+//             a week's saves, each in a segment of its own: 20 people, 100 saves a day. It checks the restored files' count.
+import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -142,10 +143,14 @@ async function measureRestore(add: (name: string) => Computer, world: World): Pr
   splitSegments(directory);
   print('segments', segmentNamesIn(directory).length);
 
-  for (const end of ['backup', 'end']) {
+  const savedCount = PEOPLE * Math.ceil(Number(values.week) / PEOPLE);
+  const fileCounts = { backup: Number(values.files), end: Number(values.files) + savedCount };
+  for (const [end, fileCount] of Object.entries(fileCounts)) {
     const beganMs = performance.now();
-    await add(`until-${end}`).text('server', 'restore', backup, '--until', end);
-    print(`mt server restore --until ${end}`, (performance.now() - beganMs) / 1_000, 's');
+    const text = await add(`until-${end}`).text('server', 'restore', backup, '--until', end);
+    const tookMs = performance.now() - beganMs;
+    assert.match(text, new RegExp(`Restored .*, ${fileCount} files\\.`));
+    print(`mt server restore --until ${end}: ${fileCount} files`, tookMs / 1_000, 's');
   }
 }
 
