@@ -80,6 +80,17 @@ export class Timeline {
     if (last > (this.#end?.last ?? 0)) this.#end = { name, first, last, chain: Buffer.from(lastChain) };
   }
 
+  /** Reads a segment before the last one. If it is damaged, its entries become a gap. */
+  async scrub(segment: SegmentName, signal: AbortSignal): Promise<void> {
+    if (await this.#verify(segment, signal)) return;
+    this.#runs = this.#runs
+      .flatMap(({ first, last }) => [
+        { first, last: Math.min(last, segment.first - 1) },
+        { first: Math.max(first, segment.last + 1), last },
+      ])
+      .filter(({ first, last }) => first <= last);
+  }
+
   delete(name: string, signal: AbortSignal): Promise<void> {
     return this.#place.delete(name, signal);
   }

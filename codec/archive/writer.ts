@@ -6,6 +6,7 @@ import { backoffMs } from '../backoff.ts';
 import { MtError } from '../errors.ts';
 import { DAY_MS } from '../time.ts';
 import type { ArchivePlace, ArchiveStatus, Base, LogHead, LogSource } from './ports.ts';
+import type { SegmentName } from './segment.ts';
 import { outdatedSegments, Timeline } from './timeline.ts';
 
 /** How long a change waits for others, so that one save is one segment. */
@@ -61,6 +62,8 @@ export class ArchiveWriter {
   #lostIndex: number | null = null;
   /** The segments to delete, newest first. */
   #outdated: string[] = [];
+  /** The segments to verify: those that a restore of the newest base needs. */
+  #unscrubbed: SegmentName[] = [];
   #behindSinceMs: number | null = null;
   #problem: string | null = null;
   /** The failed steps since the start. */
@@ -195,7 +198,7 @@ export class ArchiveWriter {
     this.#onHead(head);
 
     const writeInMs = this.#writeInMs(head, isLast);
-    const isMaintaining = !isLast && (this.#isGapFillable || this.#outdated.length > 0);
+    const isMaintaining = !isLast && (this.#isGapFillable || this.#outdated.length + this.#unscrubbed.length > 0);
     const isActing = head.state === 'open' && !this.isAhead && (writeInMs === 0 || isMaintaining);
     if (this.#listedAtMs === null || (!this.#isListingFresh && (isActing || this.#isListingWanted))) {
       await this.#list(timeline);
@@ -206,6 +209,7 @@ export class ArchiveWriter {
 
     if (writeInMs === 0) await this.#append(timeline, head, headAtMs);
     else if (this.#isGapFillable) await this.#fillGap(timeline);
+    else if (this.#unscrubbed.length > 0) await this.#scrubNext(timeline);
     else await this.#deleteOldest(timeline);
     this.#problem = null;
     return 0;
@@ -225,6 +229,7 @@ export class ArchiveWriter {
     this.#listedAtMs = null;
     this.#fullyListedAtMs = null;
     this.#outdated = [];
+    this.#unscrubbed = [];
     this.#timeline = new Timeline(cluster_id, this.#options.open(cluster_id));
     return this.#timeline;
   }
@@ -245,6 +250,8 @@ export class ArchiveWriter {
       this.#outdated = outdatedSegments(all, bases)
         .map(({ name }) => name)
         .reverse();
+      const baseIndex = bases.length > 0 ? Math.max(...bases.map(({ index }) => index)) : Infinity;
+      this.#unscrubbed = all.filter(({ last }) => last > baseIndex && last < this.#archivedIndex);
       this.#fullyListedAtMs = beganMs;
     }
     // If this took over a minute, as a week's segments can, a short listing follows.
@@ -272,6 +279,14 @@ export class ArchiveWriter {
     const segment = await this.#options.source.read(first - 1, last, signal);
     if (segment === null) this.#lostIndex = first;
     else await timeline.put(segment, signal);
+  }
+
+  /** A failure drops the rest until the next day, as in `#deleteOldest`. */
+  async #scrubNext(timeline: Timeline): Promise<void> {
+    const rest = this.#unscrubbed;
+    this.#unscrubbed = [];
+    await timeline.scrub(rest.pop()!, this.#stopped.signal);
+    this.#unscrubbed = rest;
   }
 
   /** A failure drops the rest until the next day, so that a place that refuses deletions is not asked all the time. */

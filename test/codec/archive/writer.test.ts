@@ -220,6 +220,26 @@ test('a deleted segment is written again within a day, and a deleted archive beg
   assert.equal([world.ranges, world.writer.status.needs_base], ['9-9', true]);
 });
 
+test('a damaged segment after the newest base is written again, or else a new base is needed', async () => {
+  const world = await started();
+  await saveTimes(world, 4);
+  const damage = (at: number) => world.objects.set(world.names[at]!, Buffer.from('damaged'));
+  damage(1);
+  damage(3);
+  world.clock.jump(DAY_MS);
+  await world.save();
+  assert.equal([world.reachFrom(3), world.writer.hasBase], [8, true]);
+
+  damage(2);
+  world.log.dropBefore(7);
+  await world.start();
+  assert.equal([world.writer.hasBase, world.writer.status.needs_base], [false, true]);
+  world.backUp();
+  world.takeRequests();
+  await world.start();
+  assert.equal([world.writer.hasBase, world.takeRequests()], [true, 'list get']);
+});
+
 test('a segment is deleted once it ends before the bases of seven days, unless it is the newest', async () => {
   const world = await started();
   for (let count = 0; count < 9; count++) {
