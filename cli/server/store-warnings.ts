@@ -73,6 +73,8 @@ export async function withStoreWarnings(
   ]);
 
   const received = folders?.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
+  // The archive lists those files. Moving them out before the restore would take their only copy from the team.
+  const isAhead = status.warnings.some(({ code }) => code === 'LOG_AHEAD');
   return {
     ...status,
     store: store && {
@@ -89,7 +91,7 @@ export async function withStoreWarnings(
       // The store reports its path without symlinks.
       ...(isDirectory ? writeBackWarnings(shown?.path ?? store.path) : []),
       ...droppedWarnings(droppedGroups(teamGroups, received)),
-    ],
+    ].filter(({ code }) => !isAhead || code !== 'STORE_UNLISTED'),
   };
 }
 

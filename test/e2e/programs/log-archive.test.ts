@@ -10,7 +10,7 @@ import type { LogArchive } from '../../../codec/tracker/health.ts';
 import { bucketFlags } from '../../harness/bucket-team.ts';
 import { whyNo } from '../../harness/gateway.ts';
 import { writeFiles } from '../../harness/offsite.ts';
-import { POLL, type Team, withTeam } from '../../harness/recovery-team.ts';
+import { POLL, publish, type Team, withTeam } from '../../harness/recovery-team.ts';
 import { S3Server } from '../../harness/s3-server.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Computer, onLoopback } from '../../harness/server.ts';
@@ -221,6 +221,38 @@ story('the archive has no content, a purge leaves it alone, and only the server 
   assert.ok(isArchived(backups, 'salaries.txt'));
   safety.not.match(read().join(), /a secret content|pw-ann/);
   for (const path of [directory, server.state('server')]) safety.is(statSync(path).mode & 0o077, 0, path);
+});
+
+story("a disk image without the store's directory is restored with a file that was freed later", null, async (team) => {
+  const { server } = team;
+  const backups = server.path('backups');
+  await found(team, '--store', server.path('stored'));
+  await server.ok('create_group', 'lab', '--team');
+  await server.text('trackerd', 'groups', 'store', 'lab');
+  const bob = await team.member('bob');
+  await publish(bob, { 'plan.txt': 'first' });
+  await server.ok('server', 'stop');
+  const revert = takeImage(server, server.state());
+  await server.ok('server', 'start');
+  await publish(bob, { 'scan.pdf': 'freed' });
+  await bob.ok('free', 'lab', 'scan.pdf');
+  await server.ok('server', 'stop');
+
+  revert();
+  await server.ok('server', 'start');
+  const socket = server.state('store', 'ctl.sock');
+  const isFound = async () =>
+    (await server.mt('sync', 'lab', '--json', '--socket', socket)).stdout.includes('scan.pdf');
+  await until('the store has found the file', isFound, POLL);
+  safety.not.ok((await server.status()).warnings.some(({ code }) => code === 'STORE_UNLISTED'));
+  await server.ok('server', 'stop');
+
+  const daily = readdirSync(backups).find((name) => name.endsWith('daily.backup'))!;
+  await server.ok('server', 'restore', join(backups, daily), '--replace');
+  await server.ok('server', 'start', '--store', server.path('stored'));
+  await server.ok('server', 'open');
+  await server.ok('login', 'ann', 'pw-ann');
+  await team.expectServed('freed', 'scan.pdf');
 });
 
 story('a disk image that includes --backup is noticed by the bucket', whyNo('restic'), async (team) => {
