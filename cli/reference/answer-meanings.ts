@@ -326,6 +326,7 @@ export const ANSWER_MEANINGS: Readonly<Record<string, string>> = {
   'free.kept.reason': 'Why it stays, for people',
   kept_more: 'How many more stay',
   'free.single_copy': 'The freed files that only one computer has now',
+  'free.is_in_bucket': "Present if those are all in the server's bucket",
   'mount.url': 'The WebDAV address on this computer',
   'mount.directory': 'The mount point; null if nothing is mounted',
   'mount.revision': 'The revision that it shows; null for the newest files',

@@ -6,12 +6,14 @@ import { formatSize, plural } from './numbers.ts';
 const LISTED_MAX = 5;
 
 /** Returns a summary, and then each reason for keeping files, with its paths. */
-export function freedText({ freed, files, kept, kept_more = 0, single_copy }: FreeResult): string[] {
+export function freedText({ freed, files, kept, kept_more = 0, single_copy, is_in_bucket }: FreeResult): string[] {
+  const singles = single_copy?.files ?? 0;
+  const place = is_in_bucket && singles === files ? 'in the bucket' : 'on other computers';
   const count = kept.length + kept_more;
   const stay = count === 0 ? '' : ` ${plural(count, 'path stays', 'paths stay')} on this computer.`;
   const summary =
     files > 0
-      ? `Freed ${formatSize(freed)}: ${plural(files, 'file is', 'files are')} now only on other computers.`
+      ? `Freed ${formatSize(freed)}: ${plural(files, 'file is', 'files are')} now only ${place}.`
       : `Nothing was freed.${count === 0 ? ' This computer had no files there.' : ''}`;
   const reasons = [...new Set(kept.map(({ reason }) => reason))].map((reason) => {
     const rows = kept.filter((row) => row.reason === reason);
@@ -19,7 +21,9 @@ export function freedText({ freed, files, kept, kept_more = 0, single_copy }: Fr
     const paths = rows.slice(0, LISTED_MAX).map(({ path }) => path);
     return `${paths.join(', ')}${more}: ${reason}.`;
   });
-  const singles = single_copy?.files ?? 0;
   const which = singles === files ? (files === 1 ? 'it' : 'each') : `${singles} of them`;
-  return [summary + stay, ...(singles > 0 ? [`Only one copy of ${which} remains.`] : []), ...reasons];
+  const lines = [summary + stay];
+  if (singles > 0 && !is_in_bucket) lines.push(`Only one copy of ${which} remains.`);
+  else if (singles > 0 && singles < files) lines.push(`The bucket has the only copy of ${which}.`);
+  return [...lines, ...reasons];
 }

@@ -27,6 +27,8 @@ const freedSchema = v.strictObject({
   kept_more: v.optional(countSchema),
   /** The freed files that only one computer has now. Absent if the trackers did not respond. */
   single_copy: v.optional(v.strictObject(amountEntries)),
+  /** Every single copy is in the server's bucket. */
+  is_in_bucket: v.optional(v.literal(true)),
 });
 /** The result of `mt free`: how much was evicted from this disk, and which files stayed and why. */
 export type FreeResult = v.InferOutput<typeof freedSchema>;

@@ -93,12 +93,14 @@ export class FreeOperation {
 
     const more = kept.length - KEPT_LISTED_MAX;
     const single_copy = await this.#withOneCopy(gone, client);
+    const isInBucket = Boolean(single_copy?.files) && (await this.#hasBucketEverySingleCopy(client));
     return {
       freed,
       files: gone.length,
       kept: kept.slice(0, KEPT_LISTED_MAX),
       ...(more > 0 && { kept_more: more }),
       ...(single_copy && { single_copy }),
+      ...(isInBucket && { is_in_bucket: true }),
     };
   }
 
@@ -121,6 +123,18 @@ export class FreeOperation {
       throw error;
     }
     return { files: single.length, size: single.reduce((sum, { size }) => sum + size, 0) };
+  }
+
+  async #hasBucketEverySingleCopy(client: TrackerClient): Promise<boolean> {
+    const { signal, timeoutMs } = this.#waiting;
+    const params = { group_id: this.#engine.record.groupId, path: '' };
+    try {
+      const { single_copy, in_bucket } = await client.read('directory_totals', params, { signal, timeoutMs });
+      return in_bucket?.files === single_copy.files;
+    } catch (error) {
+      if (isMtError(error)) return false;
+      throw error;
+    }
   }
 
   #addUnhashed(path: string): void {

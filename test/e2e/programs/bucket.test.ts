@@ -163,7 +163,7 @@ story('check names damage, the store cannot be dropped unasked, and forget needs
   const [key] = (await storeKeys(access)).filter((name) => name !== 'owner');
   writeFiles(bob.path('Team'), { freed: 'only in the bucket' });
   await team.settle();
-  await bob.ok('free', 'lab', 'freed');
+  assert.is((await bob.text('free', 'lab', 'freed')).trim(), 'Freed 18 B: 1 file is now only in the bucket.');
   const shown = await until('the folder names the bucket', async () => {
     const text = await bob.text('sync', 'lab');
     return text.includes('1 file (18 B) is in the bucket, and on no computer.') && text;
