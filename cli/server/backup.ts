@@ -3,7 +3,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { formatLogTime } from '../../codec/archive/until.ts';
 import { fingerprintOf } from '../../codec/auth/identity.ts';
 import { GATEWAY_CERTIFICATE_FILES } from '../../codec/control/acme.ts';
@@ -132,6 +132,8 @@ interface Restored {
 /** What an off-site restore has put on this computer. */
 interface RestoredFiles {
   readonly folderSteps: FolderSteps;
+  /** What else to do before the server is opened. */
+  readonly laterSteps: readonly string[];
   /** The directory that contains the store's groups. */
   readonly storeDirectory?: string | undefined;
   /** The bucket of the recovery file, which a person edits after the bucket has moved or its key was revoked. */
@@ -161,7 +163,11 @@ export async function restoreServer(request: RestoreRequest) {
 
   const { restored, options } = result;
   const { counts, alone, suspended_links, log_entries, log_ends_at } = restored;
-  const steps = remainingSteps(restored, options, daemon, files);
+  const steps = remainingSteps(restored, { options, here: daemon, files, aside });
+  if (alone)
+    steps.push(
+      'The server is closed, so members see an outage. Unless this is a rehearsal, let them in: mt server open',
+    );
   if (aside) steps.push(`Delete the replaced server's data in ${aside} once you need nothing from it. It has secrets.`);
   const warning = [restored.warning ?? [], log.warnings].flat().join(' ');
   const text = [
@@ -249,11 +255,18 @@ export function requireNoServerData(): void {
   );
 }
 
+interface StepContext {
+  readonly options: ServerOptions;
+  readonly here: RunningDaemonInfo | null;
+  readonly files: RestoredFiles | undefined;
+  /** Where `--replace` has put the old server's data. */
+  readonly aside: string | null;
+}
+
+/** Returns the steps before the server is opened. */
 function remainingSteps(
   { server, alone, suspended_links, access_steps, log_ends_at }: Restored,
-  options: ServerOptions,
-  here: RunningDaemonInfo | null,
-  files: RestoredFiles | undefined,
+  { options, here, files, aside }: StepContext,
 ): string[] {
   const isNew = ({ group_id }: { group_id: string }): boolean =>
     !here?.folders.some((folder) => folder.group_id === group_id);
@@ -284,15 +297,23 @@ function remainingSteps(
   const end = formatLogTime(log_ends_at);
   return [
     ...steps,
-    'Uploads that no other computer had fetched are only on the old server. If it has survived, run mt gateway --spooled --copy-to uploads there, and put those files into their groups again. Review them first: some may have been deleted or replaced since.',
+    uploadsStep(aside),
     'Browsers log in again, and WebDAV apps need new app passwords.',
     ...access_steps,
     `Repeat what else has withdrawn access after ${end}: removals from groups, roles, passwords, revoked links and invitations, purges.`,
     'Retire again each computer that was retired after that, such as a stolen one. Until then it has its access back.',
-    ...(alone
-      ? ['The server is closed, so members see an outage. Unless this is a rehearsal, let them in: mt server open']
-      : []),
+    ...(files?.laterSteps ?? []),
   ];
+}
+
+/** After `--replace`, the old spool is in `aside`, and this server's is empty. */
+function uploadsStep(aside: string | null): string {
+  const moved = aside && join(aside, basename(defaultGatewayDir()));
+  const where =
+    moved && existsSync(moved)
+      ? `in the replaced server's data. Run mt gateway --spooled --data-dir ${shellWord(moved)} --copy-to uploads`
+      : 'on the old server. If it has survived, run mt gateway --spooled --copy-to uploads there';
+  return `Uploads that no other computer had fetched are only ${where}, and put those files into their groups again. Review them first: some may have been deleted or replaced since.`;
 }
 
 function addressStep(options: ServerOptions): string {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseSegmentName } from '../../codec/archive/segment.ts';
 import { formatUntil, type Until } from '../../codec/archive/until.ts';
-import type { BucketAccess } from '../../codec/control/bucket.ts';
+import type { BucketAccess, BucketTask } from '../../codec/control/bucket.ts';
 import type { BackupFacts } from '../../codec/control/server-backup.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
@@ -15,7 +15,12 @@ import { runOneShot } from './one-shot.ts';
 import { runMt } from './run-mt.ts';
 import { bucketAddressOf } from './store.ts';
 
-export interface GatherRequest {
+interface Caller {
+  readonly signal: AbortSignal;
+  note(sentence: string): void;
+}
+
+export interface GatherRequest extends Caller {
   /** The backup, absolute. */
   readonly file: string;
   readonly until: Until;
@@ -23,7 +28,6 @@ export interface GatherRequest {
   readonly bucket?: BucketAccess | null;
   /** Uses no directory, since the paths of another server mean nothing here. */
   readonly isBucketOnly?: boolean;
-  readonly signal: AbortSignal;
 }
 
 /** The segments of a backup's timeline, in directories. Disposing deletes those that were fetched from the bucket. */
@@ -53,8 +57,8 @@ export async function gatherLog(request: GatherRequest): Promise<GatheredLog> {
   const dispose = (): void => void (fetched && rmSync(fetched, { recursive: true, force: true }));
   let hasBucketLog = false;
   try {
-    const task = { op: 'log', cluster_id, from_index: commit, directory: fetched } as const;
-    const listed = access && (await runOneShot({ ...task, access }, signal));
+    const listed =
+      access && (await readBucketLog({ access, cluster_id, from_index: commit, directory: fetched }, request));
     names.push(...(listed?.segments ?? []), ...(listed?.damaged ?? []));
     hasBucketLog = listed !== null;
   } catch (error) {
@@ -88,6 +92,12 @@ export async function requireUsableLog(file: string, { flags }: GatheredLog, sig
   await runMt(['trackerd', 'extend_backup', file, ...flags], { signal });
 }
 
+/** Says first what it waits for, since a silent bucket takes two minutes to fail. @throws MtError */
+function readBucketLog(task: Omit<Extract<BucketTask, { op: 'log' }>, 'op'>, caller: Caller) {
+  caller.note(`Reading the log archive in ${task.access.address}.`);
+  return runOneShot({ op: 'log', ...task }, caller.signal);
+}
+
 /** Returns the bucket that may have the log. One that the store had left before the backup has none. */
 function bucketOf({ server }: BackupFacts, named: BucketAccess | null | undefined): BucketAccess | null {
   if (!server?.bucket) return named ?? null;
@@ -96,18 +106,18 @@ function bucketOf({ server }: BackupFacts, named: BucketAccess | null | undefine
 }
 
 /** Returns why the former timeline may have changes that the restore did not see, as a sentence; otherwise null. */
-export async function doubtAbout(former: FormerTimeline, signal: AbortSignal): Promise<string | null> {
+export async function doubtAbout(former: FormerTimeline, caller: Caller): Promise<string | null> {
   const { cluster_id, last_index, directories } = former;
   const listings = directories.map(namesIn).filter((names) => names !== null);
   if (former.has_bucket) {
     const access = readDocument('bucket');
     if (access === null) return "The old server's log archive is in a bucket whose keys this server lacks";
     try {
-      const task = { op: 'log', access, cluster_id, from_index: last_index + 1, directory: null } as const;
-      const { segments, damaged } = await runOneShot(task, signal);
+      const task = { access, cluster_id, from_index: last_index + 1, directory: null };
+      const { segments, damaged } = await readBucketLog(task, caller);
       listings.push([...segments, ...damaged]);
     } catch (error) {
-      if (signal.aborted || !isMtError(error)) throw error;
+      if (caller.signal.aborted || !isMtError(error)) throw error;
       return `The old server's log archive cannot be read: ${error.message}`;
     }
   }

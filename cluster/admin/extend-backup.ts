@@ -33,8 +33,15 @@ export const extendBackup: Subcommand = {
     const plan = await LogPlan.read(file, logRequestOf(values, env));
 
     if (values.output === undefined && plan.refusal) throw plan.refusal;
-    const warnings = values.output === undefined ? [] : await writeUsablePart(file, plan, values.output);
-    const facts: BackupFacts = { ...position, has_key: saved.pem !== null, server: saved.server, warnings };
+    const part = values.output === undefined ? null : await writeUsablePart(file, plan, values.output);
+    const warnings = part?.warnings ?? [];
+    const facts: BackupFacts = {
+      ...position,
+      has_key: saved.pem !== null,
+      server: saved.server,
+      warnings,
+      ...(part && { written: { log_entries: part.found.commit - position.commit, log_ends_at: part.found.lastAt } }),
+    };
     // The server's part has secrets.
     process.stdout.write(values.json ? `${JSON.stringify(facts)}\n` : warnings.map((line) => `${line}\n`).join(''));
   },
@@ -93,17 +100,22 @@ export async function readExtendedBackup(file: string, request: LogRequest, copy
   return { file: extended, found, saved, appendedCount: found.commit - commit, warnings: plan.warnings };
 }
 
-/** Writes the backup with the entries before any obstacle. @returns the warnings. */
-async function writeUsablePart(file: string, plan: LogPlan, output: string): Promise<string[]> {
+/** Writes the backup with the entries before any obstacle. */
+async function writeUsablePart(
+  file: string,
+  plan: LogPlan,
+  output: string,
+): Promise<Pick<ExtendedBackup, 'found' | 'warnings'>> {
   try {
     writeCopy(file, plan, output);
-    await inspect(output, file);
+    const warnings = plan.refusal ? [`${plan.refusal.message}. Later changes are left out.`] : [];
+    return { found: await inspect(output, file), warnings };
   } catch (error) {
     if (!(error instanceof ApplyError)) throw error;
     writeCopy(file, null, output);
-    return [`${error.message}. The changes after the backup are left out.`];
+    const warnings = [`${error.message}. The changes after the backup are left out.`];
+    return { found: await inspect(output, file), warnings };
   }
-  return plan.refusal ? [`${plan.refusal.message}. Later changes are left out.`] : [];
 }
 
 function writeCopy(file: string, plan: LogPlan | null, copy: string): void {

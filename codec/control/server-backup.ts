@@ -49,4 +49,6 @@ export interface BackupFacts {
   readonly server: ServerBackup | undefined;
   /** With `--output`: why later changes are left out. */
   readonly warnings: readonly string[];
+  /** With `--output`: how far the written backup reaches. */
+  readonly written?: { readonly log_entries: number; readonly log_ends_at: number };
 }

@@ -42,7 +42,7 @@ A restored server is closed. First repeat each removal and purge that came after
   /** @throws MtError NEEDS_ATTENTION if the log archive may have changes that the tracker lacks. */
   async #requireNoDoubt(mark: ClosedMark): Promise<void> {
     if (mark.cause === 'restored') {
-      const doubt = await doubtAbout(mark.former, this.signal);
+      const doubt = await doubtAbout(mark.former, { signal: this.signal, note: (sentence) => this.note(sentence) });
       if (doubt === null) return;
       throw new MtError(
         'NEEDS_ATTENTION',
@@ -55,7 +55,7 @@ A restored server is closed. First repeat each removal and purge that came after
     throw new MtError(
       'NEEDS_ATTENTION',
       `The server stays closed. ${doubt}`,
-      'Stop it, and restore its newest backup with --replace. To open it without those changes, add --yes.',
+      'Stop it, and restore its newest backup or off-site copy with --replace. To open it without those changes, add --yes.',
     );
   }
 }

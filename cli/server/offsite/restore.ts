@@ -3,7 +3,7 @@
 
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatUntil, parseUntil, type Until } from '../../../codec/archive/until.ts';
+import { formatLogTime, formatUntil, parseUntil, type Until } from '../../../codec/archive/until.ts';
 import type { BackupFacts } from '../../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
@@ -97,7 +97,7 @@ export interface OffsiteRestoreResult {
   readonly missing: number;
   readonly set_aside: number;
   readonly groups: readonly RestoredGroup[];
-  /** Absent with `--files-only`. */
+  /** Absent with `--files-only`, unless the store is in a bucket. */
   readonly log_entries?: number;
   readonly log_ends_at?: number;
   readonly steps: readonly string[];
@@ -145,8 +145,14 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
     const file = join(scratch, BACKUP_FILE);
     const hasLog = !isFilesOnly || job.document.format === 3;
     const bucket = store && accessOf(store);
-    using log = hasLog ? await gatherLog({ file, until, bucket, isBucketOnly: isFilesOnly, signal }) : null;
-    if (!isFilesOnly) await requireUsableLog(file, log!, signal);
+    using log = hasLog
+      ? await gatherLog({ file, until, bucket, isBucketOnly: isFilesOnly, signal, note: request.note })
+      : null;
+    const isChosenByTime = request.copyId === undefined && begun === null && copy !== catalog.copies[0];
+    if (!isFilesOnly)
+      await requireUsableLog(file, log!, signal).catch((error: unknown) => {
+        throw isChosenByTime ? withCopyAdvice(error, copy) : error;
+      });
     unmarkDeletedGroups(job);
     requireFreeSpace(job);
 
@@ -157,7 +163,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
     replaceFileSync(join(progress, 'copy'), copy.id, { isDurable: true });
     const groups: RestoredGroup[] = [];
     for (const group of job.document.groups) groups.push(await restoreGroup(job, inventory, group));
-    if (isFilesOnly && log) await fetchBucket(job, log, groups);
+    const exported = isFilesOnly && log ? await fetchBucket(job, log, groups) : {};
     await syncRecursively(directory);
 
     const server = isFilesOnly ? { steps: [] } : await installServer(job, log!, variables.RESTIC_REPOSITORY!);
@@ -170,6 +176,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRe
       missing: total('missing'),
       set_aside: total('set_aside'),
       groups,
+      ...exported,
       ...server,
     };
   });
@@ -192,11 +199,22 @@ function copyBefore({ copies }: Catalog, until: Until): string | undefined {
   throw new MtError('PATH_NOT_FOUND', message, 'See the copies: mt offsite list --recovery FILE');
 }
 
+/** Completes a refusal's advice: any `--until` but a time would take the newest copy, which the user has avoided. */
+function withCopyAdvice(error: unknown, copy: Copy): unknown {
+  if (!isMtError(error) || error.suggestion === undefined) return error;
+  const advice = `${error.suggestion} Add --copy ${shortId(copy)} too, or the newest copy is restored instead.`;
+  return new MtError(error.code, error.message, advice);
+}
+
 /** Formats the result of `mt offsite restore`, with the steps that remain. */
 export function restoredText(result: OffsiteRestoreResult, columns: number): string {
   const { copy_id, at, groups, log_entries = 0, log_ends_at, steps } = result;
   const lines = [`Restored the copy ${copy_id} of ${formatTime(at)}.`];
-  if (log_ends_at !== undefined) lines.push(...wrap(logEndText({ log_entries, log_ends_at }), columns));
+  if (log_ends_at !== undefined) {
+    const isFilesOnly = steps.length === 0;
+    const filesText = `The bucket's files are those of ${formatLogTime(log_ends_at)}, when the log ends.`;
+    lines.push(...wrap(isFilesOnly ? filesText : logEndText({ log_entries, log_ends_at }), columns));
+  }
   for (const { group_id, path, missing, set_aside, set_aside_in, in_bucket } of groups) {
     const place = path ?? (in_bucket === undefined ? null : "the store's bucket");
     lines.push(`${group_id} ${place ? `is in ${place}` : 'has no folder in this copy'}.`);
@@ -238,8 +256,9 @@ async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup):
 /**
  * Exports the store's bucket as its archived log lists it, and updates the results of its groups. It goes apart from
  * any folder of a member.
+ * @returns where the log ends.
  */
-async function fetchBucket(job: Job, log: GatheredLog, groups: RestoredGroup[]): Promise<void> {
+async function fetchBucket(job: Job, log: GatheredLog, groups: RestoredGroup[]): Promise<BackupFacts['written']> {
   if (job.store === null) {
     const advice = 'Name the recovery file that mt server start wrote when the store moved there.';
     throw new MtError('INVALID_ARGUMENT', `The files are in a bucket, and ${job.recoveryFile} lacks its key`, advice);
@@ -247,7 +266,7 @@ async function fetchBucket(job: Job, log: GatheredLog, groups: RestoredGroup[]):
   const extended = join(job.scratch, 'extended');
   makePrivateDirectory(extended);
   const words = ['extend_backup', join(job.scratch, BACKUP_FILE), `--output=${join(extended, BACKUP_FILE)}`];
-  const { warnings } = await runMt<BackupFacts>(['trackerd', ...words, ...log.flags], { signal: job.signal });
+  const { warnings, written } = await runMt<BackupFacts>(['trackerd', ...words, ...log.flags], { signal: job.signal });
   for (const warning of warnings) job.warn(warning);
   using inventory = new Inventory(extended);
   await inventory.load(job.signal);
@@ -264,6 +283,7 @@ async function fetchBucket(job: Job, log: GatheredLog, groups: RestoredGroup[]):
     job.warn(
       `${plural(exported.unlisted, 'content')} that the log does not list can be found in ${join(directory, '+unlisted')}`,
     );
+  return written;
 }
 
 async function restoreFolder(
@@ -398,23 +418,21 @@ async function installServer(job: Job, log: GatheredLog, address: string) {
     groups.filter(({ folder }) => folder).map((group) => [group.group_id, stepsOf(job, group)]),
   );
   const storeDirectory = groups.some(({ store_folder }) => store_folder) ? job.directory : undefined;
+  const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
+  const laterSteps = [
+    'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
+    'In groups that you do not manage, do that as an operator: mt operator forget <user_id> <computer>',
+    `Unless this is a rehearsal, resume the copies${log.facts.server?.offsite ? '' : ', with --ping if you had it'}: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
+  ];
   const { json } = await restoreServer({
     file: join(job.scratch, BACKUP_FILE),
     log,
     isReplacing: job.isReplacing,
     daemon: job.daemon,
-    files: { folderSteps, storeDirectory, bucket: job.store && accessOf(job.store) },
+    files: { folderSteps, laterSteps, storeDirectory, bucket: job.store && accessOf(job.store) },
   });
   if (json.warning) job.warn(json.warning);
-
-  const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
-  const steps = [
-    ...json.steps,
-    'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
-    'In groups that you do not manage, do that as an operator: mt operator forget <user_id> <computer>',
-    `Unless this is a rehearsal, resume the copies${hasDocument('offsite-restored') ? '' : ', with --ping if you had it'}: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
-  ];
-  return { log_entries: json.log_entries, log_ends_at: json.log_ends_at, steps };
+  return { log_entries: json.log_entries, log_ends_at: json.log_ends_at, steps: json.steps };
 }
 
 function stepsOf(job: Job, group: CopiedGroup): string[] {

@@ -11,6 +11,8 @@ import { SNAPSHOTS_DEFAULT } from '../../../cluster/node/base/settings.ts';
 import { makeBackup } from '../../../cluster/persistence/backup.ts';
 import { chooseEntries, type IntactSegment, usableEnds } from '../../../cluster/persistence/segment-choice.ts';
 import { decodeCommand } from '../../../cluster/state/log/commands.ts';
+import { Group } from '../../../cluster/state/model/records.ts';
+import { RecordStorage } from '../../../cluster/state/storage/record-storage.ts';
 import { type EncodedSegment, encodeSegment, type SegmentEntry } from '../../../codec/archive/segment.ts';
 import { parseUntil } from '../../../codec/archive/until.ts';
 import type { MtError } from '../../../codec/errors.ts';
@@ -117,6 +119,16 @@ test('the result is exact, and a missing, cut or contradicting segment stops it 
     safety.match(await restore([a, c], c.name), 'does not continue');
     safety.is(await restore([a, c], 'backup'), '0 groups');
     safety.match(await restore([a, b, c], '1h'), 'Use an older backup');
+
+    // A bug in the rules: the last entry cannot be applied.
+    const { insert } = RecordStorage.prototype;
+    using _ = { [Symbol.dispose]: () => void Object.assign(RecordStorage.prototype, { insert }) };
+    RecordStorage.prototype.insert = function (record) {
+      if (record instanceof Group && record.id === 'c') throw new Error('a bug');
+      insert.call(this, record);
+    };
+    safety.match(await restore([a, b, c]), new RegExp(`entry ${last} .* cannot be applied.* --until ${b.name}`));
+    safety.is(await restore([a, b, c], b.name), '2 groups');
   } finally {
     await cluster.stop();
   }

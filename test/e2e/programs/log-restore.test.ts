@@ -11,6 +11,11 @@ import { testOrSkip } from '../../harness/skip.ts';
 import { StoredTeam } from '../../harness/stored-team.ts';
 import { until } from '../../harness/until.ts';
 
+interface Restored {
+  readonly log_entries: number;
+  readonly steps: readonly string[];
+}
+
 const test = suite('a restore with the log archive');
 
 test(
@@ -41,8 +46,11 @@ test(
     await server.fails('DATA_DIR_LOCKED', 'server', 'restore', 'lab.backup', '--replace');
     await server.ok('server', 'stop');
 
-    const restored = await server.ok<{ log_entries: number }>('server', 'restore', 'lab.backup', '--replace');
+    const restored = await server.ok<Restored>('server', 'restore', 'lab.backup', '--replace');
     assert.ok(restored.log_entries > 0);
+    const [, spool] = /mt gateway --spooled --data-dir (\S+)/.exec(restored.steps.join('\n')) ?? [];
+    safety.match(spool, 'replaced-');
+    await server.ok('gateway', '--spooled', '--data-dir', spool!, '--copy-to', 'uploads');
     await server.ok('server', 'start');
     const { is_closed, warnings } = await server.status();
     safety.ok(is_closed && warnings.some(({ code }) => code === 'SERVER_CLOSED'));
@@ -99,6 +107,8 @@ testOrSkip(
     await server.ok('offsite', 'start', server.path('repository'), '--recovery', 'lab.recovery');
     await server.mt('offsite', 'run');
 
+    await server.ok('offsite', 'run');
+    const copiedAt = new Date().toISOString();
     await save({ 'plan.txt': 'garbled' });
     await server.ok('rewind', 'lab', '--to', 'good', '--yes');
     await team.settle();
@@ -110,7 +120,9 @@ testOrSkip(
     await server.ok('server', 'stop');
 
     const expectRestored = async (expected: Record<string, string>, ...words: string[]): Promise<void> => {
-      await server.ok(...words, '--replace');
+      const { steps } = await server.ok<Restored>(...words, '--replace');
+      // Only deleting the replaced data comes later.
+      safety.match(steps.at(-2), 'mt server open');
       await server.ok('server', 'start');
       await server.ok('server', 'open');
       await team.settle();
@@ -126,6 +138,15 @@ testOrSkip(
     await team.settle();
     await server.ok('server', 'stop');
     await expectRestored({ 'plan.txt': 'good', 'second.pdf': 'scan' }, 'server', 'restore', 'second.backup');
+
+    // With a newer copy, the advice for a gap must still lead to the copy that the time has chosen.
+    await server.ok('offsite', 'start', server.path('repository'), '--recovery', 'lab.recovery');
+    await server.mt('offsite', 'run');
+    await server.ok('server', 'stop');
+    for (const log of readdirSync(server.path('Backups')).filter((name) => name.endsWith('.log')))
+      for (const name of readdirSync(server.path('Backups', log))) writeFileSync(server.path('Backups', log, name), '');
+    const words = ['offsite', 'restore', 'lab.recovery', 'earlier', '--replace', '--until', copiedAt];
+    safety.match(await server.fails('INTEGRITY', ...words), /--until backup\. Add --copy \w{8} too/);
   }),
 );
 
