@@ -723,7 +723,7 @@ test("an owner's uploads pass to the next owner, and leave that spool even if th
   );
 });
 
-test('a link that follows its path ends when the path is deleted or moved away, and outlives a save', () => {
+test('a link that is not live ends with its entry or at a move of its directory, but the link to a file follows it', () => {
   const links = {
     directory: { path: 'pub', mode: 'newest' },
     upload: { path: 'pub', mode: 'upload' },
@@ -739,10 +739,10 @@ test('a link that follows its path ends when the path is deleted or moved away, 
       all,
     ],
     ['file deleted', (ann) => ann.commit([ann.remove('pub/a')]), ['directory', 'upload', 'fixed']],
-    ['file moved', (ann) => ann.commit([ann.move('pub/a', 'b')]), ['directory', 'upload', 'fixed']],
+    ['file moved', (ann) => ann.commit([ann.move('pub/a', 'b')]), all],
     ['deleted', (_ann, world) => ok(world.run('ann', 'remove_directory', { ...G, path: 'pub' })), ['fixed']],
-    ['moved', (ann) => ann.commit([ann.move('pub', 'old')]), ['fixed']],
-    ['exchanged', (ann) => ann.commit([ann.move('pub', 'old'), ann.move('hr', 'pub')]), ['fixed']],
+    ['moved', (ann) => ann.commit([ann.move('pub', 'old')]), ['file', 'fixed']],
+    ['exchanged', (ann) => ann.commit([ann.move('pub', 'old'), ann.move('hr', 'pub')]), ['file', 'fixed']],
   ];
   for (const [name, change, alive] of cases) {
     const { world, ann } = team();
