@@ -265,7 +265,9 @@ runSideBySide("the manual's commands", [
         async () => (await visitor.status(rest.slice(gateway.url.length))) === 410,
         { everyMs: 100 },
       );
-      await d.ok('leave_group', '--yes');
+      // The linked versions are lost, while the files stay in the group. A deleted file would only be left out.
+      d.write({ 'zz.txt': 'a second version', 'zz-bundle/inner': 'second' });
+      for (const name of ['zz.txt', 'zz-bundle']) await d.upload(d.path(name), '--replace');
       await expectRefusal(410);
       for (const command of commandsOf('resume')) {
         safety.is.not(await shell.resume(command, `${gateway.url}/f/${link.secret}/r1/all.zip`), 0);
