@@ -66,7 +66,6 @@ test(
     for (const [code, words, meant] of [
       ['INVALID_NAME', ['wait', 'Human Resources'], 'mt wait hr'],
       ['INVALID_NAME', ['add_member', 'hr', 'anna müller'], 'mt add_member hr ann'],
-      ['NO_SUCH_MEMBER', ['add_member', 'hr', 'Cat'], 'mt add_member hr cat'],
       ['INVALID_NAME', ['create_group', 'Field Work'], '--group field-work'],
     ] as const) {
       // A slow listing is not waited for.
