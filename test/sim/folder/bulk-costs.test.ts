@@ -131,7 +131,17 @@ test(
 );
 
 test(
-  'a stream does not defer the report that a copy is gone',
+  'a stream does not defer the release of a version that an edit has overwritten',
+  scripted({ old: 'old' }, async ({ sim, ann }) => {
+    await stream(sim, { count: 8, apartMs: 50 });
+    ann.write({ old: 'edited' });
+    await stream(sim, { count: 10, apartMs: 500 });
+    safety.equal(new TestFolder(sim.trackers.world, 'ann').copies('old').at(-1), 'v1:1');
+  }),
+);
+
+test(
+  "a stream does not defer the report that a keeper's copy was changed",
   scriptedWithStore({ old: 'old' }, async ({ sim, ann, bob }, store) => {
     const copies = () => new TestFolder(sim.trackers.world, 'ann').copies('old');
     assert.equal(copies(), ['v1:3']);
