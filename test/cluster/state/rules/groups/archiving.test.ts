@@ -115,6 +115,7 @@ const WRITES: { readonly [T in CommandType]?: (project: Project) => object[] } =
     appEditSchema.options.flatMap(({ entries }) => {
       const op = entries.op.literal;
       const fields = Object.fromEntries(Object.entries(APP_EDIT).filter(([name]) => name in entries));
+      if (op === 'copy') Object.assign(fields, { path: 'a/file', hash: hashOf('a/file') });
       return op === 'note_use' ? [] : { ...APP, edit: { op, ...fields, ...(op === 'mkdir' && { path: 'new' }) } };
     }),
 };
