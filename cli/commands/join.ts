@@ -12,7 +12,7 @@ import {
 } from '../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
-import { idSchema, printable, requireId } from '../../codec/ids.ts';
+import { idSchema, printable, requireId, similarUserError } from '../../codec/ids.ts';
 import { ID_LENGTH_MAX } from '../../codec/limits.ts';
 import { foldLetters } from '../../codec/search.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
@@ -126,7 +126,8 @@ It starts the daemon, creates your account and makes you a member of the invitat
     if (isLogin) await this.rpc('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
     const opened = code === null || isLogin ? null : await this.rpc('open_invitation', { code });
 
-    const name = typedName ?? (opened?.is_login_code ? opened.user_id : undefined);
+    const codeUser = opened?.is_login_code ? opened.user_id : undefined;
+    const name = typedName === undefined ? codeUser : await this.#spellAs(codeUser ?? here, typedName);
     const isHere = here !== null && (name ?? here) === here;
     if (opened?.store) return this.#joinAsStore(code!);
 
@@ -285,6 +286,24 @@ It starts the daemon, creates your account and makes you a member of the invitat
     return await this.#correctName(await askLine(NAME_PROMPT, nameFrom(typed), this.signal), true);
   }
 
+  /** Returns the expected account's name if the typed one means that account, and else the typed one. */
+  async #spellAs(expected: string | null, typed: string): Promise<string> {
+    if (expected === typed || expected?.toLowerCase() !== typed.toLowerCase()) return typed;
+    return (await this.rpc('find_user', { user_id: typed })).user_id ?? expected;
+  }
+
+  /**
+   * Returns the account with this name, else the only one that matches it in another case, else null.
+   * @throws MtError USER_EXISTS if several match in another case.
+   */
+  async #findAccount(typed: string): Promise<string | null> {
+    const { user_id, similar } = await this.rpc('find_user', { user_id: typed });
+    if (user_id !== null || similar === null) return user_id;
+    const isAmbiguous = (await this.rpc('find_user', { user_id: similar })).similar !== null;
+    if (isAmbiguous) throw similarUserError(typed, similar);
+    return similar;
+  }
+
   /**
    * Reads the user's name and password, prompting where needed.
    * @param known the password, if it came with the code.
@@ -296,9 +315,9 @@ It starts the daemon, creates your account and makes you a member of the invitat
     isLogin: boolean,
   ) {
     const typed = name ?? (await this.#correctName(await askLine(NAME_PROMPT, suggestedName(), this.signal), true));
-    const found = await this.rpc('find_user', { user_id: typed });
-    const user_id = found.user_id ?? found.similar ?? typed;
-    const isNew = found.user_id === null && found.similar === null;
+    const account = await this.#findAccount(typed);
+    const user_id = account ?? typed;
+    const isNew = account === null;
     if (isLogin && isNew)
       throw new MtError(
         'INVALID_INVITATION',
@@ -306,9 +325,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
         'Check the name, or ask for an invitation.',
       );
 
-    const prompt = isNew
-      ? `A password for ${user_id}${found ? '' : ' (yours, if you have an account)'}: `
-      : `${user_id} has an account. Its password: `;
+    const prompt = isNew ? `A password for ${user_id}: ` : `${user_id} has an account. Its password: `;
     const asking = { ...source, isNew, userId: user_id, noInput: this.globals['no-input'], signal: this.signal };
     return { user_id, password: known ?? (await readPassword(prompt, asking)) };
   }

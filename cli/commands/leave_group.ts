@@ -8,7 +8,7 @@ import { lastMemberSentence } from '../render/accounts.ts';
 export default class LeaveGroup extends LeavingCommand<'leave_group'> {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.
 
-If you own the group, the member who joined first becomes its owner. A reader or a guest never does: if only they would remain, run mt transfer_ownership first. If you are the last member, the group ends, with its Trash and its history.
+If you own the group, the member who joined first becomes its owner. A reader or a guest never does. If only they would remain, first add a colleague, or choose a reader with mt transfer_ownership. If you are the last member, the group ends, with its Trash and its history.
 
 The files that no other computer has are named, and at a terminal it asks first.`;
   static override examples = ['mt leave_group lab'];

@@ -212,7 +212,8 @@ async function verifyPassword(
   shown: Shown,
 ): Promise<Verified> {
   await engine.readBarrier(timeoutMs); // the account may have been made a moment ago, on another tracker
-  const loggedName = state().users.has(userId) ? userId : digestOfName(key, userId);
+  // An unknown name's spellings share a counter, as an account's do. Otherwise a delay would reveal the account.
+  const loggedName = state().users.has(userId) ? userId : digestOfName(key, userId.toLowerCase());
   const attempt = {
     userId: loggedName,
     fingerprint,

@@ -141,7 +141,8 @@ export class DavRoutes {
     const write = WRITES.get(exchange.request.method!);
     const open = async (signal: AbortSignal, timeoutMs: number = TIMEOUTS.recheckMs) => {
       const view = await client.read('open_app', { secret }, { signal, timeoutMs });
-      if (view.user_id !== user) throw new MtError('BAD_CREDENTIALS', 'This app password belongs to another user name');
+      if (view.user_id.toLowerCase() !== user.toLowerCase())
+        throw new MtError('BAD_CREDENTIALS', 'This app password belongs to another user name');
       if (write && !view.may_write) throw new MtError('FORBIDDEN', 'This app password only reads');
       return view;
     };

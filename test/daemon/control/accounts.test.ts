@@ -1,6 +1,7 @@
 // User names in another case, and the cause of an ended session, with a real tracker and daemons in one process.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { FREE_FAILURES_PER_USER } from '../../../cluster/state/base/limits.ts';
 import type { MtError } from '../../../codec/errors.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
@@ -39,6 +40,20 @@ test('a login and a command accept a name in another case, and the daemon knows 
   await ann.call('find_display_name', { of: { kind: 'user', id: 'zoe' } });
   await ann.call('transfer_ownership', { group_id: team.groupId, user_id: 'zoe' });
   await zoe.call('transfer_ownership', { group_id: team.groupId, user_id: 'Ann' });
+});
+
+test('wrong passwords count together in every case, whether or not the account exists', async () => {
+  await ann.call('create_user', { user_id: 'victim', password: 'secret' });
+  await zoe.call('logout', {});
+  for (const name of ['victim', 'nobody']) {
+    const codes: string[] = [];
+    for (let index = 0; index < FREE_FAILURES_PER_USER + 4 && !codes.includes('TOO_MANY_ATTEMPTS'); index++) {
+      const spelling = [...name].map((letter, bit) => (index & (1 << bit) ? letter.toUpperCase() : letter)).join('');
+      codes.push(await codeOf(logIn(spelling, 'wrong')));
+    }
+    safety.ok(codes.includes('TOO_MANY_ATTEMPTS'), `${name}: ${codes}`);
+  }
+  await zoe.login();
 });
 
 test('an ended session names its cause, but only to its own key', async () => {

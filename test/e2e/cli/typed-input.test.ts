@@ -73,7 +73,12 @@ test(
     await bob.fails('USAGE', 'join', 'Your', 'code:', code, 'see', 'you');
     assert.match((await bob.fails('BAD_CREDENTIALS', 'login', 'ann', 'wrong')).suggestion!, 'ask an operator');
     assert.match((await succeeds(bob.mt('create_user', 'ANN', 'pw'))).stderr, 'also an account ann');
+    await bob.fails('USER_EXISTS', 'join', mail, 'Ann', 'pw-ann');
     await succeeds(piped(world, bob, ['join', '-', 'bob', '--password-stdin'], asPowerShell(`${mail}grün\n`)));
+    await bob.ok('join', code, 'BOB');
+    const loginCode = await bob.ok<{ code: string }>('login_code');
+    await bob.ok('logout');
+    await bob.ok('join', loginCode.code, 'Bob', 'grün');
     await bob.ok('logout');
     await bob.ok('login', 'bob', 'grün'.normalize('NFD'));
     const change = (input: Buffer) => piped(world, bob, ['change_password', '--password-stdin'], input);

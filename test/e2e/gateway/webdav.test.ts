@@ -257,6 +257,7 @@ runSideBySide('writing through WebDAV', [
       );
       safety.is(await app.put('z', 'x', basic('bob', 'pw-bob')), 405);
       safety.is(await app.put('z', 'x', basic('ann', app.password)), 401);
+      assert.is(await app.put('a', 'x', basic('BOB', reader.password)), 403);
       await expectEverywhere([a], before);
 
       a.rename('pub', 'new');
