@@ -3,7 +3,7 @@ import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import { withGuestMark } from '../../codec/tracker/guest-text.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
 import { plural } from './numbers.ts';
-import { listOfNames } from './people.ts';
+import { listOfNames, withRemovedMark } from './people.ts';
 
 interface SentenceFields {
   readonly user: string;
@@ -114,7 +114,8 @@ const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
 /** Describes an event in a sentence without its full stop. A type from a later release is shown by its name. */
 export function describeAudit(event: AuditEvent): string {
   const { type, by, detail } = event;
-  const user = withGuestMark(event.user_id ?? '', detail.guest === true && type !== 'guest_changed');
+  const name = withRemovedMark(event.user_id ?? '', event.user_removed && type !== 'user_removed');
+  const user = withGuestMark(name, detail.guest === true && type !== 'guest_changed');
   const group = event.group_id ?? '';
   const path =
     detail.path === '/' ? `all of ${group}` : detail.path ? `"${detail.path}" in ${group}` : `an item in ${group}`;
@@ -124,8 +125,8 @@ export function describeAudit(event: AuditEvent): string {
   return `${actorOf(event)} ${act}${detail.stolen ? ', because a computer was stolen' : ''}`;
 }
 
-function actorOf({ by, type, detail }: AuditEvent): string {
-  if (by !== null) return withGuestMark(by, detail.by_guest === true);
+function actorOf({ by, by_removed, type, detail }: AuditEvent): string {
+  if (by !== null) return withGuestMark(withRemovedMark(by, by_removed), detail.by_guest === true);
   if (detail.kind === 'link') return `A visitor of the link ${detail.link_id}`;
   if (type === 'login_failed' || type === 'code_refused') return 'Somebody';
   return detail.cluster_key ? "Somebody with the server's key" : 'The server';

@@ -27,6 +27,7 @@ import { HOST_LENGTH_MAX } from '../limits.ts';
 import { RULES_SINCE } from '../versions.ts';
 import { listing } from './file-reads.ts';
 import { linkIdSchema } from './link-api.ts';
+import { removedEntries } from './people-api.ts';
 import { since } from './since.ts';
 
 /** The default retention of the audit trail. */
@@ -52,12 +53,14 @@ export const auditEventEntries = {
   at: countSchema,
   /** The acting user. Null for the cluster key, the server itself, a link's visitor and a failed login. */
   by: v.nullable(idSchema),
+  by_removed: removedEntries.user_removed,
   /** The IP address of a login or a download. */
   address: v.nullable(v.string()),
   /** The top of this file describes the types and their details. */
   type: v.string(),
   /** The affected user. */
   user_id: v.nullable(idSchema),
+  ...removedEntries,
   group_id: v.nullable(idSchema),
   detail: v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), v.null()])),
 };

@@ -6,7 +6,7 @@ import { nameWithId } from '../../../codec/text/display-name.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { AUDIT_CSV_HEADER, auditCsvEnd, auditCsvLines, describeAudit } from '../../render/audit.ts';
 import { plural } from '../../render/numbers.ts';
-import { listOfNames } from '../../render/people.ts';
+import { listOfNames, withRemovedMark } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
 import { accounts, displayNameOfPerson } from '../state/names.ts';
 import { groups } from '../state/page-state.ts';
@@ -142,10 +142,11 @@ async function isInTrail(kind: IdFilterProps['kind'], id: Id): Promise<boolean> 
 }
 
 function AuditRow({ event }: { event: AuditEvent }) {
+  const { by, by_removed } = event;
   return (
     <tr>
       <td>{describeAudit(event)}</td>
-      <td>{displayNameOfPerson(event.by) ?? event.by}</td>
+      <td>{by && by_removed ? withRemovedMark(by, true) : (displayNameOfPerson(by) ?? by)}</td>
       <td class="brief">{event.address}</td>
       <td class="brief">{formatWhen(event.at)}</td>
     </tr>

@@ -6,6 +6,7 @@ import type { Actor } from '../log/types.ts';
 import type { AuditKey, StoredAuditRow } from '../model/audit.ts';
 import type { Session } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { isRemovedAuthor, removedField } from './authors.ts';
 
 const PAGE_ROWS_MAX = 500;
 /** A page's limit on the characters in paths and details, which may be long. */
@@ -76,10 +77,12 @@ function rowOf(state: State, session: Session, row: StoredAuditRow): AuditRow {
     index: row.log_index,
     at: row.at,
     by: row.actor || null,
+    ...(row.actor !== '' && isRemovedAuthor(state, row.actor, row) && { by_removed: true }),
     fingerprint: row.fingerprint || null,
     address: row.address || null,
     type: row.type,
     user_id: row.user || null,
+    ...removedField(state, row.user, row),
     group_id: row.group_id || null,
     detail: {
       ...detail,

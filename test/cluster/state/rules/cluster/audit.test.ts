@@ -2,6 +2,7 @@
 // shows.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { describeAudit } from '../../../../../cli/render/audit.ts';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../../../../cluster/state/base/limits.ts';
 import { listAudit } from '../../../../../cluster/state/queries/audit-queries.ts';
 import { scrubAll } from '../../../../../cluster/state/scrub.ts';
@@ -167,6 +168,27 @@ test('rows end after the days that the key has set', () => {
   safety.is(rows(world).length, count);
   pass(0.2);
   assert.equal(rows(world), []);
+});
+
+test('the rows of a removed account are marked, and not those of the next account of that name', () => {
+  const world = firm();
+  const before = rows(world).length;
+  ok(world.run('cat', 'leave_group', { group_id: 'g' }));
+  ok(world.runCluster('remove_user', { user_id: 'cat' }));
+  world.finishJobs();
+  world.passHours(1);
+  world.people('cat');
+  ok(world.run('cat', 'create_group', { group_id: 'h' }));
+  const sentences = rows(world)
+    .slice(before)
+    .filter(({ type }) => ['member_left', 'user_removed', 'user_created', 'group_created'].includes(type))
+    .map((row) => describeAudit({ ...row, computer: null }));
+  assert.equal(sentences, [
+    'cat (removed) left g',
+    "Somebody with the server's key removed the account cat",
+    'cat created the account cat',
+    'cat created the group h',
+  ]);
 });
 
 test.run();
