@@ -36,7 +36,7 @@ const LISTED_MAX = 20;
 
 export interface StoreWarningInput {
   readonly teamGroups: TeamGroups;
-  readonly store: Pick<StoreStatus, 'path' | 'state'> | null;
+  readonly store: Pick<StoreStatus, 'path' | 'state' | 'bucket'> | null;
   /** The folders of the member's daemon on this computer. */
   readonly folders: readonly FolderRoot[];
   /** Their states; null if the daemon gave none, and absent if it was not queried. */
@@ -102,7 +102,8 @@ export function storeWarnings(facts: StoreWarningInput): ServerWarning[] {
   if (store !== null && store.state !== 'running') return [];
   const received = facts.folders.filter(({ mode }) => mode !== 'send');
   const waiting = teamGroups.waiting.filter((id) => !received.some(({ group_id }) => group_id === id));
-  const twice = store ? received.filter(({ group_id }) => teamGroups.on.includes(group_id)) : [];
+  const twice =
+    store && store.bucket === undefined ? received.filter(({ group_id }) => teamGroups.on.includes(group_id)) : [];
   return [
     ...(waiting.length > 0 ? [notStored(aboutWaiting(waiting, store !== null))] : []),
     ...keeperWarningsOf(facts),

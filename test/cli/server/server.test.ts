@@ -211,4 +211,19 @@ test('the operator is warned of the groups whose undo period the disk has cut sh
   assert.match(warnings.find(({ code }) => code === 'UNDO_CUT_SHORT')!.message, /versions of tight, .* back to 2020/);
 });
 
+test('a folder on the server is a second copy on its disk only if the store is a directory', () => {
+  const codesFor = (store: { bucket?: null }): string[] =>
+    storeWarnings({
+      teamGroups: { on: ['lab'], waiting: [] },
+      store: { path: '/store', state: 'running', ...store },
+      folders: [{ group_id: 'lab', path: '/home/ann/Team', mode: 'two-way' }],
+      shown: null,
+      socket: '',
+    }).map(({ code }) => code);
+  assert.equal(
+    { directory: codesFor({}), bucket: codesFor({ bucket: null }) },
+    { directory: ['STORED_TWICE'], bucket: [] },
+  );
+});
+
 test.run();
