@@ -31,7 +31,7 @@ import {
   writeDocument,
 } from './files.ts';
 import type { GatheredLog } from './former-timeline.ts';
-import { withDataAside } from './replace.ts';
+import { otherTimelineWarnings, withDataAside } from './replace.ts';
 import { bucketSteps, offsiteSteps, storeSteps, unknownFolderSteps } from './restore-steps.ts';
 import { runMt } from './run-mt.ts';
 import { bucketAddressOf, STORE_OFF, storeDataDir, storeDirectoryOf } from './store.ts';
@@ -157,6 +157,7 @@ interface RestoreRequest {
  */
 export async function restoreServer(request: RestoreRequest) {
   const { file, log, isReplacing, daemon, files } = request;
+  const replacedWarnings = isReplacing ? otherTimelineWarnings(log.facts.cluster_id) : [];
   const { result, aside } = isReplacing
     ? await withDataAside({ hasKey: log.facts.has_key }, () => installBackup(request))
     : { result: await installBackup(request), aside: null };
@@ -169,7 +170,7 @@ export async function restoreServer(request: RestoreRequest) {
       'The server is closed, so members see an outage. Unless this is a rehearsal, let them in: mt server open',
     );
   if (aside) steps.push(`Delete the replaced server's data in ${aside} once you need nothing from it. It has secrets.`);
-  const warning = [restored.warning ?? [], log.warnings].flat().join(' ');
+  const warning = [restored.warning ?? [], log.warnings, replacedWarnings].flat().join(' ');
   const text = [
     ...(warning ? [warning] : []),
     `Restored ${counts}. ${logEndText(restored)}`,

@@ -13,7 +13,8 @@ import {
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { isLockHeld } from '../../codec/system/files/process-lock.ts';
 import { inUseElsewhereError } from '../../codec/system/process/directory-claim.ts';
-import { defaultGatewayDir, serverDir } from './files.ts';
+import { seriesOf } from './backup-names.ts';
+import { defaultGatewayDir, readDocument, serverDir } from './files.ts';
 import { querySupervisor } from './socket.ts';
 import { storeDataDir } from './store.ts';
 
@@ -25,6 +26,15 @@ export async function requireStoppedServer(): Promise<void> {
   const locks = [trackerDir, defaultGatewayDir(), storeDataDir()].map((directory) => join(directory, 'lock.sqlite'));
   if ((await querySupervisor()) === null && !locks.some((path) => existsSync(path) && isLockHeld(path))) return;
   throw new MtError('DATA_DIR_LOCKED', 'The server is running, so it cannot be replaced', 'First run: mt server stop');
+}
+
+/** Warns if this computer's server is not in the backup's timeline, as when it was restored after the backup. */
+export function otherTimelineWarnings(backupClusterId: string): string[] {
+  const series = readDocument('last-start')?.id;
+  if (series === undefined || series === seriesOf(backupClusterId)) return [];
+  return [
+    'The replaced server was founded or restored after this backup, or is another one, so its own changes are not restored. If you need them, restore one of its own backups.',
+  ];
 }
 
 /**

@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
-import { withDataAside } from '../../../cli/server/replace.ts';
+import { writeDocument } from '../../../cli/server/files.ts';
+import { otherTimelineWarnings, withDataAside } from '../../../cli/server/replace.ts';
 import { ownTrackerDir, stateDir } from '../../../codec/system/base/default-paths.ts';
 import { contentOf } from '../../harness/folders.ts';
 import { writeFiles } from '../../harness/offsite.ts';
@@ -45,6 +46,13 @@ test('a restore that fails halfway leaves the server as it was', async () => {
   }).catch((error: Error) => error.message);
   safety.is(failure, 'the disk is full');
   safety.equal(contentOf(state), { ...MOVED, ...STAYING });
+});
+
+test("a backup of another timeline than the replaced server's gives a warning", () => {
+  writeServer();
+  writeDocument('last-start', { id: 'aaaaaaaa', url: 'https://192.0.2.1:8443', gateway_dir: root });
+  safety.equal(otherTimelineWarnings('a'.repeat(32)), []);
+  safety.match(otherTimelineWarnings('b'.repeat(32)).join(), 'its own changes are not restored');
 });
 
 test.run();

@@ -217,7 +217,6 @@ test('a folder on the server is a second copy on its disk only if the store is a
       teamGroups: { on: ['lab'], waiting: [] },
       store: { path: '/store', state: 'running', ...store },
       folders: [{ group_id: 'lab', path: '/home/ann/Team', mode: 'two-way' }],
-      shown: null,
       socket: '',
     }).map(({ code }) => code);
   assert.equal(
