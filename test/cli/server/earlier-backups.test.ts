@@ -16,6 +16,7 @@ import {
   noteSeries,
 } from '../../../cli/server/earlier-backups.ts';
 import { writeDocument } from '../../../cli/server/files.ts';
+import { LogArchives } from '../../../cli/server/log-archives.ts';
 import type { ServerStatus } from '../../../cli/server/status.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { until } from '../../harness/until.ts';
@@ -105,7 +106,8 @@ test('a cluster without groups beside earlier backups makes none, and begins wit
     checkCount++;
     return isGroupCreated;
   };
-  const schedule = new BackupSchedule({ directory, socket: join(root, 'none.sock'), hasGroups });
+  const archives = new LogArchives({ backup: null, bucket: null }, () => {});
+  const schedule = new BackupSchedule({ directory, socket: join(root, 'none.sock'), hasGroups, archives });
   schedule.start('new');
   try {
     // An attempt would fail here, and the next check would then follow only after a pause.
