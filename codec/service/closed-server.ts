@@ -35,7 +35,7 @@ export function isServerClosed(): boolean {
  * Reports whether the tracker's log may lack changes that its archive has: at a start, and while the archive is ahead.
  * A later snapshot or rewind may need any version, so the server's programs then delete nothing and give no proof.
  */
-export function isLogInDoubt(): boolean {
+export function isLogUnconfirmed(): boolean {
   return (entry.archives ?? 'open') !== 'open';
 }
 

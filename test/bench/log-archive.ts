@@ -3,7 +3,7 @@
 //   save      [--saves 10]   One member's saves, archived in `--backup` and in a bucket. The bucket is the harness's S3
 //             server, which delays each request by 30 ms. It needs restic.
 //   restore   [--files 100000] [--week 14000]   `mt server restore` of a backup with that many files, without and with
-//             a week's saves, each in a segment of its own: 20 people, 100 saves a day. It checks the restored files' count.
+//             a week's saves, each in a segment of its own: 20 people, 100 saves a day. It checks the result.
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

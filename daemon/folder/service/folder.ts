@@ -7,7 +7,7 @@ import { hasCause } from '../../../codec/causes/causes.ts';
 import { isMtError, nullOn, toMtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { isLogInDoubt } from '../../../codec/service/closed-server.ts';
+import { isLogUnconfirmed } from '../../../codec/service/closed-server.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { scheduleNowMs, timerDelayMs } from '../../base/system/ticks.ts';
 import type { FolderTransfers, ProofTransfers, TransferMeters } from '../../network/flow/folder-ports.ts';
@@ -92,7 +92,7 @@ export class Folder {
       trackers: trackersOf(client, groupId, this.signal),
       proof: proofPortsOf(client, deps.transfers, groupId, this.signal),
       computerName: computerName(),
-      isLogInDoubt,
+      isLogUnconfirmed,
       newToken: () => randomInt(1, 2 ** 20),
       move: { diskAt: (directory) => new RealDisk(() => directory, watcher, hasher), onMoved },
     });

@@ -3,7 +3,7 @@
 
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { isLogInDoubt } from '../../../codec/service/closed-server.ts';
+import { isLogUnconfirmed } from '../../../codec/service/closed-server.ts';
 import { isErrno, transientError } from '../../base/system/disk-error.ts';
 import { sameFile } from '../../base/system/file-identity.ts';
 import { diskAnswers } from '../../base/system/network-disks.ts';
@@ -129,7 +129,7 @@ export class LocalCopies {
     // Decided before any disk is read: a file that is read during its eviction may be gone when the response leaves.
     const withheld = [...this.#withheld].filter((eviction) => eviction.groupId === groupId);
     const shared = this.#sharedWithRequester(groupId, claims);
-    const allowed = isLogInDoubt() ? claims.filter(({ isForReading }) => isForReading) : claims;
+    const allowed = isLogUnconfirmed() ? claims.filter(({ isForReading }) => isForReading) : claims;
     const open = allowed.filter(({ hash }) => !shared.has(hash) && !withheld.some(({ hashes }) => hashes.has(hash)));
 
     // The holders' checks are synchronous, and must not block on a silent network mount.

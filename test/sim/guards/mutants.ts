@@ -23,7 +23,7 @@ const DRIVE = 'cli/drive/file-system';
 const LOGINS = 'cluster/node/server/logins';
 const BUCKET = 'sim/bucket/seeds';
 const WRITER = 'codec/archive/writer';
-const DOUBT = 'daemon/log-in-doubt';
+const UNCONFIRMED_LOG = 'daemon/unconfirmed-log';
 
 export const MUTANTS: readonly GuardMutant[] = [
   // Data directories.
@@ -516,16 +516,16 @@ export const MUTANTS: readonly GuardMutant[] = [
   {
     name: 'log archive: a folder deletes while the archive is ahead',
     file: 'daemon/folder/engine/archive/destroyer.ts',
-    find: ' || ports.isLogInDoubt?.()',
+    find: ' || ports.isLogUnconfirmed?.()',
     replace: '',
-    test: [DOUBT, 'deletes no version'],
+    test: [UNCONFIRMED_LOG, 'deletes no version'],
   },
   {
     name: 'log archive: a folder gives proof while the archive is ahead',
     file: 'daemon/storage/local-content/copies.ts',
-    find: 'isLogInDoubt() ?',
+    find: 'isLogUnconfirmed() ?',
     replace: 'false ?',
-    test: [DOUBT, 'gives no proof'],
+    test: [UNCONFIRMED_LOG, 'gives no proof'],
   },
   // Accounts and sessions.
   {

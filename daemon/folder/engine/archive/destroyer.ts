@@ -35,7 +35,7 @@ export class Destroyer {
   destroy({ name }: ArchivedFile, standing: RetentionStatus): DestroyReason | null {
     const { archived, disk, inUse, clock, db, ports } = this.#workspace;
     const file = archived.get(name);
-    if (!file || ports.isLogInDoubt?.()) return null;
+    if (!file || ports.isLogUnconfirmed?.()) return null;
     const diskPath = this.#archive.diskPathOf(file);
     try {
       const handle = inUse.handleOf(diskPath);

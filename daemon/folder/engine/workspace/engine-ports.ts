@@ -49,7 +49,7 @@ export interface EnginePorts {
   /** Reports whether the directory has the marker of another daemon's folder of the group. */
   hasForeignMarker?(): boolean;
   /** Reports whether the trackers may have gone back in time, so that their word justifies no deletion. */
-  isLogInDoubt?(): boolean;
+  isLogUnconfirmed?(): boolean;
   /** Returns the attributes of a single share with that content. */
   attributesElsewhere?(hash: string): FileAttributes | null;
   /** The daemon's other folders, apart from those that scan some of the same directories. */

@@ -11,7 +11,7 @@ import { until } from '../harness/until.ts';
 import { type LocalMember, LocalTeam } from './local-team.ts';
 
 speedUpSchedules(20);
-const test = suite('a log in doubt');
+const test = suite('an unconfirmed log');
 const setArchives = (archives: NonNullable<Entry['archives']>) =>
   setEntry({ is_closed: false, own_keys: [], archives });
 
