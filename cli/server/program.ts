@@ -233,6 +233,7 @@ export class Program<Name extends string = ProgramName> {
       const lines = (rest + text).split('\n');
       rest = lines.pop()!;
       for (const report of lines.flatMap((line) => orNull(() => JSON.parse(line) as ProgramReport) ?? [])) {
+        watchdog.isPaused = report.is_busy === true;
         closure.onReport(report);
         onReport(report);
         if (report.question) void this.#respond(child, report.question);
@@ -250,9 +251,10 @@ export class Program<Name extends string = ProgramName> {
   }
 
   /** Pings the process while it is ready, and kills it if it hangs. The caller resets `missedCount` on any output. */
-  #startWatchdog(child: ChildProcess): { missedCount: number; verdict: string | null } {
-    const watchdog = { missedCount: 0, verdict: null as string | null };
+  #startWatchdog(child: ChildProcess): { missedCount: number; isPaused: boolean; verdict: string | null } {
+    const watchdog = { missedCount: 0, isPaused: false, verdict: null as string | null };
     const timer = setInterval(() => {
+      if (watchdog.isPaused) return;
       // `restart` has closed stdin, so a program that hangs then misses its pings too.
       if (this.#status.state !== 'running' && !this.#isRestartWanted) return;
       if (watchdog.missedCount++ < this.#missedPingsMax) return this.notify({ ping: true });

@@ -9,6 +9,7 @@ import type { Founder, IntroducedApi, NumberedTracker } from '../../codec/cluste
 import { MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
+import { withoutWatchdog } from '../../codec/service/supervised.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { hasQuarantinedLog, quarantineLog } from '../persistence/damaged-files.ts';
@@ -408,12 +409,11 @@ export class Tracker {
 
   #startMember(isFirst: boolean): void {
     const { number, key, log, onFatal, tunnelDirectory, snapshots = SNAPSHOTS_DEFAULT } = this.#config;
+    const onRebuild = () => log.info('builds its state from the log; with many files this takes minutes');
     this.#member = new Member({
       number,
       database: this.#database,
-      stateFile: openState(this.#database, sha256, () =>
-        log.info('builds its state from the log; with many files this takes minutes'),
-      ),
+      stateFile: withoutWatchdog(() => openState(this.#database, sha256, onRebuild)),
       channels: this.#channels,
       key,
       log,

@@ -76,6 +76,8 @@ export interface SupervisorNotice {
 /** One JSON line that a child process writes to the supervisor of `mt server`. */
 export interface ProgramReport {
   readonly ready?: true;
+  /** A long step begins that blocks the event loop. No ping counts as missed until the next report. */
+  readonly is_busy?: true;
   /** The program's release. Sent before `ready` or with it. */
   readonly version?: string;
   /**

@@ -19,6 +19,16 @@ export function reportToSupervisor(report: ProgramReport): void {
   if (IS_SUPERVISED) process.stdout.write(`${JSON.stringify(report)}\n`);
 }
 
+/** Runs a synchronous step that may take minutes, so that the supervisor does not take it for a hang. */
+export function withoutWatchdog<T>(step: () => T): T {
+  reportToSupervisor({ is_busy: true });
+  try {
+    return step();
+  } finally {
+    reportToSupervisor({});
+  }
+}
+
 const received = new EventEmitter();
 let isReading = false;
 let lastRequest: Promise<unknown> = Promise.resolve();

@@ -10,7 +10,7 @@ import { until } from '../../harness/until.ts';
 const test = suite('cli/server program');
 const PING_MS = 5_000;
 
-test('a program that responds to pings keeps running, and one that hangs is restarted', async () => {
+test('a program that responds to pings or has announced a long step keeps running, and one that hangs is restarted', async () => {
   process.argv[1] = join(import.meta.dirname, 'supervised-program.ts');
   mock.timers.enable({ apis: ['setInterval'] });
   const reports = new EventEmitter();
@@ -20,7 +20,7 @@ test('a program that responds to pings keeps running, and one that hangs is rest
     env: process.env,
     isForeground: true,
     closure: { follow: () => () => {}, onReport: () => {} },
-    onReport: () => reports.emit('report'),
+    onReport: ({ is_busy }) => reports.emit(is_busy ? 'busy' : 'report'),
     lacksAddress: () => false,
   });
   try {
@@ -30,7 +30,13 @@ test('a program that responds to pings keeps running, and one that hangs is rest
       mock.timers.tick(PING_MS);
       await once(reports, 'report', { signal: AbortSignal.timeout(30_000) });
     }
-    assert.is(program.status.pid, pid);
+    program.reload();
+    await once(reports, 'busy', { signal: AbortSignal.timeout(30_000) });
+    mock.timers.tick(100 * PING_MS);
+    assert.equal([program.status.state, program.status.pid], ['running', pid]);
+    let hasEnded = false;
+    reports.once('report', () => (hasEnded = true));
+    await until('the step ends', async () => hasEnded || !process.kill(pid!, 'SIGCONT'));
 
     process.kill(pid!, 'SIGSTOP');
     mock.timers.tick(13 * PING_MS);

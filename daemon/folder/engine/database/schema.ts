@@ -3,6 +3,7 @@
 
 import { newerDataError } from '../../../../codec/causes/newer-data.ts';
 import { leafName, parentOf } from '../../../../codec/group-path.ts';
+import { withoutWatchdog } from '../../../../codec/service/supervised.ts';
 import type { Sqlite } from '../../../storage/database/database.ts';
 
 /** The SQL condition for files of the group whose local entry differs from its base. */
@@ -214,10 +215,11 @@ export function knownVersionOf(sql: Sqlite): number {
 export function migrate(sql: Sqlite): void {
   const version = knownVersionOf(sql);
   if (version === MIGRATIONS.length) return;
-  sql.transaction(() => {
+  const runSteps = sql.transaction(() => {
     for (const step of MIGRATIONS.slice(version)) step(sql);
     sql.pragma(`user_version = ${MIGRATIONS.length}`);
-  })();
+  });
+  withoutWatchdog(runSteps);
 }
 
 /**
