@@ -76,9 +76,11 @@ test(
     await bob.fails('USER_EXISTS', 'join', mail, 'Ann', 'pw-ann');
     await succeeds(piped(world, bob, ['join', '-', 'bob', '--password-stdin'], asPowerShell(`${mail}grün\n`)));
     await bob.ok('join', code, 'BOB');
-    const loginCode = await bob.ok<{ code: string }>('login_code');
+    const issued = await succeeds(
+      ann.mt('trackerd', 'users', 'login_code', 'BOB', '--tracker-info', world.trackerInfo),
+    );
     await bob.ok('logout');
-    await bob.ok('join', loginCode.code, 'Bob', 'grün');
+    await bob.ok('join', /mt1\w+/.exec(issued.stdout)![0], 'Bob', 'grün');
     await bob.ok('logout');
     await bob.ok('login', 'bob', 'grün'.normalize('NFD'));
     const change = (input: Buffer) => piped(world, bob, ['change_password', '--password-stdin'], input);
