@@ -184,3 +184,6 @@ export const LEASE_REPORT_MS = 1_000;
 /** The transfers to which a daemon's rate limits apply. `internet` exempts the local network. */
 export const LIMIT_SCOPES = ['all', 'internet'] as const;
 export type LimitScope = (typeof LIMIT_SCOPES)[number];
+
+/** The most paths in a list of a folder's selective sync settings. */
+export const SELECTED_PATHS_MAX = 1_000;

@@ -1,15 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { hasCause } from '../../codec/causes/causes.ts';
-import {
-  type FolderRow,
-  SELECTED_PATHS_MAX,
-  type Selection,
-  type WaitingEntry,
-} from '../../codec/control/folder-api.ts';
+import type { FolderRow, Selection, WaitingEntry } from '../../codec/control/folder-api.ts';
 import type { DirectoryComparison, FirstSyncPreview } from '../../codec/control/preview-api.ts';
 import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
+import { SELECTED_PATHS_MAX } from '../../codec/limits.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { intentOf, noActionSentence } from '../../codec/text/action-words.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';

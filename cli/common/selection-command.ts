@@ -1,8 +1,8 @@
 // The common part of `mt pin` and `mt free`.
 
 import * as Args from '@oclif/core/args';
-import { SELECTED_PATHS_MAX } from '../../codec/control/folder-api.ts';
 import { MtError } from '../../codec/errors.ts';
+import { SELECTED_PATHS_MAX } from '../../codec/limits.ts';
 import type { CommandName } from '../answers/answer-types.ts';
 import { groupArg } from '../input/arguments.ts';
 import { driveRootsOf } from '../input/drive-paths.ts';

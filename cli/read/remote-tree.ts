@@ -16,9 +16,14 @@ import { connectForBytes } from './bytes-connection.ts';
 export class RemoteTree implements FileTree {
   readonly #daemon: DaemonClient;
   readonly #at: { readonly group_id: string; readonly revision: number | null };
+  readonly #details: { readonly detailed?: true };
 
-  /** @param revision null is the newest. */
-  constructor(daemon: DaemonClient, groupId: string, revision: number | null) {
+  /**
+   * @param revision null is the newest.
+   * @param details with `detailed`, a listing has each file's availability.
+   */
+  constructor(daemon: DaemonClient, groupId: string, revision: number | null, details: { detailed?: true } = {}) {
+    this.#details = details;
     this.#daemon = daemon;
     this.#at = { group_id: groupId, revision };
   }
@@ -28,7 +33,7 @@ export class RemoteTree implements FileTree {
   }
 
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
-    return this.#daemon.rpc('list_path', { ...this.#at, path, cursor }, { signal, unbounded: true });
+    return this.#daemon.rpc('list_path', { ...this.#at, ...this.#details, path, cursor }, { signal, unbounded: true });
   }
 
   /**

@@ -117,7 +117,11 @@ function continues(loaded: ActivityPage, { rows, next, purged, newest }: Activit
 
 function linesOf({ rows, next }: ActivityPage): FeedLine[] {
   const oldestFirst = rows.map((row): Activity & HistoryRow => ({ ...row, revision: row.key.log_index })).reverse();
-  const isCut = ({ count, at }: Burst): boolean => next !== null && count > 1 && at - rows.at(-1)!.at <= PAUSE_MS_MAX;
+  // An action is complete once an earlier change of its user has been read.
+  const isWholeAction = ({ user_id, rows: [first] }: Burst): boolean =>
+    first!.action !== undefined && oldestFirst.find((row) => row.user_id === user_id)!.action !== first!.action;
+  const isCut = (burst: Burst): boolean =>
+    next !== null && burst.count > 1 && burst.at - rows.at(-1)!.at <= PAUSE_MS_MAX && !isWholeAction(burst);
   return burstsOf(oldestFirst)
     .map((burst) => ({ ...burst, isCut: isCut(burst) }))
     .reverse();

@@ -34,6 +34,8 @@ export interface HistoryRow {
   readonly is_directory?: boolean;
   /** Identifies a file's content. It too is set only in the page's rows. */
   readonly content_tag?: string | undefined;
+  /** Equal for the page's rows of one action on a selection. */
+  readonly action?: number | undefined;
 }
 
 /** A run of one user's history events of the same type, summarised as one line. */
@@ -74,10 +76,14 @@ export function burstsOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Ro
     const unnamed = run.reduce((sum, { path, count }) => sum + (path === '' ? count : 0), 0);
     const count = new Set(run.flatMap(({ path }) => path || [])).size + unnamed;
     if (count < (isOneAction(run) ? 2 : BURST_FILES_MIN)) continue;
-    const path = commonDirectoryOf(run.map((change) => change.path!));
-    const from = run[0]!.from === null ? null : commonDirectoryOf(run.map((change) => change.from!));
+    // An action's move onto an equal file shows only as a removal.
+    const moves = run.filter(({ from }) => from !== null);
+    const typical = moves.length > 0 ? moves : run;
+    const path = commonDirectoryOf(typical.map((change) => change.path!));
+    const from = moves.length === 0 ? null : commonDirectoryOf(run.map((change) => change.from ?? change.path!));
+    const rows = run.flatMap((change) => change.rows);
     for (const change of run) merged.set(change, null);
-    merged.set(run[0]!, { ...run[0]!, count, path, from, version: null, rows: run.flatMap((change) => change.rows) });
+    merged.set(run[0]!, { ...run[0]!, type: typical[0]!.type, count, path, from, version: null, rows });
   }
   return singles.flatMap((single) => (merged.has(single) ? (merged.get(single) ?? []) : single));
 }
@@ -85,6 +91,7 @@ export function burstsOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Ro
 /** Reports whether these are the page's rows of deletions, or of moves to another directory, as a selection leaves. */
 function isOneAction(run: readonly Burst[]): boolean {
   const { type, rows } = run[0]!;
+  if (rows[0]!.action !== undefined) return true;
   if (rows[0]!.renamed_from === undefined) return false;
   return type === 'removed' || run.every(({ path, from }) => from !== null && parentOf(path!) !== parentOf(from));
 }
@@ -99,6 +106,7 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
   const open = new Map<string, number>();
   const lastChange = new Map<string, number>();
   const keyOf = ({ user_id, user_removed, type, rows, path }: Burst): string => {
+    if (rows[0]!.action !== undefined) return `${user_id} action ${rows[0]!.action}`;
     // The page's moves to another directory are another action, with its own undo.
     const isMove = type === 'renamed' && rows[0]!.renamed_from !== undefined;
     return `${withRemovedMark(user_id, user_removed)} ${type} ${isMove ? parentOf(path!) : (rows[0]!.visitor_name ?? '')}`;
@@ -219,12 +227,16 @@ function singlesOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
 
 /**
  * Finds the moves that the trackers applied as a copy and a removal, as they do onto a name that has versions.
- * @returns each copy's removal, which has its log entry, content and name.
+ * @returns each copy's removal, which has its log entry, content and name. In an action, it is the next row instead,
+ * since Keep both changes the name.
  */
 function sourcesOfCopies<Row extends HistoryRow>(rows: readonly Row[]): Map<Row, Row> {
   const files = rows.filter((row) => row.content_tag !== undefined && row.renamed_from === null);
-  const keyOf = ({ revision, content_tag, file_name }: Row): string =>
-    `${revision} ${content_tag} ${twinKeyOf(leafName(pathOfFileName(file_name!)))}`;
+  const indexes = new Map(files.map((row, index) => [row, row.type === 'removed' ? index - 1 : index]));
+  const keyOf = (row: Row): string => {
+    const pair = row.action === undefined ? twinKeyOf(leafName(pathOfFileName(row.file_name!))) : indexes.get(row);
+    return `${row.revision} ${row.content_tag} ${pair}`;
+  };
   const removals = new Map(files.filter(({ type }) => type === 'removed').map((row) => [keyOf(row), row]));
   const sources = new Map<Row, Row>();
   for (const row of files.filter(({ type }) => type === 'published' || type === 'replaced')) {

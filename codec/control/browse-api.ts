@@ -60,6 +60,8 @@ const selectionResultSchema = v.strictObject({
   errors: v.array(errorWireSchema),
   /** As for `delete_entry`. */
   kept: countSchema,
+  /** Some changes are only on this computer, because its folder is offline, paused or held. */
+  is_waiting: v.boolean(),
   /** The entries whose name was taken in the destination: how many of them could replace a file, and the first few. */
   taken: v.strictObject({ count: countSchema, replaceable: countSchema, names: v.array(v.string()) }),
 });

@@ -4,6 +4,7 @@ import { fileNodeSchema, listCursorSchema, treeNodeSchema, treePageSchema } from
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema } from '../ids.ts';
 import { emptySchema, groupFields } from '../tracker/logged-commands.ts';
+import { detailedEntry } from '../tracker/path-rpc.ts';
 import { momentSchema } from '../tracker/rewind-rpc.ts';
 import { read } from './control-method.ts';
 
@@ -26,7 +27,7 @@ export const readApi = {
   resolve_moment: read({ ...groupFields, moment: momentSchema }, v.strictObject({ revision: countSchema })),
   /** Returns the node at a path. `version` is the file's, or that of the bundle that contains it. */
   find_path: read({ ...pathFields, version: v.optional(countSchema) }, treeNodeSchema),
-  list_path: read({ ...pathFields, cursor: v.nullable(listCursorSchema) }, treePageSchema),
+  list_path: read({ ...pathFields, ...detailedEntry, cursor: v.nullable(listCursorSchema) }, treePageSchema),
   /**
    * Sends the range in `bytes` frames, and then responds. The frames carry no call id and the socket provides
    * back-pressure, so each read needs its own connection. `timeout_ms` also bounds each wait for a holder.

@@ -1,14 +1,16 @@
 // The control API for a group that is larger than the disk: what this computer keeps of it, its sizes, and its copies.
+
 import * as v from 'valibot';
 import { listCursorSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { causeEntries } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema } from '../ids.ts';
+import { SELECTED_PATHS_MAX } from '../limits.ts';
 import { copyCountsSchema } from '../tracker/browse-rpc.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
-import { SELECTED_PATHS_MAX, selectionSchema } from './folder-api.ts';
+import { selectionSchema } from './folder-api.ts';
 
 const amountEntries = { files: countSchema, size: countSchema };
 

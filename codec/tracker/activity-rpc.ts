@@ -20,6 +20,8 @@ const activitySchema = v.strictObject({
   is_directory: v.boolean(),
   /** Equal for files with the same content. Absent for other entries. */
   content_tag: v.optional(v.string()),
+  /** Equal for the rows of one action on a selection. Absent for other changes. */
+  action: v.optional(countSchema),
 });
 /** One change in a group's history, with the current path of the entry that it concerns. */
 export type Activity = v.InferOutput<typeof activitySchema>;

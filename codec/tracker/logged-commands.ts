@@ -204,10 +204,10 @@ const daemonCommands = {
   ),
   /**
    * Applies the first `count` edits, and perhaps a part of the next. It fails only if the first edit is refused. Repeat
-   * it with the others.
+   * it with the others, and the same `action`, by which History shows them as one line.
    */
   edit_entries: command(
-    { ...groupFields, edits: entryEditsSchema },
+    { ...groupFields, edits: entryEditsSchema, action: v.optional(countSchema) },
     { since: RULES_SINCE.entryEdits, result: v.strictObject({ count: countSchema }) },
   ),
   /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */

@@ -6,14 +6,10 @@ import * as state from '../../cluster/state/base/limits.ts';
 import { LOCKS_PER_GROUP_MAX } from '../../cluster/state/rules/files/locks.ts';
 import { SNAPSHOTS_PER_GROUP_MAX } from '../../cluster/state/rules/files/tree-snapshots.ts';
 import { LOGO_BYTES_MAX } from '../../codec/content/logo.ts';
-import {
-  GUARD_FILES_MIN,
-  GUARD_SHARE_DIVISOR,
-  GUARD_WINDOW_MS,
-  SELECTED_PATHS_MAX,
-} from '../../codec/control/folder-api.ts';
+import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS } from '../../codec/control/folder-api.ts';
 import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../codec/http/pictures.ts';
 import * as codec from '../../codec/limits.ts';
+import { SELECTED_PATHS_MAX } from '../../codec/limits.ts';
 import { LINK_TEXT_LENGTH_MAX } from '../../codec/text/link-text.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';

@@ -5,7 +5,7 @@ import { isOpenable } from '../../../codec/http/file-types.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { request, rpc } from '../api/server.ts';
+import { request } from '../api/server.ts';
 import { directoryQuery, reloadListings, useListing } from '../state/listing.ts';
 import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
@@ -24,6 +24,7 @@ import { useMayChange } from './edits.tsx';
 import { FileDetails } from './file-details.tsx';
 import { LinkButton } from './links.tsx';
 import { LockButton } from './locks.tsx';
+import { editSelection } from './selection-edits.tsx';
 import { SpaceButtons } from './space.tsx';
 import { Versions } from './versions.tsx';
 import { viewedFileOf } from './viewed-file.ts';
@@ -90,9 +91,8 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
 
   const launch = (route: string) => attempt(() => request('POST', route, { body: JSON.stringify({ group_id, path }) }));
   const remove = async () => {
-    const isRemoved = await attempt(() => rpc('delete_entry', { group_id, path }), `Deleted ${path}.`);
+    const isRemoved = await editSelection(group_id, [path], null);
     if (isRemoved && viewedPath() === path) closeViewer();
-    reloadListings();
   };
   const saveTo = (folder: string) => {
     setIsPlacing(false);

@@ -79,7 +79,7 @@ async function askAboutTaken({ count, replaceable, names }: SelectionResult['tak
 }
 
 function summaryOf(
-  { done, failed, kept, taken }: SelectionResult,
+  { done, failed, kept, taken, is_waiting }: SelectionResult,
   paths: readonly string[],
   to: string | null,
 ): string {
@@ -89,13 +89,14 @@ function summaryOf(
   if (skipped > 0) sentences.push(`Skipped ${plural(skipped, 'item whose name is', 'items whose names are')} taken.`);
   if (kept > 0)
     sentences.push(`${plural(kept, 'item that does not sync stays', 'items that do not sync stay')} on this computer.`);
+  if (is_waiting) sentences.push('The others will see this only when the folder syncs again.');
   return sentences.join(' ');
 }
 
 /** Returns the error for an operation that was refused in part: what was done, and the first reasons. */
 export function failureOf(
   summary: string,
-  { done, failed, errors }: Omit<SelectionResult, 'kept' | 'taken'>,
+  { done, failed, errors }: Pick<SelectionResult, 'done' | 'failed' | 'errors'>,
 ): RequestError {
   const reasons = errors.slice(0, ERRORS_SHOWN_MAX).map((error) => new RequestError(error));
   if (done === 0 && failed === 1) return reasons[0]!;

@@ -5,6 +5,7 @@ import { useEffect } from 'preact/hooks';
 import { reasonTextForPage } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
+import { SELECTED_PATHS_MAX } from '../../../codec/limits.ts';
 import { copyWarnings, singleCopyOnComputers } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
@@ -36,6 +37,8 @@ interface SpaceProps {
 
 /** The pin and free buttons. Where a group has no folder, pinning starts one in the top folder. */
 export function SpaceButtons({ hasFolder, ...props }: SpaceProps & { hasFolder: boolean }) {
+  // A folder's selection has a limit. Their directory can be kept or freed instead.
+  if (props.entries.length > SELECTED_PATHS_MAX) return null;
   if (hasFolder) return <FolderButtons {...props} />;
   return isGateway ? null : <FirstPinButton {...props} />;
 }

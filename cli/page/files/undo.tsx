@@ -61,7 +61,8 @@ export function UndoDialog({ groupId, line, feed, label, onClose }: UndoProps): 
   const prepare = async (): Promise<Prepared> => {
     if (line.rows.length === 1) return prepareChange(groupId, line);
     const whole = await feed.whole(line);
-    return line.type === 'removed' ? prepareRestore(groupId, whole) : prepareMoves(groupId, whole, setProgress);
+    if (whole.type !== 'removed') return prepareMoves(groupId, whole, setProgress);
+    return prepareRestore(groupId, whole);
   };
 
   useEffect(() => void prepare().then(setPrepared, setProblem), []);
@@ -123,29 +124,34 @@ function prepareMoves(
   return { preview: sentences.join(' '), apply };
 }
 
+/** Returns the Trash's row of a deleted directory that has all of a line's deletions. */
+async function findDeletedDirectory(group_id: Id, { user_id, path, at, rows }: FeedLine) {
+  const trash = await rpc('list_trash', { group_id, limit: TRASH_ROWS_MAX, partial_total: true });
+  return trash.rows.find(
+    (row) =>
+      row.user_id === user_id && `${path}/`.startsWith(`${row.path}/`) && row.since <= at && rows.at(-1)!.at <= row.at,
+  );
+}
+
 /**
  * Prepares to restore a burst of deletions from the Trash. If the Trash has them as one directory, that is restored:
- * the line lacks its empty subdirectories, and the files in the history that has not been read.
+ * the line lacks its empty subdirectories, and the files in the history that has not been read. An action is restored
+ * by its time alone, since that directory's row may have other actions too.
  */
 async function prepareRestore(group_id: Id, line: FeedLine): Promise<Prepared> {
   const { user_id } = line;
-  const burst = { path: line.path!, since: line.at, at: line.rows.at(-1)!.at };
-  const { rows } = await rpc('list_trash', { group_id, limit: TRASH_ROWS_MAX, partial_total: true });
-  const directory = rows.find(
-    (row) =>
-      row.user_id === user_id &&
-      `${burst.path}/`.startsWith(`${row.path}/`) &&
-      row.since <= burst.since &&
-      burst.at <= row.at,
-  );
+  const isAction = line.rows[0]!.action !== undefined;
+  const burst = { path: isAction ? '' : line.path!, since: line.at, at: line.rows.at(-1)!.at };
+  const directory = isAction ? undefined : await findDeletedDirectory(group_id, line);
 
   const { path, since, at } = directory ?? burst;
   const warnings = directory ? [] : restoreWarningsOf(line);
   const apply = async (): Promise<string> => {
     const { restored } = await rpc('restore_deleted', { group_id, path, since, at, ...(!directory && { user_id }) });
-    void warnOfSuspendedLinks(group_id, path);
+    const place = directory?.path ?? line.path!;
+    void warnOfSuspendedLinks(group_id, place);
     const skipped = restored < line.rows.length ? [SOME_SKIPPED] : [];
-    return [`Restored ${plural(restored, 'file')}${path && ` in ${path}`}.`, ...skipped, ...warnings].join(' ');
+    return [`Restored ${plural(restored, 'file')}${place && ` in ${place}`}.`, ...skipped, ...warnings].join(' ');
   };
   const preview = directory
     ? `This brings ${path} back for everybody, with ${plural(directory.files, 'file')}.`

@@ -40,6 +40,19 @@ const VISITORS = {
   indexes: { age: 'tree, log_index' },
   isLate: true,
 } as const;
+/** The log entries of actions on a selection (log rules 12). A row lasts as long as an event of its log entry. */
+const ACTIONS = {
+  name: 'actions',
+  columns: {
+    tree: 'count',
+    log_index: 'count',
+    /** Chosen by the caller, and equal for the log entries of one action. */
+    action: 'count',
+  },
+  local: {},
+  indexes: { age: 'tree, log_index' },
+  isLate: true,
+} as const;
 export type HistoryEvent = Stored<typeof EVENTS>;
 /** A history event's sort key, which also serves as a paging cursor. */
 export type EventKey = Pick<HistoryEvent, 'log_index' | 'position'>;
@@ -64,12 +77,25 @@ export function subjectRevisionOf({ type, log_index }: HistoryEvent): number {
 export class Events {
   readonly table: Table<typeof EVENTS>;
   readonly visitors: Table<typeof VISITORS>;
+  readonly actions: Table<typeof ACTIONS>;
   readonly #state: State;
 
   constructor(state: State) {
     this.#state = state;
     this.table = state.storage.table(EVENTS);
     this.visitors = state.storage.table(VISITORS);
+    this.actions = state.storage.table(ACTIONS);
+  }
+
+  /** Returns the row of the action that caused the event. */
+  actionOf({ tree, log_index }: Pick<HistoryEvent, 'tree' | 'log_index'>): Stored<typeof ACTIONS> | undefined {
+    return this.actions.first('age', IN_LOG_ENTRY, tree, log_index);
+  }
+
+  /** Records that a log entry is part of an action, if the history has any event of it. */
+  addAction({ number: tree }: Group, { logIndex, action }: { logIndex: number; action: number }): void {
+    if (this.table.first('age', IN_LOG_ENTRY, tree, logIndex))
+      this.actions.insert({ tree, log_index: logIndex, action });
   }
 
   /** Returns the row with the name that the event's visitor typed. */
@@ -188,6 +214,8 @@ export class Events {
     if (visitor) this.visitors.delete(visitor);
     this.table.delete(event);
     this.#count(group, event, -1);
+    const action = this.actionOf(event);
+    if (action && !this.table.first('age', IN_LOG_ENTRY, event.tree, event.log_index)) this.actions.delete(action);
   }
 
   #count(group: Group, { type }: Pick<HistoryEvent, 'type'>, by: 1 | -1): void {
@@ -199,6 +227,7 @@ export class Events {
 const BEHIND = `(log_index, position) > (?, ?) ORDER BY log_index, position ${LIMIT}`;
 const BETWEEN = `tree = ? AND (log_index, position) < (?, ?) AND (log_index, position) > (?, ?)
   ORDER BY log_index DESC, position DESC ${LIMIT}`;
+const IN_LOG_ENTRY = 'tree = ? AND log_index = ? LIMIT 1';
 const AT_KEY = 'tree = ? AND log_index = ? AND position = ?';
 const IN_RANGE = `SELECT log_index, position FROM events INDEXED BY events_file
   WHERE file > '' AND tree = ? AND file >= ? AND file < ? ${LIMIT}`;

@@ -73,6 +73,7 @@ export class ActivityReader {
   describe(change: EntryActivity): Activity {
     const { event, path, from, subject } = change;
     const is_directory = subject?.kind === 'directory';
+    const action = this.#state.events.actionOf(event)?.action;
     return {
       ...describeEvent(this.#state, this.#group.id, { ...event, file: fileNameOfPath(path) }),
       ...(is_directory && { version: null }),
@@ -81,6 +82,7 @@ export class ActivityReader {
       present_path: this.#presentEntry(change)?.path ?? null,
       is_directory,
       ...(subject?.kind === 'file' && { content_tag: subject.content.slice(0, CONTENT_TAG_LENGTH) }),
+      ...(action !== undefined && { action }),
     };
   }
 

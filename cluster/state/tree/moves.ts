@@ -55,9 +55,17 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
       version,
     });
   }
-  if (emitsFileEvents) return;
+  if (!emitsFileEvents) emitWholeMove(tx, root, { oldName, user, entryCount });
+}
+
+/** Emits the two events that stand for the move of an entry with everything in it. */
+export function emitWholeMove(
+  tx: Transaction,
+  root: Entry,
+  { oldName, user, entryCount }: { oldName: string; user: User; entryCount: number },
+): void {
   const about = (name: string) => ({
-    ...eventFileFields({ group, name, hidden: isHiddenName(name) }),
+    ...eventFileFields({ group: root.group, name, hidden: isHiddenName(name) }),
     user_id: user.id,
     entries: entryCount,
   });

@@ -47,7 +47,7 @@ export function browseHandlers(
     ...entryEditHandlers({
       client,
       list,
-      editOnDisk: async (groupId, edits) => (await findEdits(groupId))?.apply(edits) ?? null,
+      editOnDisk: async (groupId, ...request) => (await findEdits(groupId))?.apply(...request) ?? null,
     }),
     ...trashHandlers(context),
     ...activityHandlers(context),

@@ -1,5 +1,6 @@
 // Moves and deletes entries for the page, at a gateway and beside a folder. No call takes the request's abort signal,
 // so an operation goes on when its tab closes.
+import { randomInt } from 'node:crypto';
 import type { SelectionResult } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
@@ -17,18 +18,20 @@ import { findListedEntry, ignoredPathError, ignoreRulesOf, readGroupSettings } f
 const DISK_EDITS_MAX = 1_000;
 /** The clashes and refusals that a result names. */
 const NAMED_MAX = 10;
+/** The bound of an action's random id. It is the widest range of `randomInt`. */
+const ACTION_MAX = 2 ** 48 - 1;
 /** The errors that concern one entry. Any other ends the operation. */
 const REFUSALS = ['FORBIDDEN', 'LOCKED', 'NO_SUCH_FILE', 'FILE_EXISTS', 'VERSION_CONFLICT', 'INVALID_NAME'] as const;
 
 type Listing = Result<ControlApi, 'list_entries'>;
-type DiskOutcomes = Awaited<ReturnType<Engine['edits']['apply']>>;
+type Apply = Engine['edits']['apply'];
 type Request = Params<ControlApi, 'edit_selection'>;
 
 export interface EntryEditDeps {
   readonly client: TrackerClient;
   readonly list: (query: Params<ControlApi, 'list_entries'>) => Promise<Listing>;
   /** Applies edits in the group's two-way folder. @returns null if there is none. */
-  readonly editOnDisk?: (groupId: string, edits: readonly EntryEdit[]) => Promise<DiskOutcomes | null>;
+  readonly editOnDisk?: (groupId: string, ...request: Parameters<Apply>) => Promise<Awaited<ReturnType<Apply>> | null>;
 }
 
 export function entryEditHandlers(
@@ -57,16 +60,16 @@ export function entryEditHandlers(
         replaceable: clashes.filter(({ isReplaceable }) => isReplaceable).length,
         names: clashes.slice(0, NAMED_MAX).map(({ path }) => leafName(path)),
       };
-      const nothing = { done: 0, failed: 0, kept: 0, errors: [], taken };
+      const nothing = { done: 0, failed: 0, kept: 0, is_waiting: false, errors: [], taken };
       if (request.if_taken === 'ask' && clashes.length > 0) return nothing;
 
-      const operation = new Operation(deps, request.group_id, callOptions(request));
+      const operation = new Operation(deps, request.group_id, callOptions(request), randomInt(ACTION_MAX));
       const onProgress = () => void emit({ done: operation.doneCount, total: edits.length });
       onProgress();
       await operation.apply(edits, onProgress).catch((error: unknown) => operation.errors.unshift(error));
-      const { doneCount: done, keptCount: kept } = operation;
+      const { doneCount: done, keptCount: kept, isWaiting: is_waiting } = operation;
       const errors = operation.errors.slice(0, NAMED_MAX).map((error) => toMtError(error).toWire());
-      return { done, failed: edits.length - done, kept, errors, taken };
+      return { done, failed: edits.length - done, kept, is_waiting, errors, taken };
     },
   };
 }
@@ -129,20 +132,27 @@ async function plan(deps: EntryEditDeps, { group_id, selection, to: directory, i
   return { edits, clashes };
 }
 
-/** Applies edits, on the disk where a folder can, and otherwise at the trackers. A refusal does not stop the others. */
+/**
+ * Applies edits, on the disk where a folder can, and otherwise at the trackers. A refusal does not stop the others. An
+ * action on a selection prefers the trackers, because only they can record it as one line of History.
+ */
 class Operation {
   doneCount = 0;
   /** The entries that stay on the disk, because they do not sync. */
   keptCount = 0;
+  /** Whether a change on the disk cannot be published now. */
+  isWaiting = false;
   readonly errors: unknown[] = [];
   readonly #deps: EntryEditDeps;
   readonly #groupId: string;
   readonly #wait: CallSettings;
+  readonly #action: number | undefined;
 
-  constructor(deps: EntryEditDeps, groupId: string, wait: CallSettings) {
+  constructor(deps: EntryEditDeps, groupId: string, wait: CallSettings, action?: number) {
     this.#deps = deps;
     this.#groupId = groupId;
     this.#wait = wait;
+    this.#action = action;
   }
 
   async apply(edits: readonly EntryEdit[], onProgress = (): void => {}): Promise<void> {
@@ -160,8 +170,11 @@ class Operation {
 
   /** @returns the edits that are left to the trackers. */
   async #editOnDisk(edits: EntryEdit[]): Promise<EntryEdit[]> {
-    const outcomes = await this.#deps.editOnDisk?.(this.#groupId, edits);
-    if (!outcomes) return edits;
+    const isOnline = this.#deps.client.tracker !== null;
+    const prefersGroup = isOnline && this.#action !== undefined;
+    const result = await this.#deps.editOnDisk?.(this.#groupId, edits, { prefersGroup });
+    if (!result) return edits;
+    const { outcomes, isPublishing } = result;
     const left: EntryEdit[] = [];
     for (const [index, outcome] of outcomes.entries()) {
       if ('error' in outcome) {
@@ -171,6 +184,7 @@ class Operation {
       this.keptCount += outcome.kept;
       if (outcome.isForGroup) left.push(edits[index]!);
       else this.doneCount++;
+      this.isWaiting ||= !outcome.isForGroup && !(isOnline && isPublishing);
     }
     return left;
   }
@@ -202,7 +216,7 @@ class Operation {
       try {
         const { count } = await this.#deps.client.command(
           'edit_entries',
-          { group_id: this.#groupId, edits },
+          { group_id: this.#groupId, edits, ...(this.#action !== undefined && { action: this.#action }) },
           this.#wait,
         );
         first += count;

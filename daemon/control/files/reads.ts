@@ -17,12 +17,18 @@ export function readHandlers(
   { reads, client }: ControlContext,
   socket: Socket,
 ): Pick<Handlers<ControlApi>, ReadMethod> {
-  const treeOf = (params: { group_id: string; revision?: number | null; timeout_ms?: number | undefined }) =>
-    reads.tree({
-      groupId: params.group_id,
-      revision: params.revision ?? null,
-      timeoutMs: params.timeout_ms ?? COMMAND_MS_DEFAULT,
-    });
+  const treeOf = (
+    params: { group_id: string; revision?: number | null; timeout_ms?: number | undefined },
+    isDetailed = false,
+  ) =>
+    reads.tree(
+      {
+        groupId: params.group_id,
+        revision: params.revision ?? null,
+        timeoutMs: params.timeout_ms ?? COMMAND_MS_DEFAULT,
+      },
+      { isDetailed },
+    );
 
   return {
     resolve_moment: async ({ group_id, moment, ...rest }, { signal }) => {
@@ -31,7 +37,7 @@ export function readHandlers(
     },
     find_path: ({ path, version, ...rest }, { signal }) =>
       version === undefined ? treeOf(rest).find(path, signal) : treeOf(rest).findVersion(path, version, signal),
-    list_path: ({ path, cursor, ...rest }, { signal }) => treeOf(rest).list(path, cursor, signal),
+    list_path: ({ path, cursor, detailed, ...rest }, { signal }) => treeOf(rest, detailed).list(path, cursor, signal),
     read_file: async ({ file, first, length, ...rest }, { signal }) => {
       await treeOf(rest).read(file, { first, length }, (bytes) => sendBytes(socket, bytes), signal);
       return {};

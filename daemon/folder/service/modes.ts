@@ -11,9 +11,10 @@
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { withCause } from '../../../codec/causes/causes.ts';
-import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folder-api.ts';
+import type { Selection } from '../../../codec/control/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import { SELECTED_PATHS_MAX } from '../../../codec/limits.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';

@@ -7,6 +7,7 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { Bundles } from './bundles.ts';
 import { GroupTree, type GroupTreeOptions } from './group-tree.ts';
+import { makePathPort } from './path-port.ts';
 import type { ContentRef, ReadAccess, ReadOptions } from './ports.ts';
 import { dropPurged } from './purged-slices.ts';
 import { Reader, type ReadRange } from './reader.ts';
@@ -39,8 +40,11 @@ export class DaemonReader {
     this.#thumbnails = new Thumbnails(this.reader, log);
   }
 
-  tree(options: Pick<GroupTreeOptions, 'groupId' | 'revision' | 'timeoutMs'>): GroupTree {
-    return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: this.#deps.access });
+  /** @param isDetailed the nodes have their availability. */
+  tree(options: Pick<GroupTreeOptions, 'groupId' | 'revision' | 'timeoutMs'>, { isDetailed = false } = {}): GroupTree {
+    const { access, client } = this.#deps;
+    const paths = isDetailed ? makePathPort(client, { detailed: true }) : access.paths;
+    return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: { ...access, paths } });
   }
 
   /**

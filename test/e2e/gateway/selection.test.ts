@@ -1,6 +1,6 @@
 // Selections, a large directory and Back in a real browser, at the gateway and in `mt web`. With SHOTS=directory it
 // saves screenshots.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unzipSync } from 'fflate';
 import type { Page } from 'playwright-core';
@@ -118,6 +118,50 @@ async function deleteAllAndUndo(page: Page, b: Folder): Promise<void> {
   await b.untilHas(`many/${COUNT}.txt`, `text ${COUNT}`);
 }
 
+async function undoFirstOfTwo(page: Page, b: Folder): Promise<void> {
+  await open(page, 'twice');
+  for (const names of [
+    ['1', '2', 'empty'],
+    ['3', '4'],
+  ]) {
+    for (const name of names) await box(page, `twice/${name}`).check();
+    await click(page, `Delete ${names.length} items`);
+    await click(page, 'Delete');
+    await see(page, `Deleted ${names.length} items.`);
+  }
+  await b.untilHas('twice/4', null);
+  await follow(page, 'History');
+  await page.getByRole('button', { name: 'Undo: ann deleted 2 files in twice/' }).nth(1).click();
+  await click(page, 'Undo');
+  await see(page, 'Restored 2 files in twice.');
+  await b.untilHas('twice/2', '2');
+  await settle(b);
+  assert.equal(readdirSync(b.path('twice')).sort(), ['1', '2', 'empty']);
+}
+
+async function closeWhileMoving(page: Page, b: Folder): Promise<void> {
+  await open(page, 'many');
+  await box(page, 'many/1.txt').click();
+  await click(page, `All ${COUNT}`);
+  await click(page, 'Move');
+  await click(page, 'Up one level');
+  await click(page, 'photos');
+  await Promise.all([page.waitForResponse(/edit_selection/), click(page, 'Move here')]);
+  await page.close();
+  for (const number of [1, 99, COUNT]) await b.untilHas(`photos/${number}.txt`, `text ${number}`);
+}
+
+async function downloadWithoutHolder(page: Page, a: Folder, b: Folder): Promise<void> {
+  await a.member.ok('free', a.path('picked-local'));
+  await b.member.program.stop();
+  await open(page, '');
+  for (const path of ['out', 'picked-local']) await box(page, path).check();
+  await click(page, 'Download');
+  await see(page, /No computer that has these is online:\s+picked-local\/inner\/a\.md/);
+  const [download] = await Promise.all([page.waitForEvent('download'), click(page, 'Download the other files')]);
+  assert.is(Buffer.from(unzipSync(readFileSync(await download.path()))['lab/out/150.txt']!).toString(), 'was here');
+}
+
 async function useTileMenu(page: Page, where: string): Promise<void> {
   await open(page, 'photos');
   await page.locator('.tile').first().waitFor();
@@ -180,7 +224,7 @@ async function searchHelp(page: Page): Promise<void> {
 async function lookAsReader(page: Page, a: Folder): Promise<void> {
   await a.member.ok('change_role', 'lab', 'bob', 'reader');
   await open(page, '');
-  await openMenu(page, 'many');
+  await openMenu(page, 'photos');
   await button(page, 'Download').waitFor();
   const changing = /^(Upload|New folder|Rename|Move|Delete|Lock)/;
   await until(
@@ -200,6 +244,8 @@ for (const where of ['local', 'gateway'].filter((name) => name.includes(process.
       const files = Object.fromEntries([
         ...Array.from({ length: COUNT }, (_, index) => [`many/${index + 1}.txt`, `text ${index + 1}`]),
         ...Array.from({ length: 8 }, (_, index) => [`photos/${index + 1}.jpg`, `photo ${index}`]),
+        ...['1', '2', '3', '4'].map((name) => [`twice/${name}`, name]),
+        ['twice/empty', null],
         ['out/150.txt', 'was here'],
         ['freed/deep/a.md', 'freed'],
       ]);
@@ -212,7 +258,7 @@ for (const where of ['local', 'gateway'].filter((name) => name.includes(process.
           folder.member,
           async ({ page }) => {
             page.context().setDefaultTimeout(process.env.FILES ? 120_000 : 30_000);
-            await see(page, 'many');
+            await see(page, 'photos');
             if (!gateway) return await use(page);
             const remote = await page.context().newPage();
             await page.close();
@@ -220,7 +266,7 @@ for (const where of ['local', 'gateway'].filter((name) => name.includes(process.
             await remote.getByLabel('User name').fill(folder.member.name);
             await remote.getByLabel('Password', { exact: true }).fill(`pw-${folder.member.name}`);
             await click(remote, 'Log in');
-            await see(remote, 'many');
+            await see(remote, 'photos');
             await use(remote);
           },
           { ignoreHTTPSErrors: true },
@@ -231,12 +277,15 @@ for (const where of ['local', 'gateway'].filter((name) => name.includes(process.
         await goBack(page);
         await moveAllAndUndo(page, where, b);
         await deleteAllAndUndo(page, b);
+        await undoFirstOfTwo(page, b);
         await useTileMenu(page, where);
         await uploadFolder(page, where, world, b);
         if (!gateway) await deleteFreed(page, a, b);
         await searchHelp(page);
+        await closeWhileMoving(page, b);
       });
       await asUser(b, (page) => lookAsReader(page, a));
+      if (!gateway) await asUser(a, (page) => downloadWithoutHolder(page, a, b));
     }, 1),
   );
 }

@@ -527,7 +527,7 @@ onPhone('a link has the same viewer, and its address leads through the password'
   await fits(page, '3.svg');
 });
 
-onPhone('one view counts as one download, and so does a converted copy', async (page) => {
+onPhone('neither a view nor a converted copy counts as a download', async (page) => {
   const viewed = await linkTo(a, 'Camera/whole.jpg');
   await page.goto(viewed.page);
   await picture(page, 'whole.jpg').waitFor();
@@ -538,8 +538,10 @@ onPhone('one view counts as one download, and so does a converted copy', async (
     const { links } = await a.ok<{ links: { path: string; downloads: number }[] }>('link');
     return links.find(({ path }) => path === wanted)!.downloads;
   };
-  await until('the later one is reported', async () => (await countOf('Scans/pages.tif')) === 1, { everyMs: 200 });
-  assert.is(await countOf('Camera/whole.jpg'), 1);
+  const downloaded = await (await page.request.get((await linkTo(a, 'Docs/tool.bin')).page)).text();
+  assert.is(await gateway.visitor().status(/href="(\/f\/[^"]+)"/.exec(downloaded)![1]!), 200);
+  await until('a later download is reported', async () => (await countOf('Docs/tool.bin')) === 1, { everyMs: 200 });
+  assert.equal([await countOf('Camera/whole.jpg'), await countOf('Scans/pages.tif')], [0, 0]);
 });
 
 onPhone(

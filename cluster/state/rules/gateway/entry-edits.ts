@@ -6,9 +6,10 @@ import type { EntryEdit } from '../../../../codec/tracker/entry-edits.ts';
 import { requireUnlocked } from '../../access/access.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { JOB_ROWS_PER_COMMAND } from '../../base/limits.ts';
-import type { File } from '../../model/entry.ts';
+import type { Entry, File } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import { isInFolder } from '../../tree/folders.ts';
+import { emitWholeMove } from '../../tree/moves.ts';
 import { fileRules, requireCallerInGroup } from '../files/files.ts';
 import { removalRules } from '../files/remove-directory.ts';
 import { applyEdit, editRules, moveOnto } from './edits.ts';
@@ -47,7 +48,7 @@ function applyEntryEdit(tx: Transaction, group: Group, { path, to, replace }: En
   if (to !== null) {
     const isOntoFile = replace && to !== path && entry.kind === 'file' && entries.at(group, to)?.kind === 'file';
     if (isOntoFile && isInFolder(entry)) moveOnto(tx, entry as File, to);
-    else editRules.edit_tree(tx, { group_id, path, to });
+    else moveToFreePath(tx, entry, to);
   } else if (isDirectory) {
     const { files, done } = removalRules.remove_directory(tx, { group_id, path });
     return { cost: done ? DIRECTORY_COST + files : COST_MAX, isDone: done };
@@ -58,4 +59,13 @@ function applyEntryEdit(tx: Transaction, group: Group, { path, to, replace }: En
     applyEdit(tx, group, { op: 'remove', path, expect: entry.pathRevision });
   }
   return { cost: isDirectory ? DIRECTORY_COST : 1, isDone: true };
+}
+
+function moveToFreePath(tx: Transaction, { group, path, name: oldName }: Entry, to: string): void {
+  const eventCount = tx.events.length;
+  editRules.edit_tree(tx, { group_id: group.id, path, to });
+
+  // A symlink or a directory without files moves with no event, so Undo would leave it behind.
+  if (tx.events.slice(eventCount).some(({ type }) => type === 'file_removed' || type === 'directory_removed')) return;
+  emitWholeMove(tx, tx.state.entries.at(group, to)!, { oldName, user: tx.session().daemon.user, entryCount: 1 });
 }

@@ -62,6 +62,7 @@ export function eraseGroupRows(state: State, tree: number): boolean {
     drain((n) => spans.table.select('age', first('pinned, ended, dir, name'), tree, within(n)), from(spans.table)) &&
     drain((n) => events.table.select('age', first('log_index, position'), tree, within(n)), from(events.table)) &&
     drain((n) => events.visitors.select('age', first('log_index'), tree, within(n)), from(events.visitors)) &&
+    drain((n) => events.actions.select('age', first('log_index'), tree, within(n)), from(events.actions)) &&
     drain((n) => purges.table.select('key', first('hash, path'), tree, within(n)), from(purges.table)) &&
     drain((n) => directories.moves.select('age', first('revision, dir'), tree, within(n)), from(directories.moves)) &&
     drain(

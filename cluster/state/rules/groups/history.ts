@@ -64,6 +64,10 @@ export function recordHistoryEvents({ state, events, by, causes }: Transaction, 
       state.events.visitors.insert({ tree: group.number, log_index: state.index, name: command.payload.visitor_name });
   }
 
+  if (command.type === 'edit_entries' && command.payload.action !== undefined) {
+    const { group_id, action } = command.payload;
+    state.events.addAction(state.groups.get(group_id)!, { logIndex: state.index, action });
+  }
   if (hasOldRules(state)) limitEvents(state, events);
 }
 

@@ -5,7 +5,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join as joinPath } from 'node:path';
-import { GUARD_FILES_MIN } from '../../../../codec/control/folder-api.ts';
 import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { isBelow, join, leafName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
@@ -15,6 +14,7 @@ import type { EntryEdit } from '../../../../codec/tracker/entry-edits.ts';
 import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';
 import { fileError, isErrno } from '../../../base/system/disk-error.ts';
 import { hasContent, isOsMetadata, isSame, type Row } from '../../core/entries.ts';
+import { confirmationOf } from '../../core/guard.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { DEBOUNCE_MS } from '../base/debounce.ts';
@@ -48,14 +48,21 @@ export class Edits {
     return this.#edit([path], (deps) => deps.workspace.disk.makeDirectory(requireFree(deps, path)));
   }
 
-  /** Moves and deletes entries on the disk. A refusal does not stop the other edits. */
-  apply(edits: readonly EntryEdit[]): Promise<EditOutcome[]> {
+  /**
+   * Moves and deletes entries on the disk. A refusal does not stop the other edits.
+   * @param prefersGroup leave the edits of fully synced entries to the trackers.
+   * @returns also whether the folder publishes its changes now.
+   */
+  apply(
+    edits: readonly EntryEdit[],
+    { prefersGroup = false } = {},
+  ): Promise<{ outcomes: EditOutcome[]; isPublishing: boolean }> {
     const paths = edits.flatMap(({ path, to }) => (to === null ? path : [path, to]));
     return this.#edit(paths, async (deps) => {
       const outcomes: EditOutcome[] = [];
-      const confirmed = largeDeletionsOf(deps, edits);
       for (const edit of edits) {
-        if (confirmed.has(edit)) {
+        await pauseIfDue(deps);
+        if (prefersGroup && isAllSynced(deps, edit)) {
           outcomes.push({ kept: 0, isForGroup: true });
           continue;
         }
@@ -69,9 +76,8 @@ export class Edits {
           outcomes.push({ error: explain(error, edit.path) });
         }
         deps.preconditions.reset();
-        await pauseIfDue(deps);
       }
-      return outcomes;
+      return { outcomes, isPublishing: !deps.workspace.record.isPaused && !deps.guard.isHolding };
     });
   }
 
@@ -212,21 +218,16 @@ function explain(error: unknown, path: string): unknown {
   return isErrno(error) ? fileError(error, path) : error;
 }
 
-/**
- * Returns the deletions of fully synced entries, if the guard might hold that number of files on the disk.
- * The user has confirmed exactly these for everybody, so they are left to the trackers, and the folder follows.
- */
-function largeDeletionsOf({ workspace: { trees } }: Deps, edits: readonly EntryEdit[]): ReadonlySet<EntryEdit> {
-  const synced = new Set<EntryEdit>();
-  let fileCount = 0;
-  for (const edit of edits.filter(({ to }) => to === null)) {
-    const root = trees.get(edit.path);
-    const rows = [root, ...trees.below(edit.path)].filter((row) => row.local && !isOsMetadata(row));
-    if (!root.remote || !rows.every(isUnchanged)) continue;
-    synced.add(edit);
-    fileCount += rows.filter(({ local }) => hasContent(local)).length;
-  }
-  return fileCount < GUARD_FILES_MIN ? new Set() : synced;
+/** Reports whether an edit touches nothing that only the disk has, so that the trackers can make it. */
+function isAllSynced({ workspace: { trees } }: Deps, { path, to }: EntryEdit): boolean {
+  const root = trees.get(path);
+  const destination = to === null ? [] : [to, parentOf(to)].filter(Boolean).map((other) => trees.get(other));
+  const rows = [root, ...trees.below(path), ...destination];
+  return root.remote !== null && rows.every(hasNoLocalChange);
+}
+
+function hasNoLocalChange(row: Row): boolean {
+  return row.local ? isOsMetadata(row) || isUnchanged(row) : !row.base;
 }
 
 function isUnchanged({ state, local, base }: Row): boolean {
@@ -263,10 +264,20 @@ async function remove(deps: Deps, path: string): Promise<EditOutcome> {
     else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
     else if (remote && (!local || (remote.kind !== 'directory' && !policy.mayRemove(remote))))
       outcome.isForGroup = true;
-    else if (isSynced) discard(deps, row);
+    else if (isSynced) discardConfirmed(deps, row);
     await pauseIfDue(deps);
   }
   return outcome;
+}
+
+/** Archives an entry whose deletion the user has confirmed for everybody, so the guard does not count it. */
+function discardConfirmed(deps: Deps, row: Row): void {
+  const { trees } = deps.workspace;
+  discard(deps, row);
+  if (!hasContent(row.remote)) return;
+  trees.update(row.path, {
+    marks: { ...trees.get(row.path).marks, confirmed: confirmationOf({ ...row, local: null }) },
+  });
 }
 
 async function pauseIfDue({ workspace: { clock, disk }, preconditions }: Deps): Promise<void> {

@@ -634,5 +634,8 @@ function marksOfMissing({ base, marks }: Row): Marks {
   const { incoming, formerIncoming, rule, interrupted, unverified, listedAtMs } = marks;
   const doubt = hasContent(base?.local) && { unverified, listedAtMs, wasMissing: unverified };
   const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
-  return { incoming, formerIncoming, ...(base && { rule, interrupted, ...entryMarks(marks), ...deletion, ...doubt }) };
+  // The file manager confirms a deletion before the scan finds it.
+  const confirmation = marks.confirmed === '' && { confirmed: '' };
+  const ofBase = base && { rule, interrupted, ...entryMarks(marks), ...deletion, ...doubt, ...confirmation };
+  return { incoming, formerIncoming, ...ofBase };
 }

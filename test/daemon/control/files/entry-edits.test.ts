@@ -1,12 +1,12 @@
 // Moving, deleting and downloading a selection, beside a folder and at a gateway, with its line in History.
 import '../../../harness/cheap-scrypt.cjs';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { unzipSync } from 'fflate';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ActivityFeed } from '../../../../cli/render/activity-feed.ts';
+import { ActivityFeed, type FeedLine } from '../../../../cli/render/activity-feed.ts';
 import { describeBurst } from '../../../../cli/render/bursts.ts';
 import type { SelectionResult } from '../../../../codec/control/browse-api.ts';
 import { orNull } from '../../../../codec/or-null.ts';
@@ -101,10 +101,16 @@ async function untilBobHas(files: Record<string, string>): Promise<void> {
   assert.equal(filesOf(bob), files);
 }
 
-async function lastLine() {
+async function latestLines() {
   const query = { group_id, user_id: null, directory: '' };
-  const { lines } = await new ActivityFeed((range) => ann.call('list_activity', { ...query, ...range })).refresh();
-  return lines[0]!;
+  return (await new ActivityFeed((range) => ann.call('list_activity', { ...query, ...range })).refresh()).lines;
+}
+
+const lastLine = async () => (await latestLines())[0]!;
+
+async function undoMoves({ rows }: FeedLine): Promise<void> {
+  const entries = rows.map(({ key, at }) => ({ log_index: key.log_index, at, positions: [key.position] }));
+  assert.equal((await ann.call('undo_moves', { group_id, entries })).errors, []);
 }
 
 const FILES = { 'in/a.txt': 'a', 'in/b.txt': 'new b', 'in/sub/c.txt': 'c', 'out/b.txt': 'old b' };
@@ -131,10 +137,28 @@ for (const [where, edit] of Object.entries(SERVERS)) {
       const line = await lastLine();
       assert.is(describeBurst(line), `moved ${count} items from in/ to out/`);
 
-      const entries = line.rows.map(({ key, at }) => ({ log_index: key.log_index, at, positions: [key.position] }));
-      assert.equal((await ann.call('undo_moves', { group_id, entries })).errors, [], answer);
+      await undoMoves(line);
       await untilBobHas(FILES);
     }
+  });
+
+  test(`${where}, each of several actions within a minute has its own line`, async () => {
+    await newGroup(
+      Object.fromEntries(['out/x', ...[...'abcdefghij'].map((name) => `in/${name}`)].map((path) => [path, path])),
+    );
+    await edit(['in/a', 'in/b'], 'out');
+    await edit(['in/c', 'in/d', 'in/e'], 'out');
+    await edit(['in/f', 'in/g'], null);
+    await edit(['in/h', 'in/i'], null);
+    assert.equal(
+      (await latestLines()).slice(0, 4).map((line) => describeBurst(line)),
+      [
+        'removed 2 files in in/',
+        'removed 2 files in in/',
+        'moved 3 files from in/ to out/',
+        'moved 2 files from in/ to out/',
+      ],
+    );
   });
 
   test(`${where}, a locked file is named, and the others are deleted`, async () => {
@@ -147,6 +171,44 @@ for (const [where, edit] of Object.entries(SERVERS)) {
     assert.is(describeBurst(await lastLine()), 'removed 2 files in in/');
   });
 }
+
+test('the undo of a move returns an empty directory, a symlink, and a file that has replaced its equal', async () => {
+  const files = { 'in/same': 'same', 'in/a': 'a', 'out/same': 'same' };
+  await newGroup(files);
+  mkdirSync(ann.path(at('in/empty')));
+  symlinkSync('a', ann.path(at('in/link')));
+  const names = ['a', 'empty', 'link', 'same'];
+  const untilIn = (directory: string, wanted: string[]) =>
+    until(`${directory} has ${wanted}`, async () =>
+      isDeepStrictEqual(
+        orNull(() => readdirSync(bob.path(at(directory))).sort()),
+        wanted,
+      ),
+    );
+  await untilIn('in', names);
+
+  await SERVERS['at a gateway'](
+    names.map((name) => `in/${name}`),
+    'out',
+    'replace',
+  );
+  await untilIn('out', names);
+  const line = await lastLine();
+  assert.is(describeBurst(line), 'moved 4 items from in/ to out/');
+  await undoMoves(line);
+  await untilIn('in', names);
+  await untilIn('out', ['same']);
+});
+
+test('a paused folder deletes synced files for everybody, and says if a change must wait', async () => {
+  await newGroup({ a: 'a', 'd/b': 'b', c: 'c' });
+  await ann.call('sync', { group_id, path: null, paused: true });
+  assert.is((await SERVERS['beside a folder'](['a'], null)).is_waiting, false);
+  await untilBobHas({ 'd/b': 'b', c: 'c' });
+  ann.write(at('d/.hidden.swp'), 'private');
+  const { is_waiting, kept } = await SERVERS['beside a folder'](['d'], null);
+  assert.equal({ is_waiting, kept }, { is_waiting: true, kept: 1 });
+});
 
 test('a name that differs only in case is taken, and a directory is never replaced', async () => {
   await newGroup({ 'in/A.txt': 'new', 'in/d/x': 'x', 'out/a.txt': 'old', 'out/d/y': 'y' });
@@ -231,7 +293,9 @@ test('a large move goes on after its request is closed, and the guard does not h
   await until('all have moved', async () => describeBurst(await lastLine()) === 'moved 260 files from in/ to out/');
 
   await settle();
-  assert.is((await SERVERS['beside a folder'](['out'], null)).done, 1);
+  // An ignored file makes it a deletion on the disk.
+  ann.write(at('out/.hidden.swp'), 'private');
+  assert.is((await SERVERS['beside a folder'](['out'], null)).kept, 1);
   await untilBobHas({});
 });
 
