@@ -1,6 +1,7 @@
 // Messages about a large deletion, for the commands, the page and the desktop's notifications.
 import type { LargeDeletion } from '../../codec/tracker/activity-rpc.ts';
 import { formatSize, plural } from './numbers.ts';
+import { withRemovedMark } from './people.ts';
 
 export const FREE_SPACE_ADVICE = 'To make room on one computer only, choose "Free up space" instead.';
 
@@ -11,7 +12,10 @@ export function deletionKey({ group_id, revision }: LargeDeletion): string {
 
 export function deletionSentence(
   deletion: LargeDeletion,
-  { user, group }: Record<'user' | 'group', string> = { user: deletion.user_id, group: deletion.group_id },
+  { user, group }: Record<'user' | 'group', string> = {
+    user: withRemovedMark(deletion.user_id, deletion.user_removed),
+    group: deletion.group_id,
+  },
 ): string {
   const { is_own, files, size } = deletion;
   return `${is_own ? 'You' : user} deleted ${plural(files, 'file')} (${formatSize(size)}) from ${group}, for every member.`;
@@ -20,9 +24,9 @@ export function deletionSentence(
 /** Formats a deletion for a terminal, with the commands that undo it and free space. */
 export function deletionLines(deletion: LargeDeletion): string[] {
   const { group_id, user_id, revision } = deletion;
-  return [
-    deletionSentence(deletion),
-    `  To undo it, with ${deletion.is_own ? 'your' : 'their'} later changes: mt rewind ${group_id} --to r${revision} --by ${user_id}`,
-    `  To free space on one computer only: mt free ${group_id} <path>`,
-  ];
+  // With a removed account's name, `--by` would undo the changes of whoever has that name now.
+  const undo = deletion.user_removed
+    ? `To undo it, choose Undo in mt web, or run for each path: mt restore_file ${group_id} <path>`
+    : `To undo it, with ${deletion.is_own ? 'your' : 'their'} later changes: mt rewind ${group_id} --to r${revision} --by ${user_id}`;
+  return [deletionSentence(deletion), `  ${undo}`, `  To free space on one computer only: mt free ${group_id} <path>`];
 }

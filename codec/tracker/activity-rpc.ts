@@ -5,6 +5,7 @@ import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { historyEventEntries } from './file-reads.ts';
+import { removedEntries } from './people-api.ts';
 import { revertSchema } from './rewind-rpc.ts';
 
 /** An event's place in the log. */
@@ -69,6 +70,7 @@ export type UndoPlan = v.InferOutput<typeof undoPlanSchema>;
 const largeDeletionSchema = v.strictObject({
   group_id: idSchema,
   user_id: idSchema,
+  ...removedEntries,
   /** The caller is that user. */
   is_own: v.boolean(),
   files: countSchema,

@@ -4,7 +4,7 @@ import { deletionKey, deletionSentence, FREE_SPACE_ADVICE } from '../../render/l
 import { rpc } from '../api/server.ts';
 import { useDismissed } from '../state/dismissed.ts';
 import { useQuery } from '../state/live.tsx';
-import { groupName, personName } from '../state/names.ts';
+import { authorName, groupName } from '../state/names.ts';
 import { groups } from '../state/page-state.ts';
 import { Banner, DismissButton } from '../widgets/banners.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -40,7 +40,7 @@ interface DeletionProps {
 
 function DeletionBanner({ deletion, onUndone, onDismiss }: DeletionProps) {
   const { group_id, user_id, since, at } = deletion;
-  const sentence = deletionSentence(deletion, { user: personName(user_id), group: groupName(group_id) });
+  const sentence = deletionSentence(deletion, { user: authorName(user_id, deletion), group: groupName(group_id) });
   const { isBusy, submit } = useSubmit(async () => {
     await attempt(() => rpc('restore_deleted', { group_id, path: '', since, at, user_id }), 'Restored the files.');
     await onUndone();

@@ -10,6 +10,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { type TallyKind, talliedSize } from '../model/tallies.ts';
 import { LIMIT } from '../storage/database.ts';
+import { isRemovedAuthor, removedField } from './authors.ts';
 import { removerOf } from './deleted-reader.ts';
 
 /** A deletion is large from 1 GiB and a third of the group's bytes. */
@@ -39,7 +40,7 @@ const DELETED_BY_REVISION = `
   ) AND NOT (size >= ${TWIN_BYTES_MIN} AND ${hasCurrentTwinSql('version')})
   GROUP BY retired ORDER BY retired DESC`;
 
-type Deletion = Omit<LargeDeletion, 'is_own'>;
+type Deletion = Omit<LargeDeletion, 'is_own' | 'user_removed'>;
 
 /** Every member's desktop polls, so a group is searched only once after each change. */
 const cache = new WeakMap<Group, { readonly key: string; readonly deletions: readonly Deletion[] }>();
@@ -55,8 +56,10 @@ export function listLargeDeletions(state: State, actor: Actor, nowMs: number): {
     const key = `${group.tree.revision} ${group.counts.versions}`;
     if (cache.get(group)?.key !== key) cache.set(group, { key, deletions: largeDeletionsIn(state, group, sinceMs) });
     for (const deletion of cache.get(group)!.deletions) {
-      const is_own = deletion.user_id === user.id;
-      if (deletion.at >= sinceMs && (is_own || group.owner === user)) deletions.push({ ...deletion, is_own });
+      const removed = removedField(state, deletion.user_id, { at: deletion.since, log_index: deletion.revision + 1 });
+      const is_own = deletion.user_id === user.id && !removed.user_removed;
+      if (deletion.at >= sinceMs && (is_own || group.owner === user))
+        deletions.push({ ...deletion, ...removed, is_own });
     }
   }
   return { deletions: deletions.sort((a, b) => b.at - a.at).slice(0, LISTED_MAX) };
@@ -82,10 +85,11 @@ function largeDeletionsIn(state: State, group: Group, sinceMs: number): Deletion
     const user_id = removerOf(state, { group, retired });
     if (!user_id) continue;
 
-    let deletion = earliestOf.get(user_id);
+    const author = `${user_id} ${isRemovedAuthor(state, user_id, { at, log_index: retired })}`;
+    let deletion = earliestOf.get(author);
     if (deletion === undefined || deletion.since - at > PAUSE_MS_MAX) {
       deletion = { group_id: group.id, user_id, files: 0, size: 0, revision: 0, since: at, at };
-      earliestOf.set(user_id, deletion);
+      earliestOf.set(author, deletion);
     }
     deletion.files += files;
     deletion.size = Math.min(deletion.size + size, Number.MAX_SAFE_INTEGER);

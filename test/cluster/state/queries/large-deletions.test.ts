@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DeletionNotifier } from '../../../../cli/desktop/large-deletions.ts';
+import { deletionLines } from '../../../../cli/render/large-deletions.ts';
 import { listLargeDeletions } from '../../../../cluster/state/queries/large-deletions.ts';
 import { encodeManifest } from '../../../../codec/content/manifest.ts';
 import { safety } from '../../../harness/safety.ts';
@@ -88,6 +89,24 @@ test('the desktop announces a deletion once, although it grows and the program r
   } finally {
     rmSync(directory, { recursive: true });
   }
+});
+
+test("a leaver's deletion is marked, and is not that of a newcomer with the same name", () => {
+  const { world, bob, listed, seen } = team({ a: 1200, b: 4 });
+  bob.commit([bob.remove('a')]);
+  assert.equal(seen(), ['bob 1 1200']);
+  world.at += 1_000;
+  ok(world.runCluster('remove_user', { user_id: 'bob' }));
+  world.finishJobs();
+  world.people('bob');
+  ok(world.runCluster('grant_membership', { ...G, user_id: 'bob', role: 'member' }));
+  assert.equal(seen('bob'), []);
+
+  const newcomer = new TestFolder(world, 'bob');
+  newcomer.commit([newcomer.remove('b')]);
+  const lines = listed('ann').flatMap(deletionLines).join('\n');
+  assert.match(lines, 'bob (removed) deleted 1 file');
+  safety.not.ok(lines.includes('--by'));
 });
 
 test.run();
