@@ -49,7 +49,7 @@ runSideBySide('archived groups', [
       await bob.ok('free', '/');
       safety.equal(bob.content(), { plan: 'his notes' });
       await ann.ok('archive_group', '--off');
-      await bob.untilTrouble('plan', /while it was archived/);
+      await bob.untilTrouble('plan', /while the group was archived/);
       await expectEverywhere([ann], FILES);
       await bob.ok('sync', '--confirm');
       await new Folder(dan, scene.group, dan.path('top', scene.group)).untilHas('plan', 'his notes');
