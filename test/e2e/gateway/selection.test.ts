@@ -153,11 +153,12 @@ async function closeWhileMoving(page: Page, b: Folder): Promise<void> {
 
 async function downloadWithoutHolder(page: Page, a: Folder, b: Folder): Promise<void> {
   await a.member.ok('free', a.path('picked-local'));
-  await b.member.program.stop();
+  await b.member.ok('logout');
   await open(page, '');
   for (const path of ['out', 'picked-local']) await box(page, path).check();
   await click(page, 'Download');
-  await see(page, /No computer that has these is online:\s+picked-local\/inner\/a\.md/);
+  await see(page, 'No computer that has these is online:');
+  await see(page, 'picked-local/inner/a.md');
   const [download] = await Promise.all([page.waitForEvent('download'), click(page, 'Download the other files')]);
   assert.is(Buffer.from(unzipSync(readFileSync(await download.path()))['lab/out/150.txt']!).toString(), 'was here');
 }

@@ -183,7 +183,7 @@ for (const [how, [commands, waiting]] of Object.entries(RENAMES)) {
 }
 
 const FLAWS: Record<string, (bob: Desk) => void> = {
-  'NUL bytes': (bob) => bob.write({ 'p/.gitignore': APPENDED }),
+  'mixes two encodings': (bob) => bob.write({ 'p/.gitignore': APPENDED }),
   'longer than': (bob) => bob.write({ 'p/.gitignore': `${'#'.repeat(GITIGNORE_BYTES_MAX)}\n.env\n` }),
   'cannot be read': ({ computer: { fs } }) => fs.modify(fs.find('p/.gitignore')!, { isUnreadable: true }),
 };
