@@ -208,7 +208,7 @@ async function appendedUtf16(scene: Scene): Promise<void> {
   await settle(b);
   appendFileSync(b.path('.gitignore'), Buffer.from('.env\r\n', 'utf16le'));
   b.write({ '.env': 'secret', notes: 'notes' });
-  await b.untilTrouble('.env', /\.gitignore cannot be applied whole.*NUL/);
+  await b.untilTrouble('.env', /\.gitignore cannot be applied whole.*mixes two encodings/);
   safety.equal(await a.listed(), ['.gitignore']);
   b.write({ '.gitignore': '*.log\n.env\n' });
   await a.untilHas('notes', 'notes');

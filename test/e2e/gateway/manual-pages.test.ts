@@ -80,7 +80,13 @@ testOrSkip(
   findBrowser() === null ? 'there is no browser here (install chromium)' : null,
   withComputers(async (add, world) => {
     const server = add('server');
-    const { url } = await server.ok<{ url: string }>('server', 'start', ...onLoopback(server, world).options);
+    const { url } = await server.ok<{ url: string }>(
+      'server',
+      'start',
+      '--registration',
+      'open',
+      ...onLoopback(server, world).options,
+    );
     await world.mt('', ['trackerd', 'users', 'add', 'ann', '--password-stdin'], server.home, server.env, PASSWORD);
     await server.ok('login', 'ann', PASSWORD);
     await server.text('trackerd', 'users', 'operator', 'ann');

@@ -79,7 +79,7 @@ test('a listing costs a dormant folder no query and no round, unless its marker 
   writeFileSync(marker, '1');
   const workOfListing = async (isDormant: boolean): Promise<number[]> => {
     const client = { tracker: {}, read: mock.fn(async () => ({ revision: 1 })) };
-    const engine = { isDormant, wake: mock.fn(), status: () => ({ problems: [], troubles: [] }) };
+    const engine = { isDormant, hurry() {}, wake: mock.fn(), status: () => ({ problems: [], troubles: [] }) };
     const transferStatus = { fields: () => ({}), onSenders: () => {} };
     await listedStatus(
       client as never,
@@ -103,7 +103,14 @@ test('an idle store on a network disk is neither woken nor read for a listing or
   const wakesOf = async ({ isStore = true, isDormant = false, failure = null as Error | null }): Promise<number[]> => {
     const client = { tracker: {}, read: async () => ({ revision: 1 }) };
     const view = { progress: {}, settings: { record, isStore }, failure };
-    const engine = { isDormant, record, view, wake: mock.fn(), status: () => ({ problems: [], troubles: [] }) };
+    const engine = {
+      isDormant,
+      record,
+      view,
+      hurry() {},
+      wake: mock.fn(),
+      status: () => ({ problems: [], troubles: [] }),
+    };
     const transferStatus = { fields: () => ({}), onSenders: () => {} };
     await listedStatus(client as never, { engine, record, signal, transferStatus, view } as never, signal);
     const forListing = engine.wake.mock.callCount();
