@@ -61,7 +61,6 @@ const LONG = files(
   'cluster/state/queries/guest-view',
   'cluster/state/random-trees',
   'cluster/state/rewind',
-  'cluster/state/rules/gateway/links',
   'cluster/state/rules/groups/archiving',
   'daemon/bucket/objects/garage',
   'cluster/state/rules/groups/computers',

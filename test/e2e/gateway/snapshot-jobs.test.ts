@@ -1,10 +1,10 @@
 // /snapshots/ with the real curl, unzip and rclone.
-import { chmodSync, mkdtempSync, statSync, symlinkSync, utimesSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
 import { shellBlocks } from '../../containers/guide.ts';
-import { contentOf, Folder, manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
+import { ARCHIVE, contentOf, Folder, manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, Gateway, LARGE, MIB, runTool, whyNo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
@@ -128,6 +128,14 @@ runSideBySide('snapshots for jobs', [
 
       a.write({ 'lost/b': 'overwritten' });
       await settle(a);
+      // The snapshot has put its files into the archive.
+      const archive = join(ARCHIVE, a.group);
+      for (const name of readdirSync(a.path(archive)))
+        if (a.read(join(archive, name)) === 'lost') rmSync(a.path(join(archive, name)));
+      await until(
+        'the version is lost',
+        async () => (await job.curl('s/lost/b', '-w', '%{http_code}')).stdout === '410',
+      );
       for (const path of ['s/', 's/lost/b']) safety.is(await job.refusal(path), 410, path);
       const lost = await job.visitor.send(`/snapshots/${a.group}/s/`, { headers: basic('', job.password) });
       assert.match(lost.text, 'No computer has "lost/b"');
