@@ -306,7 +306,7 @@ onPhone('pictures are swiped and zoomed, a video plays, and a huge picture gets 
   await click(page, 'Next');
   await isShown(page, 'This picture is too large to show: 16,000 × 16,000 pixels.');
   await touch(page, [350, 40]);
-  await isShown(page, 'This picture is damaged');
+  await isShown(page, 'This browser cannot read this picture');
   await click(page, 'Next');
   await page.locator('video').evaluate((video) => Object.assign(video, { muted: true }).play());
   await until('it plays', () =>

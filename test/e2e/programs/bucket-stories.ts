@@ -172,8 +172,8 @@ async function expectPurge(server: Computer, access: BucketAccess): Promise<void
   const before = await storeKeys(access);
   await server.ok('remove_file', 'lab', 'film.bin');
   const text = await server.text('purge', 'lab', 'film.bin', '--yes');
-  const { is_versioned } = JSON.parse(readFileSync(server.state('server/bucket.json'), 'utf8'));
-  safety.is(/lifecycle\s+rule/.test(text), is_versioned !== false);
+  // Versioning may have been turned on since the first start.
+  safety.match(text, /lifecycle\s+rule/);
 
   const expected = before.length - Math.ceil(FILM_MIB / 8);
   await forSafety(until('its objects are gone', async () => (await storeKeys(access)).length === expected, POLL));

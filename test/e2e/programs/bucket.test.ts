@@ -149,7 +149,7 @@ async function expectOperatorIsTold({ team: { server, bob }, world }: Scene): Pr
   const { socket } = await bob.ok<{ socket: string }>('daemon', 'status');
   await visit(world, { name: 'bob', socket }, async ({ page }) => {
     await page.evaluate("location.hash = '#/server'");
-    await page.getByText('Not working').waitFor();
+    await page.getByText('Not working', { exact: true }).waitFor();
     if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/bucket.png`, fullPage: true });
   });
 }
