@@ -236,7 +236,7 @@ testDirectory(
     await withMount(disk, 'size=100m', async () => {
       const start = ['server', 'start', ...onLoopback(server, world).options];
       await server.fails('INVALID_ARGUMENT', ...start, '--store', server.home);
-      await server.ok(...start, '--store', stored);
+      await server.ok(...start, '--store', stored, '--registration', 'open');
       await server.ok('create_user', 'ann', 'pw-ann');
       await server.ok('login', 'ann', 'pw-ann');
       await server.ok('create_group', 'lab', '--team');
