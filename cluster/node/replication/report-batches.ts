@@ -5,6 +5,7 @@
 // Only a commit that adds holdings may wait, and none gets a reply before the entry is applied. Any command that could
 // depend on the waiting commits, such as an eviction or a member's leaving, flushes them first.
 import { isMtError } from '../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Proposal, Ref } from '../../raft/types.ts';
 import { REPORTED_CONTENTS_MAX, REPORTS_MAX } from '../../state/base/limits.ts';
 import { decodeCommand, isEncodedAs } from '../../state/log/commands.ts';
@@ -63,9 +64,9 @@ export class ReportBatches {
    * @param proposals checked commands, in order of arrival.
    */
   pass(proposals: readonly Proposal[], isLeader: boolean, nowMs: number): Proposal[] {
-    const { sessions } = this.#state();
+    const { version, sessions } = this.#state();
     // A small cluster has no large group, so its commits need not be decoded here.
-    const mayWait = isLeader && sessions.size >= FOLDERS_MIN;
+    const mayWait = isLeader && version >= RULES_SINCE.batchedReports && sessions.size >= FOLDERS_MIN;
     for (const proposal of proposals) {
       const mayBeReport = mayWait && proposal.sizeBytes <= REPORT_BYTES_MAX && isEncodedAs(proposal.data, 'commit');
       const command = mayBeReport || this.#open.size > 0 ? decodeCommand(proposal.data) : null;
