@@ -41,10 +41,20 @@ function delimiterOf(text: string): string {
     for (const { length } of rows) if (length > 1) counts.set(length, (counts.get(length) ?? 0) + 1);
     const rowCount = Math.max(0, ...counts.values());
     const score = rowCount - rows.filter((row) => row.join().includes('"')).length;
-    return { delimiter, rowCount, score, quoteCount: rows.join().split('"').length - 1 };
+    // In `1,red|blue,7`, the bar is within a value, and it is the commas that separate.
+    const hidesCommas = delimiter === '|' && rows.every((row) => row.length < 2 || row.some(hasSeparatingComma));
+    return { delimiter, rowCount, score, hidesCommas, quoteCount: rows.join().split('"').length - 1 };
   });
   const splitting = fits.filter(({ rowCount }) => rowCount > 0);
-  return splitting.sort((a, b) => b.score - a.score || a.quoteCount - b.quoteCount)[0]?.delimiter ?? ',';
+  splitting.sort(
+    (a, b) => b.score - a.score || a.quoteCount - b.quoteCount || Number(a.hidesCommas) - Number(b.hidesCommas),
+  );
+  return splitting[0]?.delimiter ?? ',';
+}
+
+/** Reports whether a value has a comma that is neither a decimal sign nor followed by a space, as one in prose is. */
+function hasSeparatingComma(value: string): boolean {
+  return /,(?! )/.test(value) && !/^\W*[\d.]*,\d+\W*$/.test(value.trim());
 }
 
 /**

@@ -91,6 +91,9 @@ const TABLES: Readonly<Record<string, readonly [string, string]>> = {
   "Excel's line for the delimiter": ['sep=;\r\na,x;b\r\n', 'a,x¦b'],
   'a title, and empty rows': ['Report, May\n\na;b\n1;2\n;\n\n', 'Report, May//a¦b/1¦2'],
   'one column of decimal commas': ['Wert\n1,5\n2\n-1.002,25\n', 'Wert/1,5/2/-1.002,25'],
+  'no heading, and a bar in each row': ['1,red|blue,7\n2,a|b,8\n', '1¦red|blue¦7/2¦a|b¦8'],
+  'no heading, and bars between decimal commas': ['1,5|2,5 €\n3,5|4,5 €\n', '1,5¦2,5 €/3,5¦4,5 €'],
+  'no heading, and bars between names': ['Lee, Ann|7\nKim, Bob|8\n', 'Lee, Ann¦7/Kim, Bob¦8'],
   'empty values': [',a,\n,,1', '¦a¦/¦¦1'],
 };
 const rowsOf = (text: string, isCut: boolean) => (parseCsv(text, isCut) as { rows: string[][] }).rows;
